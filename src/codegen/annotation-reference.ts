@@ -9,7 +9,7 @@ import {
 import { listRotationTargets } from '../machines/engine/request-annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { API_GROUP } from '../machines/engine/custom-resource.ts';
-import { FORCE_ROTATION_SUFFIX } from '../machines/engine/rotation-gate.ts';
+import { FORCE_ROTATION_SUFFIX } from '../machines/engine/password-rotation.ts';
 
 interface Entry {
   /** Describes which objects carry the annotation or label. */
@@ -117,6 +117,10 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description: 'Digest of the configuration that the Pods read. A new digest triggers a rollout.',
   },
   certificates: { on: 'Pod templates', description: 'IDs of the certificates that the Pods mount.' },
+  tlsChange: {
+    on: 'Services of a control plane',
+    description: 'TLS changes that the control plane is rolling out: `enable`, `disable`, `cancel` or `remove-ca`.',
+  },
 };
 
 const labels: Readonly<Record<keyof typeof Label, Entry>> = {

@@ -9,7 +9,7 @@ import {
 import { installStubCrd } from '../../test/support/install-crd.ts';
 import { BackendTLSPolicy, Builtin, HTTPRoute, refOf, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { readStatusCheckpoint, readStoredStatus } from './engine/status/stored-status.ts';
-import { getTlsSpec } from './kinds/control-plane/tls-migration.ts';
+import { getTlsSpec } from './kinds/control-plane/service-tls.ts';
 
 const controlPlane = 'OpenStackControlPlane';
 const base = { ovnNetwork: {}, nova: { virtType: 'fake' } };

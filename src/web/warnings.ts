@@ -1,7 +1,7 @@
 import type { KubeObject } from '../kube/object.ts';
 import { invalidAnnotationEvents } from '../machines/engine/request-annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import { ROTATION_PENDING } from '../machines/engine/rotation-gate.ts';
+import { ROTATION_PENDING } from '../machines/engine/password-rotation.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 
 /**

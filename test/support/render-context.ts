@@ -94,6 +94,8 @@ export function createRenderContext<Spec = object>(
     ingressRules: { dependentKinds: [] },
     hasDependency: () => true,
     getCustomResource: () => undefined,
+    dependents: () => [],
+    findUnhealthyStep: () => undefined,
     dependency: (dependency) => ({ kind: 'MariaDB', name: 'mariadb', object: dependencies[dependency] }),
     namespaceTerminating: overrides.namespaceTerminating ?? false,
     digest: overrides.digest ?? digest,

@@ -1,7 +1,7 @@
 import { Argument, Option } from 'commander';
 import { Annotation } from '../../machines/engine/annotations.ts';
 import { listRotationTargets } from '../../machines/engine/request-annotations.ts';
-import { FORCE_ROTATION_SUFFIX, ROTATION_PENDING } from '../../machines/engine/rotation-gate.ts';
+import { FORCE_ROTATION_SUFFIX, ROTATION_PENDING } from '../../machines/engine/password-rotation.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import { UsageError } from '../../usage-error.ts';
 import { selectResourceByArgs, type ResourceEntry } from '../resource-entries.ts';

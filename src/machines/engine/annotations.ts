@@ -83,6 +83,11 @@ export const Annotation = {
   config: `${API_GROUP}/config`,
   /** On a Pod template: the IDs of the certificates that it mounts. */
   certificates: `${API_GROUP}/certificates`,
+  /**
+   * On a service of a control plane: the TLS changes that are being rolled out, separated by commas. The final spec of a
+   * change looks like a steady state, so only this annotation shows that its rollout belongs to the change.
+   */
+  tlsChange: `${API_GROUP}/tls-change`,
 } as const;
 
 /** The finalizer that the operator adds to every custom resource. */

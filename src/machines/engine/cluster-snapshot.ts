@@ -41,7 +41,7 @@ export interface ClusterSnapshot {
 }
 
 /** The part of a snapshot from which a `RenderContext` is created. */
-export type RenderInputs = Omit<ClusterSnapshot, 'checkpoint' | 'dependents' | 'referrer' | 'crdTerminating'>;
+export type RenderInputs = Omit<ClusterSnapshot, 'checkpoint' | 'referrer' | 'crdTerminating'>;
 
 /** A custom resource whose spec refers to a resource that is being deleted. */
 export interface ReferringResource {

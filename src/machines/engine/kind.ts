@@ -5,6 +5,7 @@ import type { ManagedResource } from './managed-resource.ts';
 import { tlsPort, type IngressRules, type ResolvedIngressRules } from './ingress-rules.ts';
 import type { CheckpointPatch } from './checkpoint.ts';
 import { API_GROUP, API_VERSION } from './custom-resource.ts';
+import { definePasswordRotation, type PasswordRotation } from './password-rotation.ts';
 import type { PodDefaults, RenderContext } from './render-context.ts';
 import type { Workflow } from './workflow.ts';
 
@@ -170,6 +171,8 @@ export interface KindDefinition<Spec = unknown> {
   readonly stepNames: readonly string[];
   /** The managed resources of all steps, in step order. */
   readonly managedResources: readonly ManagedResource<Spec>[];
+  /** Set if a managed resource has `rotationRestarts`. Its workflow is part of `plan.workflows`. */
+  readonly passwordRotation?: PasswordRotation<Spec>;
 }
 
 /**
@@ -222,7 +225,9 @@ export function defineKind<
       );
   }
   const reservedNames = ['Provisioning', 'Pending', 'Ready', 'Degraded', 'Paused', 'Deleting'];
-  const allNames = [...reservedNames, ...names, ...(plan.workflows ?? []).map(({ name }) => name)];
+  const passwordRotation = definePasswordRotation(managedResources);
+  const workflows = [...(plan.workflows ?? []), ...(passwordRotation ? [passwordRotation.workflow] : [])];
+  const allNames = [...reservedNames, ...names, ...workflows.map(({ name }) => name)];
   const duplicateName = allNames.find((name, index) => allNames.indexOf(name) !== index);
   if (duplicateName !== undefined)
     throw new Error(
@@ -230,7 +235,7 @@ export function defineKind<
     );
   const kind: KindDefinition<z.output<S>> = {
     declaration,
-    plan: plan as ReconcilePlan<z.output<S>>,
+    plan: { ...plan, ...(workflows.length > 0 && { workflows }) } as ReconcilePlan<z.output<S>>,
     type: {
       group: API_GROUP,
       version: API_VERSION,
@@ -240,6 +245,7 @@ export function defineKind<
     },
     stepNames: names,
     managedResources,
+    ...(passwordRotation && { passwordRotation }),
   };
   return kind as unknown as TypedKind<z.input<S>, z.output<Status>>;
 }

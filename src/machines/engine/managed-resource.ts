@@ -190,7 +190,7 @@ export interface Observation {
   /** An additional condition of the resource. It does not affect Ready. */
   readonly condition?: {
     readonly type: string;
-    readonly status: 'False';
+    readonly status: 'True' | 'False';
     readonly reason: string;
     readonly message: string;
   };

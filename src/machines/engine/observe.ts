@@ -36,7 +36,7 @@ import { evaluateWorkflowGuards, observeWorkflow, type WorkflowStatus } from './
 import { selectorLabels } from './ownership.ts';
 import { completeOwnershipTransfer, trackMissingDependencies } from './recreation.ts';
 import type { CustomResource } from './custom-resource.ts';
-import { isGatedRotation, rotationPendingCondition } from './rotation-gate.ts';
+import { gatePasswordRotation } from './password-rotation.ts';
 import type { RenderContext } from './render-context.ts';
 import { dependencyNotReady, type ServiceAvailability } from './status/dependencies.ts';
 import { computeAvailability } from './status/availability.ts';
@@ -92,12 +92,9 @@ export function observeCustomResource(
     snapshot.namespaceTerminating && lifecycle !== 'deleting' ? namespaceTerminatingStatus(scope) : undefined;
   const { observedResources, steps } = observeSteps(kind, scope, terminationStatus);
   const observations = observedResources.map(({ observation }) => observation);
-  const rotation = observedResources.find(({ managed, observation }) => isGatedRotation(managed, observation));
-  const pending = rotation && rotationPendingCondition(cr, rotation.managed, Object.values(steps), snapshot);
-  const actionable = pending === undefined ? observedResources : observedResources.map(withoutGatedRotation);
   const actions =
     terminationStatus === undefined
-      ? collectActions(actionable, hasMissingDependency())
+      ? collectActions(observedResources, hasMissingDependency())
       : new Map<string, readonly Action[]>();
   const deletion = lifecycle === 'deleting' ? planDeletion(kind, scope, snapshot) : noDeletion;
   for (const [step, stepActions] of Object.entries(deletion.actions)) actions.set(step, stepActions);
@@ -111,7 +108,6 @@ export function observeCustomResource(
   const conditions: readonly ConditionInput[] = [
     ...(kind.plan.conditions?.({ ...scope, checkpoint: nextCheckpoint }) ?? []),
     ...observations.flatMap(({ condition }) => condition ?? []),
-    ...(pending ? [pending] : []),
   ];
   const { workflows, hasWorkflowProgress } = observeWorkflows(kind, scope, snapshot, nextCheckpoint);
   const requeueTimes = [...all, ...conditions].flatMap(({ requeueAt }) => requeueAt ?? []);
@@ -193,26 +189,23 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
     const stepResources = step.resources.flatMap((declared) =>
       expandInstances([declared], scope).map((managed) => {
         const observed = completeOwnershipTransfer(scope, managed, observeWithImagePolicy(kind, scope, managed));
-        const observation = locks.guard(managed, suppressCreation(observed, isCreationBlocked));
+        const gated = gatePasswordRotation(
+          kind.passwordRotation,
+          scope,
+          managed,
+          suppressCreation(observed, isCreationBlocked),
+        );
+        const observation = locks.guard(managed, gated);
         return { declarationId: declared.id, managed, observation };
       }),
     );
     observedResources.push(...stepResources);
-    const observations = stepResources.map(withoutGatedRotation).map(({ observation }) => observation);
+    const observations = stepResources.map(({ observation }) => observation);
     const stepStatus: StepStatus = withTermination(aggregateStep(observations, dependencyStatus), terminationStatus);
     hasIncompleteStep ||= stepStatus.progress !== 'done';
     steps[name] = stepStatus;
   }
   return { observedResources, steps };
-}
-
-/**
- * Removes a credential rotation from an observation while the rotation waits for the resource to be Ready. A pending
- * action would keep the resource unready, so the rotation could never start.
- */
-function withoutGatedRotation(observed: ObservedResource): ObservedResource {
-  const { action: _, ...observation } = observed.observation;
-  return isGatedRotation(observed.managed, observed.observation) ? { ...observed, observation } : observed;
 }
 
 /** Returns `status.replicas` and `status.selector`, which the scale subresource exposes. */
@@ -275,6 +268,13 @@ export function createRenderContext(
     ingressRules: resolveIngressRules(kind, snapshot.kinds),
     podDefaults: () => kind.plan.podDefaults?.(scope) ?? {},
     getCustomResource: snapshot.getCustomResource,
+    dependents: snapshot.dependents,
+    findUnhealthyStep: () => {
+      const { [Annotation.rotate]: _, ...annotations } = cr.metadata.annotations ?? {};
+      const withoutRequest = { ...cr, metadata: { ...cr.metadata, annotations } };
+      const { steps } = observeSteps(kind, createRenderContext(kind, withoutRequest, snapshot, checkpoint), undefined);
+      return Object.values(steps).find((step) => step.progress !== 'done' || !step.healthy);
+    },
     workflowState: <State extends string>({ name }: { name: string; states: Record<State, unknown> }): State => {
       const workflow = kind.plan.workflows?.find((declared) => declared.name === name);
       if (workflow === undefined)

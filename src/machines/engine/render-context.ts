@@ -178,6 +178,13 @@ export interface RenderContext<Spec> {
   readonly dependency: (name: string) => ResolvedDependency;
   /** Returns any custom resource in the namespace, even one that is not a dependency. */
   readonly getCustomResource: (kind: string, name: string) => StoredResource | undefined;
+  /** Returns the custom resources whose spec refers to this one. A change to them does not trigger a reconcile. */
+  readonly dependents: () => readonly KubeObject[];
+  /**
+   * Returns the first provisioning step that would be incomplete or unhealthy without the `rotate` annotation. Each call
+   * observes all managed resources again, so call it only while a rotation is in progress.
+   */
+  readonly findUnhealthyStep: () => { readonly message: string } | undefined;
   /** Returns the current state of a workflow. Throws if the kind does not list it in `workflows`. */
   readonly workflowState: <State extends string>(workflow: {
     readonly name: string;
@@ -191,6 +198,20 @@ export interface RenderContext<Spec> {
    * include the namespace in its input.
    */
   readonly sign: KeyedDigestFn;
+}
+
+/**
+ * Caches the result of `compute` for each render context. The guards of a workflow and its managed resources use it to
+ * share one observation.
+ */
+export function cachedPerContext<Spec, Result>(
+  compute: (scope: RenderContext<Spec>) => Result,
+): (scope: RenderContext<Spec>) => Result {
+  const results = new WeakMap<RenderContext<Spec>, Result>();
+  return (scope) => {
+    if (!results.has(scope)) results.set(scope, compute(scope));
+    return results.get(scope) as Result;
+  };
 }
 
 /** Returns true if a previously stored digest matches the value that the Secret currently has under `key`. */

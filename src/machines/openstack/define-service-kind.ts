@@ -18,7 +18,8 @@ import { apiEndpointColumn, apiStatusFields, buildApiStatus, ownServiceUrl } fro
 import { catalogJobFiles, catalogRegistrationJob, catalogRemovalJob, onKeystoneDataReplaced } from './catalog.ts';
 import { configSecret } from './config-secret.ts';
 import { applicationCredential } from './credentials/application-credential.ts';
-import { credentialSecret, type RotatableCredential } from './credentials/credential.ts';
+import { defineCredentialRotation, type CredentialRotation } from './credentials/credential-rotation.ts';
+import type { RotatableCredential } from './credentials/credential.ts';
 import { rabbitmqUserCredential, rabbitmqUserRemovalJob } from './credentials/rabbitmq-user.ts';
 import type { ReadinessOptions } from './database-readiness.ts';
 import {
@@ -72,17 +73,17 @@ export type BaseServiceSpec = Omit<z.output<z.ZodObject<typeof commonServiceFiel
 
 type StandardStepName = 'SecretsReady' | 'DBCreated' | 'DBSynced' | 'Deployed' | 'Bootstrapped';
 
-/** The `steps` hook receives this context. It holds the service's URL and its rotatable credentials. */
+/** The `steps` hook receives this context. It holds the service's URL and the Jobs that rotate its credentials. */
 export interface ServiceKindContext<Spec> {
   /** Returns the cluster-internal URL that the catalog lists. */
   readonly url: (scope: RenderContext<Spec>) => string;
-  readonly credentials: readonly RotatableCredential<Spec>[];
+  readonly credentialRotation: Pick<CredentialRotation<Spec>, 'secrets' | 'withGrantJobs' | 'revokeJobs'>;
 }
 
 /** The options that `defineOpenStackService` and `defineServiceKind` share. */
 export interface CommonServiceOptions<Spec, Context> extends Pick<
   ReconcilePlan<Spec>,
-  'dependencies' | 'allowFrom' | 'conditions' | 'status'
+  'dependencies' | 'allowFrom' | 'conditions' | 'status' | 'workflows'
 > {
   /**
    * The kind, such as `Placement`. The limit is 11 characters, because a control plane names each service resource
@@ -145,6 +146,8 @@ interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKin
   /** The files that `extraConfig` can change. */
   readonly configFileNames: readonly [string, ...string[]];
   readonly migration: SchemaMigrationOptions<Spec>;
+  /** The workloads whose Pods must all be replaced before an old credential is revoked. */
+  readonly credentialUsers: readonly ManagedResource<Spec>[];
   /** Returns the service's workloads and related objects, which the `Deployed` reconcile step manages. */
   readonly workloads: (context: ServiceKindContext<Spec>) => readonly ManagedResource<Spec>[];
 }
@@ -192,7 +195,8 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     ...(isKeystoneClient && { identity: identity as Dependency<unknown> }),
     ...messaging.dependencies,
   };
-  const context = { url, credentials };
+  const credentialRotation = defineCredentialRotation<BaseServiceSpec>(credentials, options.credentialUsers);
+  const context = { url, credentialRotation };
   const steps = buildStandardSteps(options, context, { entry, isKeystoneClient, messaging, standardDependencies });
 
   const spec = z.strictObject({
@@ -220,6 +224,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
       checkpointSecret: 'db-password',
       dependencies: { ...standardDependencies, ...options.dependencies },
       steps: options.steps?.(steps, context) ?? steps,
+      workflows: [...credentialRotation.workflows, ...(options.workflows ?? [])],
       cleanUp: [...(isKeystoneClient ? [catalogRemovalJob()] : []), databaseDropJob(), ...messaging.cleanUp],
       onDataReplaced: [
         onDataAccepted ?? checkpointPatchForAcceptedData,
@@ -272,7 +277,7 @@ function buildStandardSteps(
         ...databasePasswordSecrets<BaseServiceSpec>(),
         ...messaging.secrets,
         ...(isKeystoneClient ? [servicePasswordSecret<BaseServiceSpec>()] : []),
-        ...context.credentials.map(credentialSecret),
+        ...context.credentialRotation.secrets,
         ...(options.secrets ?? []),
         ...apiCertificateResources(workload, ...(options.api.otherServices ?? [])),
         configSecret({

@@ -10,7 +10,6 @@ import { deploymentVolume, type VolumeOptions } from '../resources/volume.ts';
 import { deploymentResource } from '../resources/workload.ts';
 import { apiService } from './api.ts';
 import { configSourceDigest } from './config-secret.ts';
-import { withCredentialRotation } from './credentials/credential.ts';
 import type { ReadinessOptions } from './database-readiness.ts';
 import { getServiceDatabase } from './database.ts';
 import { dbContractJob, type MigrationPhase, type SchemaMigrationOptions } from './db-sync.ts';
@@ -130,7 +129,11 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
     configFileNames: [mainFile, ...otherFiles],
     files,
     migration,
-    workloads: ({ credentials }) => withCredentialRotation(credentials, [...workloads, ...contractMigration]),
+    credentialUsers: workloads,
+    workloads: ({ credentialRotation: { withGrantJobs, revokeJobs } }) => [
+      ...withGrantJobs([...workloads, ...contractMigration]),
+      ...revokeJobs,
+    ],
     steps: (standard, context) =>
       options.steps?.(standard, { ...context, container: (...args) => serviceContainer(options, ...args) }) ?? standard,
   });

@@ -1,15 +1,10 @@
-import type { KubeObject } from '../../kube/object.ts';
-import { shortKeyID, type CertificateRequest, type ParsedCertificate } from '../engine/certificates.ts';
+import type { CertificateRequest, ParsedCertificate } from '../engine/certificates.ts';
 import type { ManagedResource, Observation, SecretGenerators } from '../engine/managed-resource.ts';
-import {
-  managedResourceName,
-  type RenderContext,
-  type CachedSecret,
-  type CachedPod,
-} from '../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type CachedSecret } from '../engine/render-context.ts';
+import type { Workflow } from '../engine/workflow.ts';
 import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../resources/secret.ts';
-import { isNodeUnreachable } from '../resources/pods.ts';
 import { mergePemBundles } from './ca-bundle.ts';
+import { defineCARollover, type CARollover } from './ca-rollover.ts';
 import { selfSignedCASecret, readSigningCA, type SigningCA } from './ca.ts';
 import {
   earliestExpiryTime,
@@ -18,7 +13,6 @@ import {
   certificateValidityPeriod,
   type CertificateLifetime,
 } from './lifetime.ts';
-import { certificatesOfPod } from '../resources/pod-certificates.ts';
 import { defaultCertificateSubject, getCachedSecret } from './candidate-certificate.ts';
 
 interface InternalCertificateOptions<Spec> {
@@ -32,23 +26,24 @@ interface InternalCertificateOptions<Spec> {
   /** The lifetime of the leaf certificate. Defaults to 90 days. */
   readonly lifetime?: CertificateLifetime;
   readonly isUnused?: (spec: Spec) => boolean;
+  /** A prefix for the name of the CA rollover workflow. Set it unless this is the main CA of the kind. */
+  readonly qualifier?: 'Cluster' | 'Console';
+}
+
+/** A certificate and its dedicated CA. A kind must declare both the Secrets and the workflow. */
+export interface InternalCertificate<Spec> {
+  readonly secrets: readonly ManagedResource<Spec>[];
+  readonly caRollover: Workflow<Spec>;
 }
 
 /**
  * Declares two Secrets: a dedicated CA, and a leaf certificate (`tls.crt`, `tls.key`) with its trust bundle (`ca.crt`).
- *
- * A new CA is rolled out in three phases, so that Pods always trust each other:
- * 1. The new CA is added to `ca.crt`.
- * 2. When all Pods trust the new CA, it signs a new `tls.crt`.
- * 3. When no Pod uses the old `tls.crt`, the old CA is removed from `ca.crt`.
- *
- * The current phase is derived from the two Secrets and the Pods.
+ * The CA rollover workflow decides when a new CA enters the bundle and signs the certificate.
  */
-export function certificateWithDedicatedCA<Spec>(
-  options: InternalCertificateOptions<Spec>,
-): readonly ManagedResource<Spec>[] {
+export function certificateWithDedicatedCA<Spec>(options: InternalCertificateOptions<Spec>): InternalCertificate<Spec> {
   const { id, isUnused = () => false } = options;
   const caID = `${id}-ca`;
+  const rollover = defineCARollover(options);
   const baseSecret = generatedSecret<Spec>({ id, keys: {}, isUnused, rotate: { target: id } });
   const observe = (scope: RenderContext<Spec>): Observation => {
     if (isUnused(scope.cr.spec)) return baseSecret.observe(scope);
@@ -57,12 +52,17 @@ export function certificateWithDedicatedCA<Spec>(
     // then handles the leaf certificate.
     if (ca === undefined || scope.now >= ca.renewAt)
       return waitingForCA(scope, managedResourceName(scope, id), managedResourceName(scope, caID));
-    const plan = planLeaf(scope, options, ca);
+    const plan = planLeaf(scope, options, ca, rollover);
     const secret = generatedSecret<Spec>({ id, keys: plan.keys, rotate: { target: id }, renewal: () => plan.renewal });
     const observation = secret.observe(plan.isUntrusted ? withoutRotationRequest(scope) : scope);
-    return observation.health === 'ready' ? { ...observation, ...plan.waiting } : observation;
+    if (observation.health !== 'ready') return observation;
+    const checkpointPatch = { ...observation.checkpointPatch, ...rollover.checkpointPatch(scope) };
+    return { ...observation, ...plan.waiting, checkpointPatch };
   };
-  return [selfSignedCASecret(caID, 'Ed25519', isUnused), { ...baseSecret, observe }];
+  return {
+    secrets: [selfSignedCASecret(caID, 'Ed25519', isUnused), { ...baseSecret, observe }],
+    caRollover: rollover.workflow,
+  };
 }
 
 function waitingForCA<Spec>(scope: RenderContext<Spec>, name: string, caName: string): Observation {
@@ -97,11 +97,11 @@ function planLeaf<Spec>(
   scope: RenderContext<Spec>,
   options: InternalCertificateOptions<Spec>,
   ca: SigningCA,
+  rollover: CARollover<Spec>,
 ): LeafPlan {
   const { now } = scope;
   const { lifetime = leafCertificateLifetime } = options;
-  const name = managedResourceName(scope, options.id);
-  const secret = getCachedSecret(scope, name);
+  const secret = getCachedSecret(scope, managedResourceName(scope, options.id));
   const { chain, caCertificates } = secret?.certificates ?? { chain: [], caCertificates: [] };
   const [leaf, issuer] = chain;
   const current = ca.certificate;
@@ -123,39 +123,37 @@ function planLeaf<Spec>(
   if (now >= expiry || now < leaf.notBefore)
     return reissue('reissuing the certificate because it has expired or is not valid yet');
 
-  const waitingForPod = (pod: CachedPod, cause: string): Partial<Observation> => ({
-    message: `Secret/${name}: the switch to a new CA is waiting for Pod/${pod.metadata.name} to be replaced, because ${cause}`,
-  });
-  if (!caCertificates.some(({ pem }) => pem === current.pem)) {
+  const renewAt = certificateRenewalTime(now, leaf, lifetime, [current]);
+  const state = scope.workflowState(rollover.workflow);
+  if (state === 'DistributingCA') {
+    if (caCertificates.some(({ pem }) => pem === current.pem))
+      return { keys, isUntrusted: true, ...waitForPods(scope, rollover, now >= expiry - lifetime.renewBefore / 2) };
     const renewal = { reason: 'adding the new CA to the trust bundle', keys: bundle(...previous) };
     return { keys, renewal, isUntrusted: true };
   }
-  if (issuer.pem !== current.pem) {
-    const [oldID, newID] = [shortKeyID(issuer.subjectKeyID), shortKeyID(current.subjectKeyID)];
-    const pod = findPod(scope, ({ caKeyIDs }) => caKeyIDs.includes(oldID) && !caKeyIDs.includes(newID));
-    if (pod === undefined) return reissue('reissuing the certificate with the new CA, which all Pods now trust');
-    const isOverdue = now >= expiry - lifetime.renewBefore / 2;
-    const waiting = {
-      ...waitingForPod(pod, 'the Pod does not trust the new CA'),
-      ...(isOverdue ? ({ health: 'blocked', reason: 'RenewalOverdue', stalled: true } as const) : {}),
-    };
-    return { keys, renewal: { requeueAt: now + pollIntervalMs }, isUntrusted: true, waiting };
-  }
-
-  const renewAt = certificateRenewalTime(now, leaf, lifetime, [current]);
+  if (state === 'ReplacingCertificate' && issuer.pem !== current.pem)
+    return reissue('reissuing the certificate with the new CA, which all Pods now trust');
   if (now >= renewAt) return reissue('reissuing the certificate because it is due for renewal');
-  if (caCertificates.length === 1) return { keys, renewal: { requeueAt: renewAt } };
-  const previousIDs = previous.map(({ subjectKeyID }) => shortKeyID(subjectKeyID));
-  const pod = findPod(scope, ({ leaves }) => leaves.some(({ issuerID }) => previousIDs.includes(issuerID)));
-  if (pod === undefined)
-    return {
-      keys,
-      renewal: { reason: 'removing the previous CA from the trust bundle, because no Pod uses it', keys: bundle() },
-    };
+  if (state === 'RemovingOldCA' && caCertificates.length > 1) {
+    const reason = 'removing the previous CA from the trust bundle, because no Pod uses it';
+    return { keys, renewal: { reason, keys: bundle() } };
+  }
+  return state === 'Idle' ? { keys, renewal: { requeueAt: renewAt } } : { keys, ...waitForPods(scope, rollover) };
+}
+
+/** Plans no change until the next poll. `isOverdue` is true if the certificate must be replaced soon. */
+function waitForPods<Spec>(
+  scope: RenderContext<Spec>,
+  rollover: CARollover<Spec>,
+  isOverdue = false,
+): Pick<LeafPlan, 'renewal' | 'waiting'> {
+  const message = rollover.describeWait(scope);
   return {
-    keys,
-    renewal: { requeueAt: now + pollIntervalMs },
-    waiting: waitingForPod(pod, 'the Pod still uses a certificate signed by the previous CA'),
+    renewal: { requeueAt: scope.now + pollIntervalMs },
+    waiting: {
+      ...(message !== undefined && { message }),
+      ...(isOverdue && { health: 'blocked', reason: 'RenewalOverdue', stalled: true }),
+    },
   };
 }
 
@@ -179,28 +177,4 @@ function leafKeys<Spec>(
     'tls.key': { generate: 'privateKey', type: 'Ed25519' },
     'tls.crt': { generate: 'certificate', privateKey: 'tls.key', request, issuer: ca.source },
   };
-}
-
-/** If a Pod still exists this long after its grace period, the operator assumes that its kubelet is down. */
-const terminationMarginMs = 60_000;
-
-/**
- * Returns any Pod in the namespace whose certificates satisfy `matches`. The Pod may belong to another custom resource.
- * The search skips exited Pods, Pods stuck terminating and Pods on unreachable nodes, so that they cannot block a CA
- * rollover.
- */
-function findPod<Spec>(
-  { lookup, now }: RenderContext<Spec>,
-  matches: (certificates: ReturnType<typeof certificatesOfPod>) => boolean,
-): KubeObject | undefined {
-  const hasExited = ({ status }: CachedPod): boolean => ['Succeeded', 'Failed'].includes(status?.phase ?? '');
-  const isStuckTerminating = ({ metadata }: KubeObject): boolean =>
-    Date.parse(metadata.deletionTimestamp ?? '') + terminationMarginMs < now;
-  return lookup
-    .namespacePods()
-    .filter(
-      (pod) =>
-        !hasExited(pod) && !isNodeUnreachable(pod) && !isStuckTerminating(pod) && matches(certificatesOfPod(pod)),
-    )
-    .toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name))[0];
 }

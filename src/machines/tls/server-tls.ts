@@ -1,9 +1,9 @@
 import { Builtin } from '../../kube/object.ts';
 import { CertificateSecretID } from '../engine/certificates.ts';
-import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
+import type { FileTemplates } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import type { SecretValueRef, SecretTemplate } from '../engine/secret-template.ts';
-import { certificateWithDedicatedCA } from './internal-certificate.ts';
+import { certificateWithDedicatedCA, type InternalCertificate } from './internal-certificate.ts';
 import { apiTrustBundleTemplate } from './served-certificate.ts';
 import { secretDigest } from '../resources/secret.ts';
 import type { TlsSpec } from './tls-spec.ts';
@@ -15,8 +15,8 @@ import type { TlsSpec } from './tls-spec.ts';
 
 const id = CertificateSecretID.server;
 
-/** Declares the Secrets with the CA and the certificate of a MariaDB or RabbitMQ server. */
-export function serverCertificateSecrets<Spec>(): readonly ManagedResource<Spec>[] {
+/** Declares the CA and the certificate of a MariaDB or RabbitMQ server. */
+export function defineServerCertificate<Spec>(): InternalCertificate<Spec> {
   return certificateWithDedicatedCA<Spec>({
     id,
     usage: 'server',

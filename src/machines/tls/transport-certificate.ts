@@ -1,16 +1,16 @@
 import { CertificateSecretID } from '../engine/certificates.ts';
-import type { ManagedResource } from '../engine/managed-resource.ts';
 import { managedResourceName } from '../engine/render-context.ts';
-import { certificateWithDedicatedCA } from './internal-certificate.ts';
+import { certificateWithDedicatedCA, type InternalCertificate } from './internal-certificate.ts';
 
 /**
  * Declares a CA and one shared certificate for a cluster. The cluster's Pods use them to authenticate each other
  * (mutual TLS).
  */
-export function clusterMutualTlsSecrets<Spec>(isClustered: (spec: Spec) => boolean): readonly ManagedResource<Spec>[] {
+export function clusterCertificate<Spec>(isClustered: (spec: Spec) => boolean): InternalCertificate<Spec> {
   return certificateWithDedicatedCA<Spec>({
     id: CertificateSecretID.transport,
     usage: 'peer',
+    qualifier: 'Cluster',
     isUnused: (spec) => !isClustered(spec),
   });
 }

@@ -168,6 +168,7 @@ export async function buildClusterSnapshot(
     attempts: progress?.attempts ?? stored?.attempts ?? {},
     namespaceTerminating: termination.namespaceTerminating,
     ...(checkpointSource.isUntrusted ? { unsignedCheckpointEvents: [invalidSignatureEvent(kind, cr)] } : {}),
+    dependents: () => dependentsOf(caches, kinds, cr),
     getCustomResource: (kindName, name) => {
       const type = kinds.find((candidate) => candidate.declaration.kind === kindName)?.type;
       return type === undefined ? undefined : caches.get(type, { namespace, name });
@@ -183,7 +184,6 @@ export async function buildClusterSnapshot(
     // Find a resource that refers to this one. That is needed only during deletion, which waits until no such resource
     // remains.
     referrer: cr.metadata.deletionTimestamp === undefined ? undefined : findReferrer(caches, kinds, kind, cr),
-    dependents: () => dependentsOf(caches, kinds, cr),
   };
 }
 

@@ -17,7 +17,7 @@ import {
   getTlsSpec,
   isReadyAtCurrentGeneration,
   type ControlPlaneTlsSpec,
-} from './tls-migration.ts';
+} from './service-tls.ts';
 
 /**
  * Configures TLS between a Gateway and the APIs, in two stages.

@@ -22,6 +22,7 @@ export interface ControlPlaneComponent<Spec> {
   readonly isOptionalService: boolean;
   /** Returns the desired spec, or undefined if the component is disabled. A disabled component is deleted. */
   readonly spec: (scope: RenderContext<Spec>) => object | undefined;
+  readonly annotations?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
   /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
   readonly deletionPolicy: (spec: Spec) => string | undefined;
   /**
@@ -41,7 +42,10 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
     id: component.id,
     type: component.kind.type,
     desired: (scope, self) => ({
-      object: { ...buildManagedObject(scope, self, component.id), spec: component.spec(scope) ?? {} },
+      object: {
+        ...buildManagedObject(scope, self, component.id, component.annotations?.(scope)),
+        spec: component.spec(scope) ?? {},
+      },
     }),
     withDefaults: (desired, live) =>
       withSpecDefaults(component.kind, desired as ScalableSpec, live as ScalableSpec | undefined),

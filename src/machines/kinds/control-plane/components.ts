@@ -1,5 +1,6 @@
 import type { KubeObject, ResourceType } from '../../../kube/object.ts';
-import { managedResourceName, type RenderContext, type Cached } from '../../engine/render-context.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import { cachedPerContext, managedResourceName, type RenderContext, type Cached } from '../../engine/render-context.ts';
 import { releaseForNewResources, specRelease, type ImageSpec } from '../../openstack/releases.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 import { keystone } from '../keystone/index.ts';
@@ -8,13 +9,15 @@ import { memcached } from '../memcached.ts';
 import { ovnNetwork } from '../ovn/index.ts';
 import { rabbitmq } from '../rabbitmq/index.ts';
 import { needsPlainHttpPorts } from './backend-tls.ts';
+import { defineApiCARollover, type ApiCARollover } from './ca-rollover.ts';
 import { currentComponentRelease, type ControlPlaneComponent } from './component-resource.ts';
 import { defineHaRollout, haRolloutOrder, type HaRollout } from './ha-rollout.ts';
 import type { PublicApi } from './public-endpoints-spec.ts';
 import { publicEndpointSpecFields } from './public-endpoints.ts';
 import { sortCallersFirst } from './service-order.ts';
+import { buildServiceTlsSpec } from './service-tls.ts';
 import { sectionOf, type ComponentSection, type ControlPlaneSpec } from './spec.ts';
-import { buildServiceTlsSpec } from './tls-migration.ts';
+import { defineTlsMigration, type TlsMigration } from './tls-migration.ts';
 import { upgradeGate, type UpgradeHold } from './upgrade-gate.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
@@ -64,6 +67,22 @@ export function haRolloutFor(services: readonly OpenStackServiceKind[]): HaRollo
   });
 }
 
+/** The workflows that change the TLS settings of the services. */
+interface TlsWorkflows {
+  readonly migration: TlsMigration;
+  readonly caRollover: ApiCARollover;
+}
+
+/** Defines the workflows that enable or disable TLS for the given services, and that replace their CA. */
+export function tlsWorkflowsFor(services: readonly OpenStackServiceKind[], apis: readonly PublicApi[]): TlsWorkflows {
+  const callersFirst = sortCallersFirst(services);
+  const getApis = cachedPerContext((scope: RenderContext<unknown>) => getLiveServices(scope, callersFirst));
+  return {
+    migration: defineTlsMigration(getApis, (scope) => needsPlainHttpPorts(scope, apis)),
+    caRollover: defineApiCARollover(getApis),
+  };
+}
+
 /**
  * Defines the components of a control plane. Each component's spec is its section of the control plane spec, plus the
  * fields that the control plane sets. `services` must be in upgrade order.
@@ -72,15 +91,23 @@ export function defineComponents(
   services: readonly OpenStackServiceKind[],
   apis: readonly PublicApi[],
   haRollout: HaRollout,
+  { migration, caRollover }: TlsWorkflows,
 ): readonly ControlPlaneComponent<ControlPlaneSpec>[] {
   const sections = listComponentSections(services);
-  const callersFirst = sortCallersFirst(services);
 
-  const serviceFields = (scope: Scope, { service }: OpenStackServiceKind): object => {
+  const serviceAnnotations = (scope: Scope): Record<string, string> => {
+    const changes = [migration.change(scope), caRollover.change(scope)].filter((change) => change !== undefined);
+    return changes.length === 0 ? {} : { [Annotation.tlsChange]: changes.join(',') };
+  };
+  const serviceFields = (scope: Scope, { type, service }: OpenStackServiceKind): object => {
+    const live = getComponent(scope, { type }, service.name);
     const managed = Object.entries(service.controlPlane.managedFields ?? {}).map(([name, get]) => [name, get(scope)]);
     return {
-      ...buildServiceTlsSpec(scope, service.name, getLiveServices(scope, callersFirst), () =>
-        needsPlainHttpPorts(scope, apis),
+      ...buildServiceTlsSpec(
+        scope,
+        live,
+        migration.modeOf(scope, service.name),
+        caRollover.trustOf(scope, service.name),
       ),
       ...publicEndpointSpecFields(scope, apis, service.name),
       ...Object.fromEntries(managed.filter(([, value]) => value !== undefined)),
@@ -98,6 +125,7 @@ export function defineComponents(
       id,
       kind,
       isOptionalService,
+      ...(isOpenStackService(kind) && { annotations: serviceAnnotations }),
       holdReason: (scope) => findUpgradeHold(scope, services, id)?.message,
       deletionPolicy: (spec) => getSection(spec) && (getSection(spec)?.deletionPolicy ?? spec.deletionPolicy),
       spec: (scope) => {
@@ -122,7 +150,10 @@ export function defineComponents(
 }
 
 /** Returns the existing custom resources of the services, keyed by component ID in the given order. */
-function getLiveServices(scope: Scope, services: readonly OpenStackServiceKind[]): Record<string, KubeObject> {
+function getLiveServices(
+  scope: RenderContext<unknown>,
+  services: readonly OpenStackServiceKind[],
+): Record<string, KubeObject> {
   const entries = services.map((kind) => [kind.service.name, getComponent(scope, kind, kind.service.name)]);
   return Object.fromEntries(entries.filter(([, live]) => live !== undefined));
 }

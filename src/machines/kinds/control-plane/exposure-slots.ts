@@ -4,7 +4,7 @@ import { ownedObjectExists } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { exposureMethods, type ExposureMethod } from './exposure.ts';
 import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-endpoints-spec.ts';
-import type { ControlPlaneTlsSpec } from './tls-migration.ts';
+import type { ControlPlaneTlsSpec } from './service-tls.ts';
 
 /**
  * A slot represents one HTTPRoute, Ingress or Service that exposes an API. The object may be desired, existing or both.

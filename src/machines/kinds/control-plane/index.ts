@@ -21,11 +21,18 @@ import {
   getComponentStatus,
   type ControlPlaneComponent,
 } from './component-resource.ts';
-import { defineComponents, getComponent, haRolloutFor, listComponentSections, targetRelease } from './components.ts';
+import {
+  defineComponents,
+  getComponent,
+  haRolloutFor,
+  listComponentSections,
+  targetRelease,
+  tlsWorkflowsFor,
+} from './components.ts';
 import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec.ts';
 import { publicEndpointResources } from './public-endpoints.ts';
 import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './spec.ts';
-import { controlPlaneCASecret } from './tls-migration.ts';
+import { controlPlaneCASecret } from './service-tls.ts';
 import { upgradeStatus } from './upgrade-gate.ts';
 import { controlPlaneValidationRules } from './validation-rules.ts';
 
@@ -108,7 +115,8 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
   const sections = listComponentSections(services);
   const apis = listPublicApis(services);
   const haRollout = haRolloutFor(services);
-  const components = defineComponents(services, apis, haRollout);
+  const tls = tlsWorkflowsFor(services, apis);
+  const components = defineComponents(services, apis, haRollout, tls);
   const inPhase = (phase: ReturnType<typeof phaseOf>) => components.filter((component) => phaseOf(component) === phase);
   const optionalNames = services.flatMap(({ service }) => (service.controlPlane.isRequired ? [] : [service.name]));
   const requiredCoreKinds = inPhase('CoreServices').flatMap(({ id, kind }) =>
@@ -135,7 +143,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
     },
     {
       version: 1,
-      workflows: [haRollout.workflow],
+      workflows: [haRollout.workflow, tls.migration.workflow, tls.caRollover.workflow],
       steps: {
         InfrastructureReady: phaseStep(
           'infrastructure deployed',

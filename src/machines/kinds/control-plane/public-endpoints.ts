@@ -28,7 +28,7 @@ import {
   type ExposureBackend,
 } from './exposure.ts';
 import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-endpoints-spec.ts';
-import { getTlsSpec, isReadyAtCurrentGeneration, type ControlPlaneTlsSpec } from './tls-migration.ts';
+import { getTlsSpec, isReadyAtCurrentGeneration, type ControlPlaneTlsSpec } from './service-tls.ts';
 
 /**
  * Exposes the APIs of a control plane outside the cluster. Every change of an endpoint follows the same order. First

@@ -11,7 +11,7 @@ import { networkPolicyField } from '../../resources/network-policy.ts';
 import { keystone } from '../keystone/index.ts';
 import { haReplicasOf } from './ha-rollout.ts';
 import { publicEndpointsSchema } from './public-endpoints-spec.ts';
-import { controlPlaneTlsField } from './tls-migration.ts';
+import { controlPlaneTlsField } from './service-tls.ts';
 
 /** A kind that the control plane deploys, and the section of the control plane spec that configures it. */
 export interface ComponentSection {

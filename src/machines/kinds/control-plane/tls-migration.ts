@@ -1,167 +1,150 @@
-import { z } from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
-import { CertificateSecretID } from '../../engine/certificates.ts';
-import type { ManagedResource } from '../../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { StoredResource } from '../../engine/status/stored-status.ts';
-import type { CertificateStatus } from '../../tls/api-certificate.ts';
-import { mergePemBundles, subtractPemBundle } from '../../tls/ca-bundle.ts';
-import { selfSignedCASecret } from '../../tls/ca.ts';
-import { certificateOptionsField } from '../../tls/certificate-options.ts';
-import { caSecretNameField, issuerRefField, tlsModes, type TlsSpec } from '../../tls/tls-spec.ts';
-import type { PublicEndpointsSpec } from './public-endpoints-spec.ts';
+import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
+import { tlsModes } from '../../tls/tls-spec.ts';
+import {
+  getCertificateStatus,
+  getTlsSpec,
+  isReadyAtCurrentGeneration,
+  isRollingOut,
+  type ControlPlaneTlsSpec,
+  type LiveApis,
+  type TlsChange,
+  type TlsMode,
+} from './service-tls.ts';
 
-/** Schema of the control plane's `spec.tls`, which applies to all APIs. */
-export const controlPlaneTlsField = z
-  .strictObject({
-    enabled: z.boolean().default(false).describe('Whether the OpenStack APIs serve TLS. Defaults to false.'),
-    issuerRef: issuerRefField,
-    caSecretName: caSecretNameField,
-    certificate: certificateOptionsField,
-  })
-  .prefault({})
-  .describe(
-    'TLS configuration of all OpenStack APIs. The operator generates a CA unless issuerRef or caSecretName is set. You can change these settings on a running control plane.',
-  );
+type Scope = RenderContext<ControlPlaneTlsSpec>;
 
-/** The control plane spec fields that TLS depends on. */
-export interface ControlPlaneTlsSpec {
-  readonly tls: z.output<typeof controlPlaneTlsField>;
-  readonly endpoints?: { readonly public?: PublicEndpointsSpec | undefined } | undefined;
+/** The migration of the APIs of a running control plane to or from TLS. */
+export interface TlsMigration {
+  readonly workflow: Workflow<ControlPlaneTlsSpec>;
+  /** Returns the mode that the spec of a service must have in the current state. */
+  readonly modeOf: (scope: Scope, id: string) => TlsMode;
+  /** Returns the change that the current state rolls out, if any. */
+  readonly change: (scope: Scope) => TlsChange | undefined;
 }
 
-/** The generated CA that signs the API certificates if the spec names neither an issuer nor a CA Secret. */
-export const controlPlaneCASecret: ManagedResource<ControlPlaneTlsSpec> = selfSignedCASecret<ControlPlaneTlsSpec>(
-  CertificateSecretID.authority,
-  'ECDSA-P256',
-  ({ tls }) => !tls.enabled || issuerSpecOf(tls) !== undefined,
-);
+const modeSequence: readonly TlsMode[] = [undefined, ...tlsModes];
+const rankOf = (mode: TlsMode): number => modeSequence.indexOf(mode);
+const currentMode = (api: KubeObject): TlsMode => getTlsSpec(api).tls?.mode;
 
 /**
- * Returns the `tls` field for the spec of one service, based on the current state of all APIs. `needsPlainHttp` returns
- * true if a client connects over plain HTTP regardless of the catalog.
+ * The mode that each state gives to the APIs. In the other states, each API keeps its mode. With `closesPort`, an API
+ * changes only after its callers have changed and are Ready.
  */
-export function buildServiceTlsSpec(
-  scope: RenderContext<ControlPlaneTlsSpec>,
-  id: string,
-  apis: LiveApis,
-  needsPlainHttp: () => boolean,
-): TlsSpec {
-  const { tls } = scope.cr.spec;
-  const targetMode = tls.enabled ? (needsPlainHttp() ? 'Preferred' : 'Required') : undefined;
-  const mode = nextTlsMode(apis, id, targetMode);
-  if (mode === undefined) return {};
-  const currentTls = getTlsSpec(apis[id]).tls;
-  // While TLS is being disabled, keep the current issuer, even if the control plane spec no longer names it.
-  const issuerSpec = issuerSpecOf(tls) ?? (tls.enabled ? undefined : issuerSpecOf(currentTls ?? {}));
-  const trust = planTrustBundles(Object.values(apis), currentTls?.caBundle);
-  const certificate = tls.enabled ? tls.certificate : currentTls?.certificate;
-  const options = certificate === undefined ? {} : { certificate };
+const stages: Readonly<Record<string, { mode: TlsMode; change: TlsChange; closesPort?: true }>> = {
+  OpeningTLSPorts: { mode: 'Optional', change: 'enable' },
+  MovingClientsToTLS: { mode: 'Preferred', change: 'enable' },
+  ClosingHTTPPorts: { mode: 'Required', change: 'enable', closesPort: true },
+  OpeningHTTPPorts: { mode: 'Preferred', change: 'disable' },
+  MovingClientsToHTTP: { mode: 'Optional', change: 'disable' },
+  ClosingTLSPorts: { mode: undefined, change: 'disable', closesPort: true },
+  Canceling: { mode: undefined, change: 'cancel' },
+};
+
+/**
+ * Defines the workflow that enables or disables TLS without interrupting requests (ADR 23). Its state is derived from
+ * the modes in the specs of the services. A new control plane starts directly in the target mode.
+ *
+ * @param needsPlainHttp Returns true if a client connects over plain HTTP regardless of the catalog.
+ */
+export function defineTlsMigration(
+  getApis: (scope: Scope) => LiveApis,
+  needsPlainHttp: (scope: Scope) => boolean,
+): TlsMigration {
+  const observe = cachedPerContext((scope: Scope) => {
+    const target = scope.cr.spec.tls.enabled ? (needsPlainHttp(scope) ? 'Preferred' : 'Required') : undefined;
+    return observeModes(Object.values(getApis(scope)), target);
+  });
+  const when = (holds: (modes: ReturnType<typeof observe>) => boolean) => (scope: Scope) => holds(observe(scope));
+  const workflow = defineWorkflow({
+    name: 'TLSMigration',
+    description: 'Enables or disables TLS for the APIs of a running control plane without interrupting requests.',
+    activity: 'Progressing',
+    guards: {
+      'TLS mode changed': when(({ change }) => change !== undefined),
+      'ready to enable TLS': when(({ change, hasReached }) => change === 'enable' && hasReached(undefined)),
+      'all APIs serve TLS': when(({ hasReached }) => hasReached('Optional')),
+      'all clients use TLS': when(({ target, hasReached }) => target === 'Required' && hasReached('Preferred')),
+      'ready to disable TLS': when(({ change, hasReturnedTo }) => change === 'disable' && hasReturnedTo('Required')),
+      'all APIs serve HTTP': when(({ target, hasReturnedTo }) => target === undefined && hasReturnedTo('Preferred')),
+      'all clients use HTTP': when(({ hasReturnedTo }) => hasReturnedTo('Optional')),
+      'certificate never issued': when(({ change, target }) => change === 'cancel' && target === undefined),
+    },
+    states: {
+      Idle: {
+        description: 'All APIs are in the TLS mode that the spec requires.',
+        transitions: [{ guard: 'TLS mode changed', target: 'Pending' }],
+      },
+      Pending: {
+        description: 'The TLS mode stays unchanged until all services are Ready.',
+        transitions: [
+          { guard: 'ready to enable TLS', target: 'OpeningTLSPorts' },
+          { guard: 'ready to disable TLS', target: 'OpeningHTTPPorts' },
+          { guard: 'certificate never issued', target: 'Canceling' },
+        ],
+      },
+      OpeningTLSPorts: {
+        description: 'The APIs restart to serve HTTPS in addition to HTTP.',
+        transitions: [{ guard: 'all APIs serve TLS', target: 'MovingClientsToTLS' }],
+      },
+      MovingClientsToTLS: {
+        description: 'The catalog, the services and the Gateway switch to the HTTPS endpoints.',
+        transitions: [{ guard: 'all clients use TLS', target: 'ClosingHTTPPorts' }],
+      },
+      ClosingHTTPPorts: { description: 'The APIs close their HTTP ports one at a time, callers first.' },
+      OpeningHTTPPorts: {
+        description: 'The APIs restart to serve HTTP in addition to HTTPS.',
+        transitions: [{ guard: 'all APIs serve HTTP', target: 'MovingClientsToHTTP' }],
+      },
+      MovingClientsToHTTP: {
+        description: 'The catalog, the services and the Gateway switch to the HTTP endpoints.',
+        transitions: [{ guard: 'all clients use HTTP', target: 'ClosingTLSPorts' }],
+      },
+      ClosingTLSPorts: { description: 'The APIs close their HTTPS ports one at a time, callers first.' },
+      Canceling: {
+        description: 'TLS was disabled before the APIs had certificates, so all APIs return to HTTP at the same time.',
+      },
+    },
+  });
   return {
-    tls: {
-      mode,
-      ...(issuerSpec ?? { caSecretName: managedResourceName(scope, controlPlaneCASecret.id) }),
-      ...options,
-      ...trust,
+    workflow,
+    change: (scope) => stages[scope.workflowState(workflow)]?.change,
+    modeOf: (scope, id) => {
+      const apis = getApis(scope);
+      const live = apis[id];
+      if (live === undefined) return observe(scope).modeOfNewApi;
+      const stage = stages[scope.workflowState(workflow)];
+      if (stage === undefined) return currentMode(live);
+      const callers = stage.closesPort ? Object.values(apis).slice(0, Object.keys(apis).indexOf(id)) : [];
+      const isNext = callers.every((api) => currentMode(api) === stage.mode && isReadyAtCurrentGeneration(api));
+      return isNext ? stage.mode : currentMode(live);
     },
   };
 }
 
-type IssuerSpec = Pick<ControlPlaneTlsSpec['tls'], 'issuerRef' | 'caSecretName'>;
-
-function issuerSpecOf({ issuerRef: issuer, caSecretName: secret }: IssuerSpec): IssuerSpec | undefined {
-  const secretSpec = secret === undefined ? undefined : { caSecretName: secret };
-  return issuer === undefined ? secretSpec : { issuerRef: issuer, ...secretSpec };
-}
-
-/**
- * Returns the CA bundles that an API must trust during a CA replacement. All services trust the new CA before it signs
- * a certificate. They trust the old CA while any API uses it. Each phase starts after all APIs are Ready:
- *
- * - First, the new CA is added as `nextCABundle`.
- * - Next, the new CA joins the old one in `caBundle`.
- * - Last, the old CA is removed from `caBundle`.
- */
-function planTrustBundles(apis: readonly KubeObject[], currentBundle: string | undefined) {
-  const activeCAs = mergePemBundles(...apis.map((api) => getCertificateStatus(api)?.caBundle));
-  const pendingCAs = mergePemBundles(...apis.map((api) => getCertificateStatus(api)?.nextCABundle));
-  const isTrusted = apis.every((api) => {
-    const { caBundle, nextCABundle } = getTlsSpec(api).tls ?? {};
-    return (
-      isReadyAtCurrentGeneration(api) && subtractPemBundle(pendingCAs, mergePemBundles(caBundle, nextCABundle)) === ''
-    );
-  });
-  const caBundle = mergePemBundles(activeCAs, isTrusted ? pendingCAs : currentBundle);
-  const nextCABundle = subtractPemBundle(pendingCAs, caBundle);
-  return { ...(caBundle === '' ? {} : { caBundle }), ...(nextCABundle === '' ? {} : { nextCABundle }) };
-}
-
-/**
- * The existing custom resources of the services, keyed by component ID. Each service comes before the services that it
- * calls.
- */
-type LiveApis = Readonly<Record<string, KubeObject>>;
-type TlsMode = (typeof tlsModes)[number] | undefined;
-const modeSequence: readonly TlsMode[] = [undefined, ...tlsModes];
-
-/**
- * Returns the next TLS mode of one API on the way to `targetMode`. Enabling TLS passes through these modes, and
- * disabling it reverses the order:
- *
- * - `Optional`: the APIs serve both HTTP and HTTPS.
- * - `Preferred`: the APIs call each other over HTTPS.
- * - `Required`: the APIs close their HTTP ports, one at a time.
- *
- * Each transition starts after all APIs are Ready in the previous mode. A new control plane starts directly in
- * `targetMode`.
- */
-export function nextTlsMode(apis: LiveApis, id: string, targetMode: TlsMode): TlsMode {
-  const modeIndexOf = (api: KubeObject): number => modeSequence.indexOf(getTlsSpec(api).tls?.mode);
-  const currentIndexes = Object.values(apis).map(modeIndexOf);
-  const [lowest, highest, target] = [
-    Math.min(...currentIndexes),
-    Math.max(...currentIndexes),
-    modeSequence.indexOf(targetMode),
-  ];
-  const liveApi = apis[id];
-  if (liveApi === undefined || currentIndexes.length === 0)
-    return currentIndexes.length === 0 ? targetMode : modeSequence[target > lowest ? highest : lowest];
-  // Count the APIs that have TLS enabled but never received a certificate. They cannot become Ready and have no TLS
-  // clients. The operator therefore does not wait for them when it disables TLS.
-  const withoutCertificateCount = Object.values(apis).filter(
-    (api) => modeIndexOf(api) > 0 && getCertificateStatus(api) === undefined,
-  ).length;
-  if (
-    targetMode === undefined &&
-    withoutCertificateCount >= (modeSequence[highest] === 'Optional' ? 1 : currentIndexes.length)
-  )
-    return undefined;
-  const isTransitioning = lowest !== highest;
-  if (!isTransitioning && !Object.values(apis).every(isReadyAtCurrentGeneration)) return modeSequence[lowest];
-  // Choose the next TLS mode. If the APIs are in different modes, bring them all to the same mode before moving further
-  // toward the target.
-  const next = isTransitioning ? (target > lowest ? highest : lowest) : lowest + Math.sign(target - lowest);
-  const closesPort = modeSequence[next] === undefined || modeSequence[next] === 'Required';
-  const isNext = Object.values(apis)
-    .slice(0, Object.keys(apis).indexOf(id))
-    .every((caller) => modeIndexOf(caller) === next && isReadyAtCurrentGeneration(caller));
-  return modeSequence[!closesPort || isNext ? next : modeIndexOf(liveApi)];
-}
-
-/** Returns the spec of a service's custom resource, typed for access to its `tls` field. */
-export function getTlsSpec(api: KubeObject | undefined): TlsSpec {
-  return api?.['spec'] ?? {};
-}
-
-/** Returns `status.certificate` of a service's custom resource. */
-export function getCertificateStatus(
-  api: StoredResource<unknown, CertificateStatus> | undefined,
-): CertificateStatus['certificate'] {
-  return api?.status?.certificate;
-}
-
-export function isReadyAtCurrentGeneration(api: StoredResource): boolean {
-  const { observedGeneration, conditions = [] } = api.status ?? {};
-  const isReady = conditions.some((condition) => condition.type === 'Ready' && condition.status === 'True');
-  return isReady && observedGeneration === api.metadata.generation;
+/** Compares the modes of the existing APIs with the target mode. */
+function observeModes(apis: readonly KubeObject[], target: TlsMode) {
+  const ranks = apis.length === 0 ? [rankOf(target)] : apis.map((api) => rankOf(currentMode(api)));
+  const [lowest, highest] = [Math.min(...ranks), Math.max(...ranks)];
+  const isSettled = lowest === highest && apis.every(isReadyAtCurrentGeneration);
+  const findChange = (): TlsChange | undefined => {
+    if (rankOf(target) > lowest) return 'enable';
+    if (rankOf(target) === highest)
+      return (['enable', 'disable', 'cancel'] as const).find((change) => isRollingOut(apis, change));
+    // An API that never received a certificate cannot become Ready and has no TLS clients. The operator therefore does
+    // not wait for it when it disables TLS.
+    const withoutCertificate = apis.filter((api) => currentMode(api) && getCertificateStatus(api) === undefined).length;
+    const isUnused = withoutCertificate >= (modeSequence[highest] === 'Optional' ? 1 : apis.length);
+    return target === undefined && isUnused ? 'cancel' : 'disable';
+  };
+  return {
+    target,
+    change: findChange(),
+    modeOfNewApi: modeSequence[rankOf(target) > lowest ? highest : lowest],
+    /** Returns true if all APIs are Ready in `mode`, or if an API has already moved on to a stricter mode. */
+    hasReached: (mode: TlsMode): boolean => highest > rankOf(mode) || (isSettled && highest === rankOf(mode)),
+    /** Returns true if all APIs are Ready in `mode`, or if an API has already moved on to a less strict mode. */
+    hasReturnedTo: (mode: TlsMode): boolean => lowest < rankOf(mode) || (isSettled && lowest === rankOf(mode)),
+  };
 }

@@ -15,7 +15,7 @@ import { mariadbSocketUser } from './accounts.ts';
 import { memberCountSecret } from '../../openstack/member-count.ts';
 import type { ImageSpec } from '../../openstack/releases.ts';
 import { diskSpaceProbeScript } from '../../resources/disk-space-probe.ts';
-import { transportSecretName, clusterMutualTlsSecrets } from '../../tls/transport-certificate.ts';
+import { transportSecretName, clusterCertificate } from '../../tls/transport-certificate.ts';
 import { auxiliaryImage } from '../../openstack/images.ts';
 import { asset, shellCommand } from '../../engine/asset.ts';
 import { clusterMemberMounts, type ServerContainer } from '../../openstack/clusterable-server.ts';
@@ -61,12 +61,15 @@ function onlyWithGalera(resource: ManagedResource<GaleraSpec>): ManagedResource<
   return optionalResource(resource, (scope) => (isGaleraEnabled(scope.cr.spec) ? undefined : clusteringDisabled));
 }
 
+/** The certificate with which the members authenticate each other. */
+export const galeraCertificate = clusterCertificate<GaleraSpec>(isGaleraEnabled);
+
 /**
  * The Secrets that must exist before the first member starts: the replication certificate, the member count and the
  * HAProxy configuration.
  */
 export const galeraSecrets: readonly ManagedResource<GaleraSpec>[] = [
-  ...clusterMutualTlsSecrets<GaleraSpec>(isGaleraEnabled),
+  ...galeraCertificate.secrets,
   memberCountSecret<GaleraSpec>({
     id: 'members',
     statefulSet: mariadbStatefulSetOptions,

@@ -16,6 +16,7 @@ import { replicatedVolumes, getReplicatedDataID } from '../../resources/replicat
 import {
   galeraConfigSections,
   galeraProxyResources,
+  galeraCertificate,
   galeraSecrets,
   isGaleraEnabled,
   galeraMemberContainer,
@@ -23,7 +24,7 @@ import {
   selectMariadbServiceTarget,
   mariadbStatefulSetOptions,
 } from './galera.ts';
-import { serverCertificateFiles, serverCertificateSecrets } from '../../tls/server-tls.ts';
+import { serverCertificateFiles, defineServerCertificate } from '../../tls/server-tls.ts';
 import { findMissingClaim, singleReplicaVolume } from '../../resources/volume.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network-policy.ts';
 import { deferUpdatesDuringMigrations } from '../../resources/migration-job.ts';
@@ -70,6 +71,8 @@ const server = clusterableServer<Spec, 'galeraEnabled'>({
   asMember: galeraMemberContainer,
 });
 
+const serverCertificate = defineServerCertificate<Spec>();
+
 /**
  * The MariaDB kind: a standalone server with one volume, or a Galera cluster. It hosts the databases of all OpenStack
  * services.
@@ -104,6 +107,7 @@ export const mariadb = defineKind(
     scaleTarget: 'server',
     checkpointSecret: 'root-password',
     allowFrom: { dependents: [3306] },
+    workflows: [serverCertificate.caRollover, galeraCertificate.caRollover],
     steps: {
       SecretsReady: {
         description: 'The Secrets that contain the root password, the TLS certificate and the configuration exist.',
@@ -126,7 +130,7 @@ export const mariadb = defineKind(
                 : `the database on PersistentVolumeClaim/${name} still requires the original root password`;
             },
           }),
-          ...serverCertificateSecrets<Spec>(),
+          ...serverCertificate.secrets,
           configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
           ...galeraSecrets,
         ],

@@ -11,7 +11,7 @@ import { kollaVenvBinary } from '../../openstack/service-container.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { publicEndpointField, type TlsSpec } from '../../openstack/spec-fields.ts';
 import { isPlainHttpServed, apiCertificateDirectory } from '../../tls/api-tls.ts';
-import { certificateWithDedicatedCA } from '../../tls/internal-certificate.ts';
+import { certificateWithDedicatedCA, type InternalCertificate } from '../../tls/internal-certificate.ts';
 import { dayMs } from '../../tls/lifetime.ts';
 import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
 
@@ -41,17 +41,17 @@ export function hasVncConsoles(spec: VncConsoleSpec): boolean {
 }
 
 /**
- * The Secrets with the CA and the certificate for VNC connections to QEMU. A running instance never loads a renewed
+ * The CA and the certificate for VNC connections to QEMU. A running instance never loads a renewed
  * certificate. The certificate is therefore valid for three years and renewed after one, so every instance starts with
  * at least two years left.
  */
-export const consoleCertificateSecrets: readonly ManagedResource<VncConsoleSpec>[] =
-  certificateWithDedicatedCA<VncConsoleSpec>({
-    id: CertificateSecretID.transport,
-    usage: 'console',
-    lifetime: { duration: 1095 * dayMs, renewBefore: 730 * dayMs },
-    isUnused: (spec) => !hasVncConsoles(spec),
-  });
+export const consoleCertificate: InternalCertificate<VncConsoleSpec> = certificateWithDedicatedCA<VncConsoleSpec>({
+  id: CertificateSecretID.transport,
+  usage: 'console',
+  qualifier: 'Console',
+  lifetime: { duration: 1095 * dayMs, renewBefore: 730 * dayMs },
+  isUnused: (spec) => !hasVncConsoles(spec),
+});
 
 /**
  * The Service of the noVNC proxy. The plain port and the TLS port have the same target port, because the proxy detects

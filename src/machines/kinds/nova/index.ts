@@ -6,7 +6,6 @@ import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { apiService } from '../../openstack/api.ts';
 import { configSourceDigest } from '../../openstack/config-secret.ts';
-import { revokeJobs, withGrantJobs } from '../../openstack/credentials/credential.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database.ts';
 import { defineServiceKind, type ServiceSpec } from '../../openstack/define-service-kind.ts';
 import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
@@ -40,7 +39,7 @@ import {
   novaUwsgiFileName,
   renderNovaConfigFiles,
 } from './config.ts';
-import { consoleCertificateSecrets, consoleProxyContainer, consoleProxyService, noVncProxyPort } from './consoles.ts';
+import { consoleCertificate, consoleProxyContainer, consoleProxyService, noVncProxyPort } from './consoles.ts';
 import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis.ts';
 import { computeHostJobs } from './host-jobs.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
@@ -177,7 +176,8 @@ export const nova = defineServiceKind({
   },
   messaging: novaBrokerAccess,
   api: { port: novaApiPorts.api, otherServices: ['metadata', 'novncproxy'] },
-  secrets: consoleCertificateSecrets,
+  secrets: consoleCertificate.secrets,
+  workflows: [consoleCertificate.caRollover],
   files: renderNovaConfigFiles,
   configFileNames: ['nova.conf'],
   configBlocker: (scope) => (usesFakeDriver(scope) ? southboundAddressBlocker(scope) : undefined),
@@ -201,17 +201,18 @@ export const nova = defineServiceKind({
     rollbackGuardImages: (scope) =>
       Object.fromEntries(Object.entries(controlServiceImages).map(([id, name]) => [id, novaImage(scope, name)])),
   },
-  workloads: ({ credentials }) => [
+  credentialUsers: [...controlServiceWorkloads, ...computeWorkloads],
+  workloads: ({ credentialRotation }) => [
     apiService<Spec>('api', novaApiPorts.api),
     apiService<Spec>('metadata', novaApiPorts.metadata),
     consoleProxyService,
     ...Object.keys(controlServiceImages).map((of) =>
       podDisruptionBudget<Spec>({ workloadId: of, replicas: (cr) => cr.replicas }),
     ),
-    ...withGrantJobs(credentials, controlServiceWorkloads),
+    ...credentialRotation.withGrantJobs(controlServiceWorkloads),
   ],
   stepDescriptions: { Deployed: 'The Nova APIs, the scheduler and the conductor are running and ready.' },
-  steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { url, credentials }) => ({
+  steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { url, credentialRotation }) => ({
     ...earlierSteps,
     CellReady: {
       description:
@@ -252,7 +253,7 @@ export const nova = defineServiceKind({
           apiUrl: url,
         }),
         computeVersionCheckJob<Spec>(upgradeOptions),
-        ...revokeJobs(credentials, [...controlServiceWorkloads, ...computeWorkloads]),
+        ...credentialRotation.revokeJobs,
       ],
     },
   }),

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { CertificateSecretID } from '../../engine/certificates.ts';
 import { defineKind } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
@@ -10,7 +11,7 @@ import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { replicatedVolumes } from '../../resources/replicated-volumes.ts';
 import { raftMemberContainer, raftClusterResources } from './raft.ts';
 import { northdLivenessCommand } from '../../openstack/ovn-liveness-probes.ts';
-import { clusterMutualTlsSecrets } from '../../tls/transport-certificate.ts';
+import { certificateWithDedicatedCA } from '../../tls/internal-certificate.ts';
 import { singleReplicaVolume } from '../../resources/volume.ts';
 import { nodeAvailabilityCondition, countReadyNodes, toNodesStatus } from '../../openstack/node-availability.ts';
 import { nodeAgentsStep } from '../../openstack/node-agent.ts';
@@ -108,6 +109,9 @@ const chassisAvailableCondition = nodeAvailabilityCondition<Spec>({
   workload: ovnController,
 });
 
+/** The certificate that the databases and all of their clients share. */
+const certificate = certificateWithDedicatedCA<Spec>({ id: CertificateSecretID.transport, usage: 'peer' });
+
 /**
  * The OVNNetwork kind, which deploys OVN. The northbound database holds the logical network configuration, and
  * ovn-northd translates it into the southbound database, which the nodes read.
@@ -164,6 +168,7 @@ export const ovnNetwork = defineKind(
       otherKinds: { Nova: [southboundDb.port] },
       nodes: [southboundDb.port],
     },
+    workflows: [certificate.caRollover],
     steps: {
       Deployed: {
         description:
@@ -171,7 +176,7 @@ export const ovnNetwork = defineKind(
         completeWhen: 'Pods ready',
         resources: [
           ingressNetworkPolicy<Spec>(),
-          ...clusterMutualTlsSecrets<Spec>(() => true),
+          ...certificate.secrets,
           ...databaseResources(northboundDb),
           ...databaseResources(southboundDb),
           podDisruptionBudget<Spec>({ workloadId: 'northd', replicas: (cr) => cr.northdReplicas }),

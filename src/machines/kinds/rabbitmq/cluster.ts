@@ -4,7 +4,7 @@ import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { resourcePerName } from '../../resources/for-each.ts';
 import { memberCountSecret } from '../../openstack/member-count.ts';
-import { clusterMutualTlsSecrets } from '../../tls/transport-certificate.ts';
+import { clusterCertificate } from '../../tls/transport-certificate.ts';
 import { asset } from '../../engine/asset.ts';
 import { clusterMemberMounts, type ServerContainer } from '../../openstack/clusterable-server.ts';
 
@@ -30,9 +30,12 @@ export const rabbitmqStatefulSetOptions = {
 
 const distributionPort = 25672;
 
+/** The certificate with which the members authenticate each other. */
+export const interNodeCertificate = clusterCertificate<RabbitmqClusterSpec>(isRabbitmqClustered);
+
 /** The Secrets that must exist before the first member starts: the inter-node certificate and the member count. */
 export const rabbitmqClusterSecrets: readonly ManagedResource<RabbitmqClusterSpec>[] = [
-  ...clusterMutualTlsSecrets<RabbitmqClusterSpec>(isRabbitmqClustered),
+  ...interNodeCertificate.secrets,
   memberCountSecret<RabbitmqClusterSpec>({
     id: 'members',
     statefulSet: rabbitmqStatefulSetOptions,

@@ -11,6 +11,7 @@ import {
   rabbitmqMemberContainer,
   rabbitmqMemberResources,
   rabbitmqStatefulSetOptions,
+  interNodeCertificate,
   rabbitmqClusterSecrets,
   isRabbitmqClustered,
 } from './cluster.ts';
@@ -20,7 +21,7 @@ import { preventDowngrade } from '../../openstack/downgrade-guard.ts';
 import { diskSpaceProbeScript } from '../../resources/disk-space-probe.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
-import { serverCertificateFiles, serverCertificateSecrets } from '../../tls/server-tls.ts';
+import { serverCertificateFiles, defineServerCertificate } from '../../tls/server-tls.ts';
 import { singleReplicaVolume } from '../../resources/volume.ts';
 import {
   rabbitmqCredentialsSecretName,
@@ -71,6 +72,8 @@ const server = clusterableServer<Spec, 'clusterEnabled'>({
   asMember: rabbitmqMemberContainer,
 });
 
+const serverCertificate = defineServerCertificate<Spec>();
+
 /**
  * The RabbitMQ kind: a standalone broker with one volume, or a cluster. The Nova and Neutron services use it for RPC.
  */
@@ -96,6 +99,7 @@ export const rabbitmq = defineKind(
     scaleTarget: 'server',
     checkpointSecret: 'credentials',
     allowFrom: { dependents: [amqpPort, amqpsPort, rabbitmqManagementTlsPort], nodes: [amqpPort, amqpsPort] },
+    workflows: [serverCertificate.caRollover, interNodeCertificate.caRollover],
     steps: {
       SecretsReady: {
         description:
@@ -115,7 +119,7 @@ export const rabbitmq = defineKind(
             },
             rotate: { target: 'password', restarts: 'dependents', keys: ['password'] },
           }),
-          ...serverCertificateSecrets<Spec>(),
+          ...serverCertificate.secrets,
           configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
           ...rabbitmqClusterSecrets,
         ],

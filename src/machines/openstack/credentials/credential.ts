@@ -3,23 +3,16 @@ import { Annotation } from '../../engine/annotations.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { dependencyNotReady } from '../../engine/status/dependencies.ts';
 import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/secret.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { isBlocked, jobResource, type BlockedResult } from '../../resources/job.ts';
 import type { ContainerOptions } from '../../resources/pod-spec.ts';
-import { isPodNodeDown } from '../../resources/daemon-set.ts';
-import { isPodTerminating, listComponentPods } from '../../resources/pods.ts';
 import { mayCredentialExist, observeRemovedCredentialSecret, credentialRemovalInputs } from './credential-removal.ts';
 
 /**
  * A credential that a service uses to authenticate to Keystone or RabbitMQ. A rotation causes no downtime, because the
- * old and the new credential are both valid until all Pods are replaced (ADR 25). It has four stages, in this order:
- *
- * - The Secret is regenerated.
- * - The `-grant` Job makes the new credential valid.
- * - The Pods are replaced in a rolling update.
- * - The `-revoke` Job deletes all other credentials of the service.
+ * old and the new credential are both valid until all Pods are replaced (ADR 25). `defineCredentialRotation` declares
+ * its stages.
  */
 export interface RotatableCredential<Spec> {
   /** The name suffix of the Secret. It is also the rotation target in the `openstack.k8s.io/rotate` annotation. */
@@ -59,16 +52,8 @@ export function credentialTimestamp<Spec>(scope: RenderContext<Spec>, id: string
   return time.replaceAll(/\.\d+|[^\dTZ]/g, '').slice(0, 16);
 }
 
-/**
- * Declares the Secret of a credential. Every new Pod uses the Secret's latest value. The operator therefore generates
- * or rotates the value only when the grant Job can activate it immediately.
- */
-export function credentialSecret<Spec>({
-  id,
-  keys,
-  isEnabled,
-  blocker,
-}: RotatableCredential<Spec>): ManagedResource<Spec> {
+/** Declares the Secret of a credential. */
+export function credentialSecret<Spec>({ id, keys, isEnabled }: RotatableCredential<Spec>): ManagedResource<Spec> {
   const generators = Object.fromEntries(keys.map((key) => [key, passwordGenerator(32)]));
   const secret = generatedSecret<Spec>({
     id,
@@ -76,75 +61,15 @@ export function credentialSecret<Spec>({
     isUnused: (spec) => !isEnabled(spec),
     rotate: { target: id },
   });
-  const observe = (scope: RenderContext<Spec>): Observation => {
-    const observation = secret.observe(scope);
-    if (!isEnabled(scope.cr.spec)) return { ...observation, ...observeRemovedCredentialSecret(scope, id) };
-    const { action, ...rest } = observation;
-    if (action?.verb !== 'generate' && action?.verb !== 'rotate') return observation;
-    const dependencies = ['database', 'cache', 'identity', 'messaging']
-      .filter(scope.hasDependency)
-      .map(scope.dependency);
-    const blockedBy = blocker?.(scope) ?? dependencies.map(dependencyNotReady).find((problem) => problem !== undefined);
-    if (blockedBy === undefined) return observation;
-    const { reason, message, involvedObject = rest.involvedObject } = blockedBy;
-    return { ...rest, health: 'blocked', reason, message, involvedObject };
-  };
+  const observe = (scope: RenderContext<Spec>): Observation => ({
+    ...secret.observe(scope),
+    ...(!isEnabled(scope.cr.spec) && observeRemovedCredentialSecret(scope, id)),
+  });
   return { ...secret, observe };
 }
 
-/**
- * Returns `resources`, preceded by one `-grant` Job per credential. Each Job makes its credential valid. The operator
- * waits for these Jobs before it creates or updates the workloads in `resources`.
- */
-export function withGrantJobs<Spec>(
-  credentials: readonly RotatableCredential<Spec>[],
-  resources: readonly ManagedResource<Spec>[],
-): ManagedResource<Spec>[] {
-  const grants = credentials.map((credential) => credentialJob(credential, 'grant'));
-  const findBlockingObject = (scope: RenderContext<Spec>) =>
-    grants.map((grant) => grant.observe(scope)).find(({ completed }) => !completed)?.involvedObject;
-  return [
-    ...grants,
-    ...resources.map((resource) => (isWorkload(resource) ? withPrerequisite(findBlockingObject, resource) : resource)),
-  ];
-}
-
-/**
- * Declares the `-revoke` Jobs, which delete the previous credentials after all Pods of `resources` have been replaced.
- */
-export function revokeJobs<Spec>(
-  credentials: readonly RotatableCredential<Spec>[],
-  resources: readonly ManagedResource<Spec>[],
-): ManagedResource<Spec>[] {
-  const workloads = resources.filter(isWorkload);
-  return credentials.map((credential) => {
-    const prerequisites = [credentialJob(credential, 'grant'), ...workloads];
-    const findBlockingObject = (scope: RenderContext<Spec>): Observation['involvedObject'] | undefined => {
-      const pending = prerequisites
-        .map((resource) => resource.observe(scope))
-        .find(({ health, action }) => health !== 'ready' || action !== undefined);
-      // Delay the revocation while old Pods are terminating, because they can still be finishing requests with the old
-      // credential. Ignore Pods on unreachable nodes, which never finish terminating.
-      const pods = workloads.flatMap(({ id }) => listComponentPods(scope, id));
-      const terminatingPod = pods.find((pod) => isPodTerminating(pod) && !isPodNodeDown(scope, pod));
-      return pending?.involvedObject ?? (terminatingPod && { kind: 'Pod', name: terminatingPod.metadata.name });
-    };
-    return withPrerequisite(findBlockingObject, credentialJob(credential, 'revoke'));
-  });
-}
-
-/**
- * Returns `resources` plus the Jobs that grant new credentials and revoke old ones. Use this function if one
- * provisioning step contains every workload that needs the credentials.
- */
-export function withCredentialRotation<Spec>(
-  credentials: readonly RotatableCredential<Spec>[],
-  resources: readonly ManagedResource<Spec>[],
-): ManagedResource<Spec>[] {
-  return [...withGrantJobs(credentials, resources), ...revokeJobs(credentials, resources)];
-}
-
-function credentialJob<Spec>(
+/** Declares the Job that makes the current credential valid (`grant`) or deletes all other credentials (`revoke`). */
+export function credentialJob<Spec>(
   { id, keys, isEnabled, issuer, blocker, issuerInputs, container }: RotatableCredential<Spec>,
   verb: CredentialVerb,
 ): ManagedResource<Spec> {
@@ -175,27 +100,4 @@ function credentialJob<Spec>(
           message: `The credential '${id}' is not needed, because the spec of ${scope.kind}/${scope.name} does not enable it`,
         },
   );
-}
-
-/** Delays the creation and updates of `resource` while `findBlockingObject` returns an object. */
-function withPrerequisite<Spec>(
-  findBlockingObject: (scope: RenderContext<Spec>) => Observation['involvedObject'] | undefined,
-  resource: ManagedResource<Spec>,
-): ManagedResource<Spec> {
-  return {
-    ...resource,
-    observe: (scope) => {
-      const observation = resource.observe(scope);
-      const { action, ...rest } = observation;
-      const blockingObject =
-        action?.verb === 'create' || action?.verb === 'apply' ? findBlockingObject(scope) : undefined;
-      if (blockingObject === undefined) return observation;
-      const message = `${resource.type.kind}/${resource.name(scope)} is waiting for ${blockingObject.kind}/${blockingObject.name}`;
-      return { ...rest, health: 'absent', reason: 'Waiting', message };
-    },
-  };
-}
-
-function isWorkload<Spec>({ type }: ManagedResource<Spec>): boolean {
-  return type === Builtin.Deployment || type === Builtin.StatefulSet || type === Builtin.DaemonSet;
 }

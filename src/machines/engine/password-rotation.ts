@@ -1,0 +1,175 @@
+import type { KubeObject } from '../../kube/object.ts';
+import { Annotation } from './annotations.ts';
+import type { ManagedResource, Observation } from './managed-resource.ts';
+import { cachedPerContext, type RenderContext } from './render-context.ts';
+import { dependencyNotReady } from './status/dependencies.ts';
+import { defineWorkflow, type Workflow } from './workflow.ts';
+
+/** The condition type that reports a requested rotation that has not started. */
+export const ROTATION_PENDING = 'RotationPending';
+
+/**
+ * A suffix for the `rotate` annotation's value. With it, the rotation starts even if the resource is not Ready. Users
+ * need it when the rotation itself repairs the resource.
+ */
+export const FORCE_ROTATION_SUFFIX = ':force';
+
+/**
+ * The interval at which a waiting rotation rechecks dependent resources. Polling is needed because their changes do not
+ * trigger a reconcile of this resource.
+ */
+const DEPENDENT_POLL_MS = 10_000;
+
+/** The entry of `Checkpoint.handledRequests` that holds the last request whose rollout has finished. */
+const ROLLED_OUT = 'rotationRolledOut';
+
+/** A requested rotation that has not started, or whose Pods are still restarting. */
+interface Rotation {
+  readonly isForced: boolean;
+  /** True once the Secret holds the new value. */
+  readonly isGenerated: boolean;
+  /** Set while a custom resource that uses the password is paused or not Ready. */
+  readonly blocker: { readonly reason: 'Paused' | 'RolloutBlocked'; readonly message: string } | undefined;
+  readonly requeueAt: number | undefined;
+}
+
+/** The rotation of the passwords whose old value stops working immediately. */
+export interface PasswordRotation<Spec> {
+  readonly workflow: Workflow<Spec, 'Idle' | 'Pending' | 'GeneratingPassword' | 'RestartingPods'>;
+  readonly observe: (scope: RenderContext<Spec>) => Rotation | undefined;
+}
+
+/**
+ * Defines the workflow that rotates the Secrets with `rotationRestarts`, or returns undefined if there are none. The
+ * old value stops working immediately, so every Pod that uses it must be replaceable (ADR 32).
+ */
+export function definePasswordRotation<Spec>(
+  resources: readonly ManagedResource<Spec>[],
+): PasswordRotation<Spec> | undefined {
+  const secrets = resources.filter(({ rotationRestarts }) => rotationRestarts !== undefined);
+  if (secrets.length === 0) return undefined;
+  const observe = cachedPerContext((scope: RenderContext<Spec>) => observeRotation(scope, secrets));
+  const when = (holds: (rotation: Rotation) => boolean) => (scope: RenderContext<Spec>) => {
+    const rotation = observe(scope);
+    return rotation !== undefined && holds(rotation);
+  };
+  const workflow = defineWorkflow({
+    name: 'PasswordRotation',
+    description: 'Replaces a password whose old value stops working immediately, and restarts the Pods that use it.',
+    activity: 'Progressing',
+    guards: {
+      'rotation forced': when(({ isForced }) => isForced),
+      'rotation requested': when(() => true),
+      'all Pods can restart': when(({ isGenerated, blocker }) => isGenerated || blocker === undefined),
+      'password replaced': when(({ isGenerated }) => isGenerated),
+    },
+    states: {
+      Idle: {
+        description: 'No password rotation is in progress.',
+        transitions: [
+          { guard: 'rotation forced', target: 'GeneratingPassword' },
+          { guard: 'rotation requested', target: 'Pending' },
+        ],
+      },
+      Pending: {
+        description: 'The old password stays in use until all custom resources that use it are Ready and not paused.',
+        transitions: [{ guard: 'all Pods can restart', target: 'GeneratingPassword' }],
+      },
+      GeneratingPassword: {
+        description: 'The operator writes a new password to the Secret.',
+        transitions: [{ guard: 'password replaced', target: 'RestartingPods' }],
+      },
+      RestartingPods: { description: 'The operator applies the new password and restarts the Pods that use it.' },
+    },
+  });
+  return { workflow, observe };
+}
+
+/**
+ * Applies the state of the `PasswordRotation` workflow to the observation of a Secret. A requested rotation runs only
+ * in the state `GeneratingPassword`. Until then, the `RotationPending` condition reports the cause of the delay.
+ */
+export function gatePasswordRotation(
+  passwordRotation: PasswordRotation<unknown> | undefined,
+  scope: RenderContext<unknown>,
+  managed: ManagedResource<unknown>,
+  observation: Observation,
+): Observation {
+  const request = findRequest(scope, managed);
+  if (passwordRotation === undefined || request === undefined) return observation;
+  const state = scope.workflowState(passwordRotation.workflow);
+  if (state === 'GeneratingPassword') return observation;
+  const { action: _, ...withoutAction } = observation;
+  const gated = isRequestedRotation(observation) ? withoutAction : observation;
+  const { blocker, requeueAt } = passwordRotation.observe(scope) ?? {};
+  if (state !== 'Idle') {
+    const condition = state === 'Pending' ? blocker && pendingCondition(request, blocker) : undefined;
+    return { ...gated, ...(condition && { condition }), ...(requeueAt !== undefined && { requeueAt }) };
+  }
+  if (!isGeneratedFor(scope, managed, request)) return gated;
+  // Record the end of the rollout, so that a later failure is not attributed to this rotation.
+  const handledRequests = { ...gated.checkpointPatch?.handledRequests, [ROLLED_OUT]: request };
+  return { ...gated, checkpointPatch: { ...gated.checkpointPatch, handledRequests } };
+}
+
+/** Returns the value of the `rotate` annotation if it names this Secret, and the rotation restarts Pods. */
+function findRequest<Spec>({ cr }: RenderContext<Spec>, secret: ManagedResource<Spec>): string | undefined {
+  const request = cr.metadata.annotations?.[Annotation.rotate];
+  if (request === undefined || secret.rotationRestarts === undefined) return undefined;
+  return [secret.rotationTargets].flat().includes(request.split('=')[0]) ? request : undefined;
+}
+
+function isRequestedRotation({ action }: Observation): boolean {
+  return action?.verb === 'rotate' && action.nonce !== undefined;
+}
+
+function isGeneratedFor<Spec>(scope: RenderContext<Spec>, secret: ManagedResource<Spec>, request: string): boolean {
+  const live = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.name(scope) });
+  return live?.metadata.annotations?.[Annotation.rotatedFor] === request;
+}
+
+function observeRotation<Spec>(
+  scope: RenderContext<Spec>,
+  secrets: readonly ManagedResource<Spec>[],
+): Rotation | undefined {
+  const secret = secrets.find((candidate) => findRequest(scope, candidate) !== undefined);
+  const request = secret && findRequest(scope, secret);
+  if (secret === undefined || request === undefined) return undefined;
+  const isGenerated = isGeneratedFor(scope, secret, request);
+  const isInProgress = isGenerated
+    ? scope.checkpoint.handledRequests[ROLLED_OUT] !== request
+    : isRequestedRotation(secret.observe(scope));
+  if (!isInProgress) return undefined;
+  const dependents = secret.rotationRestarts === 'dependents' ? scope.dependents() : [];
+  const blocker = findBlocker(scope, dependents);
+  if (isGenerated && blocker === undefined) return undefined;
+  const requeueAt = dependents.length === 0 ? undefined : scope.now + DEPENDENT_POLL_MS;
+  return { isForced: request.endsWith(FORCE_ROTATION_SUFFIX), isGenerated, blocker, requeueAt };
+}
+
+function findBlocker<Spec>(scope: RenderContext<Spec>, dependents: readonly KubeObject[]): Rotation['blocker'] {
+  const paused = [scope.cr, ...dependents].find(({ metadata }) => metadata.annotations?.[Annotation.paused] === 'true');
+  if (paused !== undefined) return { reason: 'Paused', message: `${paused.kind}/${paused.metadata.name} is paused` };
+  const unhealthy =
+    scope.findUnhealthyStep() ??
+    dependents
+      .map((object) => dependencyNotReady({ kind: object.kind, name: object.metadata.name, object }))
+      .find((status) => status !== undefined);
+  return unhealthy && { reason: 'RolloutBlocked', message: unhealthy.message };
+}
+
+function pendingCondition(
+  request: string,
+  { reason, message }: NonNullable<Rotation['blocker']>,
+): Observation['condition'] {
+  const startCondition =
+    reason === 'Paused'
+      ? 'The rotation starts when you resume the paused custom resource with kubectl openstack resume'
+      : 'The rotation starts when all custom resources that use the credential are Ready';
+  return {
+    type: ROTATION_PENDING,
+    status: 'True',
+    reason,
+    message: `The rotation of ${request.split('=')[0]} is postponed until the operator can restart all Pods that use this credential. ${startCondition}. Blocked by: ${message}`,
+  };
+}

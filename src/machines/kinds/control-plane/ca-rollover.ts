@@ -1,0 +1,98 @@
+import type { KubeObject } from '../../../kube/object.ts';
+import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
+import { mergePemBundles, subtractPemBundle } from '../../tls/ca-bundle.ts';
+import {
+  getCertificateStatus,
+  getTlsSpec,
+  isReadyAtCurrentGeneration,
+  isRollingOut,
+  type ControlPlaneTlsSpec,
+  type LiveApis,
+  type TlsChange,
+  type TrustBundles,
+} from './service-tls.ts';
+
+type Scope = RenderContext<ControlPlaneTlsSpec>;
+
+/** The replacement of the CA that signs the API certificates. */
+export interface ApiCARollover {
+  readonly workflow: Workflow<ControlPlaneTlsSpec>;
+  /** Returns the CA bundles that the spec of a service must have in the current state. */
+  readonly trustOf: (scope: Scope, id: string) => TrustBundles;
+  /** Returns the change that the current state rolls out, if the specs of the services do not show it. */
+  readonly change: (scope: Scope) => TlsChange | undefined;
+}
+
+/**
+ * Defines the workflow that replaces the CA of the APIs (ADR 24). All services trust the new CA before it signs a
+ * certificate, and they trust the old CA while any API uses it. A service trusts the CAs in both `caBundle` and
+ * `nextCABundle`, but serves a new certificate only if its CA is in `caBundle`.
+ */
+export function defineApiCARollover(getApis: (scope: Scope) => LiveApis): ApiCARollover {
+  const observe = cachedPerContext((scope: Scope) => observeCAs(Object.values(getApis(scope))));
+  const workflow = defineWorkflow({
+    name: 'CARollover',
+    description: 'Replaces the CA of the API certificates without interrupting requests.',
+    activity: 'Progressing',
+    guards: {
+      'CA replaced': (scope: Scope) => observe(scope).isReplaced,
+      'all services trust new CA': (scope: Scope) => observe(scope).isNewCATrusted,
+      'no API uses old CA': (scope: Scope) => observe(scope).isOldCAUnused,
+    },
+    states: {
+      Idle: {
+        description: 'No CA rollover is in progress.',
+        transitions: [{ guard: 'CA replaced', target: 'DistributingCA' }],
+      },
+      DistributingCA: {
+        description: 'The services restart to trust the new CA. The APIs keep their old certificates.',
+        transitions: [{ guard: 'all services trust new CA', target: 'ReplacingCertificates' }],
+      },
+      ReplacingCertificates: {
+        description: 'The APIs restart to serve certificates that the new CA signed.',
+        transitions: [{ guard: 'no API uses old CA', target: 'RemovingOldCA' }],
+      },
+      RemovingOldCA: { description: 'The services restart to stop trusting the old CA.' },
+    },
+  });
+  return {
+    workflow,
+    change: (scope) => (scope.workflowState(workflow) === 'RemovingOldCA' ? 'remove-ca' : undefined),
+    trustOf: (scope, id) => {
+      const state = scope.workflowState(workflow);
+      const { activeCAs, newCAs } = observe(scope);
+      const caBundle = mergePemBundles(
+        activeCAs,
+        // Without a certificate status, the CAs in use are unknown, so none can be removed.
+        state === 'RemovingOldCA' && activeCAs !== '' ? undefined : getTlsSpec(getApis(scope)[id]).tls?.caBundle,
+        state === 'ReplacingCertificates' ? newCAs : undefined,
+      );
+      const nextCABundle = state === 'DistributingCA' ? subtractPemBundle(newCAs, caBundle) : '';
+      return { ...(caBundle !== '' && { caBundle }), ...(nextCABundle !== '' && { nextCABundle }) };
+    },
+  };
+}
+
+/** Compares the CAs that the APIs use, or are about to use, with the CAs that the services trust. */
+function observeCAs(apis: readonly KubeObject[]) {
+  const certificates = apis.map(getCertificateStatus);
+  const activeCAs = mergePemBundles(...new Set(certificates.map((certificate) => certificate?.caBundle)));
+  const newCAs = mergePemBundles(...certificates.map((certificate) => certificate?.nextCABundle));
+  const bundles = apis.map((api) => getTlsSpec(api).tls ?? { caBundle: undefined, nextCABundle: undefined });
+  const contains = (bundle: string | undefined, cas: string | undefined): boolean =>
+    cas === undefined || cas === bundle || subtractPemBundle(cas, bundle) === '';
+  const isOldCAListed = activeCAs !== '' && bundles.some(({ caBundle }) => !contains(activeCAs, caBundle));
+  const areReady = apis.every(isReadyAtCurrentGeneration);
+  return {
+    activeCAs,
+    newCAs,
+    isReplaced: newCAs !== '' || isOldCAListed || isRollingOut(apis, 'remove-ca'),
+    // A new CA enters `caBundle` only after all services have rolled it out as `nextCABundle`.
+    isNewCATrusted: bundles.every(
+      ({ caBundle, nextCABundle }) =>
+        contains(caBundle, newCAs) || (areReady && contains(mergePemBundles(caBundle, nextCABundle), newCAs)),
+    ),
+    isOldCAUnused: newCAs === '' && (areReady || !isOldCAListed),
+  };
+}

@@ -1,0 +1,113 @@
+import { z } from 'zod';
+import type { KubeObject } from '../../../kube/object.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import { CertificateSecretID } from '../../engine/certificates.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
+import type { CertificateStatus } from '../../tls/api-certificate.ts';
+import { selfSignedCASecret } from '../../tls/ca.ts';
+import { certificateOptionsField } from '../../tls/certificate-options.ts';
+import { caSecretNameField, issuerRefField, type tlsModes, type TlsSpec } from '../../tls/tls-spec.ts';
+import type { PublicEndpointsSpec } from './public-endpoints-spec.ts';
+
+/** Schema of the control plane's `spec.tls`, which applies to all APIs. */
+export const controlPlaneTlsField = z
+  .strictObject({
+    enabled: z.boolean().default(false).describe('Whether the OpenStack APIs serve TLS. Defaults to false.'),
+    issuerRef: issuerRefField,
+    caSecretName: caSecretNameField,
+    certificate: certificateOptionsField,
+  })
+  .prefault({})
+  .describe(
+    'TLS configuration of all OpenStack APIs. The operator generates a CA unless issuerRef or caSecretName is set. You can change these settings on a running control plane.',
+  );
+
+/** The control plane spec fields that TLS depends on. */
+export interface ControlPlaneTlsSpec {
+  readonly tls: z.output<typeof controlPlaneTlsField>;
+  readonly endpoints?: { readonly public?: PublicEndpointsSpec | undefined } | undefined;
+}
+
+/** The generated CA that signs the API certificates if the spec names neither an issuer nor a CA Secret. */
+export const controlPlaneCASecret: ManagedResource<ControlPlaneTlsSpec> = selfSignedCASecret<ControlPlaneTlsSpec>(
+  CertificateSecretID.authority,
+  'ECDSA-P256',
+  ({ tls }) => !tls.enabled || issuerSpecOf(tls) !== undefined,
+);
+
+/** The TLS mode of an API. Undefined means plain HTTP. */
+export type TlsMode = (typeof tlsModes)[number] | undefined;
+
+/** The CA bundles in the spec of a service. */
+export type TrustBundles = Pick<NonNullable<TlsSpec['tls']>, 'caBundle' | 'nextCABundle'>;
+
+/**
+ * The existing custom resources of the services, keyed by component ID. Each service comes before the services that it
+ * calls.
+ */
+export type LiveApis = Readonly<Record<string, KubeObject>>;
+
+/** A value in the annotation `openstack.k8s.io/tls-change`. */
+export type TlsChange = 'enable' | 'disable' | 'cancel' | 'remove-ca';
+
+/**
+ * Returns the `tls` field for the spec of one service. The `TLSMigration` workflow provides `mode`, and the
+ * `CARollover` workflow provides `trust`.
+ */
+export function buildServiceTlsSpec(
+  scope: RenderContext<ControlPlaneTlsSpec>,
+  live: KubeObject | undefined,
+  mode: TlsMode,
+  trust: TrustBundles,
+): TlsSpec {
+  const { tls } = scope.cr.spec;
+  if (mode === undefined) return {};
+  const currentTls = getTlsSpec(live).tls;
+  // While TLS is being disabled, keep the current issuer, even if the control plane spec no longer names it.
+  const issuerSpec = issuerSpecOf(tls) ?? (tls.enabled ? undefined : issuerSpecOf(currentTls ?? {}));
+  const certificate = tls.enabled ? tls.certificate : currentTls?.certificate;
+  const options = certificate === undefined ? {} : { certificate };
+  return {
+    tls: {
+      mode,
+      ...(issuerSpec ?? { caSecretName: managedResourceName(scope, controlPlaneCASecret.id) }),
+      ...options,
+      ...trust,
+    },
+  };
+}
+
+type IssuerSpec = Pick<ControlPlaneTlsSpec['tls'], 'issuerRef' | 'caSecretName'>;
+
+function issuerSpecOf({ issuerRef: issuer, caSecretName: secret }: IssuerSpec): IssuerSpec | undefined {
+  const secretSpec = secret === undefined ? undefined : { caSecretName: secret };
+  return issuer === undefined ? secretSpec : { issuerRef: issuer, ...secretSpec };
+}
+
+/** Returns true if the APIs are still rolling out the last spec of this change. */
+export function isRollingOut(apis: readonly KubeObject[], change: TlsChange): boolean {
+  return (
+    apis.some(({ metadata }) => metadata.annotations?.[Annotation.tlsChange]?.split(',').includes(change)) &&
+    !apis.every(isReadyAtCurrentGeneration)
+  );
+}
+
+/** Returns the spec of a service's custom resource, typed for access to its `tls` field. */
+export function getTlsSpec(api: KubeObject | undefined): TlsSpec {
+  return api?.['spec'] ?? {};
+}
+
+/** Returns `status.certificate` of a service's custom resource. */
+export function getCertificateStatus(
+  api: StoredResource<unknown, CertificateStatus> | undefined,
+): CertificateStatus['certificate'] {
+  return api?.status?.certificate;
+}
+
+export function isReadyAtCurrentGeneration(api: StoredResource): boolean {
+  const { observedGeneration, conditions = [] } = api.status ?? {};
+  const isReady = conditions.some((condition) => condition.type === 'Ready' && condition.status === 'True');
+  return isReady && observedGeneration === api.metadata.generation;
+}

@@ -1,0 +1,192 @@
+import { Builtin } from '../../../kube/object.ts';
+import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { dependencyNotReady } from '../../engine/status/dependencies.ts';
+import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
+import { isPodNodeDown } from '../../resources/daemon-set.ts';
+import { isPodTerminating, listComponentPods } from '../../resources/pods.ts';
+import { credentialJob, credentialSecret, type RotatableCredential } from './credential.ts';
+
+/** The workflow that creates, rotates and removes the credentials of a service, and the objects that it controls. */
+export interface CredentialRotation<Spec> {
+  /** Empty if the service has no rotatable credentials. */
+  readonly workflows: readonly Workflow<Spec>[];
+  readonly secrets: readonly ManagedResource<Spec>[];
+  /**
+   * Returns `resources`, preceded by one `-grant` Job per credential. The workloads in `resources` are not created or
+   * updated until these Jobs have succeeded.
+   */
+  readonly withGrantJobs: (resources: readonly ManagedResource<Spec>[]) => readonly ManagedResource<Spec>[];
+  /** The `-revoke` Jobs. Declare them in the last provisioning step that has a workload with the credentials. */
+  readonly revokeJobs: readonly ManagedResource<Spec>[];
+}
+
+type ObjectName = Observation['involvedObject'];
+
+/**
+ * Defines the `CredentialRotation` workflow. It makes a new credential valid before any Pod uses it, and revokes the
+ * old one only after every reachable Pod has been replaced (ADR 25).
+ *
+ * @param users The managed resources whose Pods use the credentials. Resources other than workloads are ignored.
+ */
+export function defineCredentialRotation<Spec>(
+  credentials: readonly RotatableCredential<Spec>[],
+  users: readonly ManagedResource<Spec>[],
+): CredentialRotation<Spec> {
+  if (credentials.length === 0)
+    return { workflows: [], secrets: [], withGrantJobs: (resources) => resources, revokeJobs: [] };
+  const secrets = credentials.map((credential) => observedOnce(credentialSecret(credential)));
+  const grants = credentials.map((credential) => observedOnce(credentialJob(credential, 'grant')));
+  const revokes = credentials.map((credential) => observedOnce(credentialJob(credential, 'revoke')));
+  const workloads = users.filter(isWorkload);
+  const findIncomplete = (scope: RenderContext<Spec>, resources: readonly ManagedResource<Spec>[]) =>
+    resources.map((resource) => resource.observe(scope)).find(({ completed }) => !completed)?.involvedObject;
+
+  const observe = cachedPerContext((scope: RenderContext<Spec>) => {
+    const requested = credentials.filter((_, index) => writesSecret(secrets[index]?.observe(scope)));
+    const [pendingGrant, pendingRevoke] = [findIncomplete(scope, grants), findIncomplete(scope, revokes)];
+    const blocker = findBlocker(scope, requested);
+    // A blocked request does not interrupt the grant of the current credential, because the workloads must keep waiting
+    // for that grant. If a Secret is missing, there is no current credential.
+    const isDeferred =
+      blocker !== undefined && pendingGrant !== undefined && findIncomplete(scope, secrets) === undefined;
+    const isRequested = requested.length > 0 && !isDeferred;
+    const isRollingOut = pendingGrant === undefined && pendingRevoke !== undefined;
+    const outdated = isRollingOut ? findOutdated(scope, grants, workloads) : undefined;
+    return { isRequested, blocker, pendingGrant, pendingRevoke, outdated };
+  });
+  const when = (holds: (facts: ReturnType<typeof observe>) => boolean) => (scope: RenderContext<Spec>) =>
+    holds(observe(scope));
+
+  const workflow = defineWorkflow({
+    name: 'CredentialRotation',
+    description:
+      'Creates, rotates and removes the dedicated credentials of the service. The old credential stays valid until all Pods have the new one.',
+    activity: 'Progressing',
+    guards: {
+      'credential outdated': when(
+        ({ isRequested, pendingGrant, pendingRevoke }) => isRequested || (pendingGrant ?? pendingRevoke) !== undefined,
+      ),
+      'dependencies Ready': when(({ isRequested, blocker }) => !isRequested || blocker === undefined),
+      'credential generated': when(({ isRequested }) => !isRequested),
+      'grant Job succeeded': when(({ pendingGrant }) => pendingGrant === undefined),
+      'all reachable Pods replaced': when(({ outdated }) => outdated === undefined),
+    },
+    states: {
+      Idle: {
+        description: 'No credential rotation is in progress.',
+        transitions: [{ guard: 'credential outdated', target: 'Pending' }],
+      },
+      Pending: {
+        description: 'The Secret stays unchanged until MariaDB, Memcached, RabbitMQ and Keystone are Ready.',
+        transitions: [{ guard: 'dependencies Ready', target: 'GeneratingCredential' }],
+      },
+      GeneratingCredential: {
+        description: 'The operator writes a new credential to the Secret.',
+        transitions: [{ guard: 'credential generated', target: 'Granting' }],
+      },
+      Granting: {
+        description: 'The grant Job makes the new credential valid. No workload is updated yet.',
+        transitions: [{ guard: 'grant Job succeeded', target: 'ReplacingPods' }],
+      },
+      ReplacingPods: {
+        description: 'The Pods restart with the new credential. The old credential is still valid.',
+        transitions: [{ guard: 'all reachable Pods replaced', target: 'Revoking' }],
+      },
+      Revoking: { description: 'The revoke Job deletes the old credential.' },
+    },
+  });
+
+  // Every new Pod uses the latest value of the Secret, so the value changes only when the grant Job can activate it.
+  const gateSecret = (secret: ManagedResource<Spec>): ManagedResource<Spec> => ({
+    ...secret,
+    observe: (scope) => {
+      const observation = secret.observe(scope);
+      if (!writesSecret(observation) || scope.workflowState(workflow) === 'GeneratingCredential') return observation;
+      const { action: _, ...rest } = observation;
+      const { reason, message, involvedObject = rest.involvedObject } = observe(scope).blocker ?? rest;
+      return { ...rest, health: 'blocked', reason, message, involvedObject };
+    },
+  });
+  const gateWorkload = (workload: ManagedResource<Spec>) =>
+    withHold(
+      workload,
+      (scope) => scope.workflowState(workflow) === 'Granting',
+      (scope) => observe(scope).pendingGrant,
+    );
+  const gateRevokeJob = (job: ManagedResource<Spec>) =>
+    withHold(
+      job,
+      (scope) => scope.workflowState(workflow) !== 'Revoking',
+      (scope) => observe(scope).pendingGrant ?? observe(scope).outdated,
+    );
+  return {
+    workflows: [workflow],
+    secrets: secrets.map(gateSecret),
+    withGrantJobs: (resources) => [
+      ...grants,
+      ...resources.map((each) => (isWorkload(each) ? gateWorkload(each) : each)),
+    ],
+    revokeJobs: revokes.map(gateRevokeJob),
+  };
+}
+
+/** Lets the guards and the provisioning step share one observation of a resource. */
+function observedOnce<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
+  return { ...resource, observe: cachedPerContext(resource.observe) };
+}
+
+function writesSecret(observation: Observation | undefined): boolean {
+  return observation?.action?.verb === 'generate' || observation?.action?.verb === 'rotate';
+}
+
+/** Returns why new values of the `requested` credentials could not be granted now, or undefined if they could. */
+function findBlocker<Spec>(scope: RenderContext<Spec>, requested: readonly RotatableCredential<Spec>[]) {
+  if (requested.length === 0) return undefined;
+  const dependencies = ['database', 'cache', 'identity', 'messaging'].filter(scope.hasDependency).map(scope.dependency);
+  return [...requested.map(({ blocker }) => blocker?.(scope)), ...dependencies.map(dependencyNotReady)].find(
+    (problem) => problem !== undefined,
+  );
+}
+
+/** Returns an object that can still need the old credential, or undefined if that credential can be revoked. */
+function findOutdated<Spec>(
+  scope: RenderContext<Spec>,
+  grants: readonly ManagedResource<Spec>[],
+  workloads: readonly ManagedResource<Spec>[],
+): ObjectName | undefined {
+  for (const resource of [...grants, ...workloads]) {
+    const { health, action, involvedObject } = resource.observe(scope);
+    if (health !== 'ready' || action !== undefined) return involvedObject;
+  }
+  // Terminating Pods can still be finishing requests with the old credential. Ignore Pods on unreachable nodes, which
+  // never finish terminating.
+  const pods = workloads.flatMap(({ id }) => listComponentPods(scope, id));
+  const terminatingPod = pods.find((pod) => isPodTerminating(pod) && !isPodNodeDown(scope, pod));
+  return terminatingPod && { kind: 'Pod', name: terminatingPod.metadata.name };
+}
+
+/** Delays the creation and updates of `resource` while `isHeld` returns true. `getCause` names the cause in the status. */
+function withHold<Spec>(
+  resource: ManagedResource<Spec>,
+  isHeld: (scope: RenderContext<Spec>) => boolean,
+  getCause: (scope: RenderContext<Spec>) => ObjectName | undefined,
+): ManagedResource<Spec> {
+  return {
+    ...resource,
+    observe: (scope) => {
+      const observation = resource.observe(scope);
+      const verb = observation.action?.verb;
+      if ((verb !== 'create' && verb !== 'apply') || !isHeld(scope)) return observation;
+      const { action: _, ...rest } = observation;
+      const cause = getCause(scope);
+      const awaited = cause === undefined ? 'a new credential' : `${cause.kind}/${cause.name}`;
+      const message = `${resource.type.kind}/${resource.name(scope)} is waiting for ${awaited}`;
+      return { ...rest, health: 'absent', reason: 'Waiting', message };
+    },
+  };
+}
+
+function isWorkload<Spec>({ type }: ManagedResource<Spec>): boolean {
+  return type === Builtin.Deployment || type === Builtin.StatefulSet || type === Builtin.DaemonSet;
+}

@@ -1,0 +1,157 @@
+import type { KubeObject } from '../../kube/object.ts';
+import { shortKeyID } from '../engine/certificates.ts';
+import type { CheckpointPatch } from '../engine/checkpoint.ts';
+import { cachedPerContext, managedResourceName, type CachedPod, type RenderContext } from '../engine/render-context.ts';
+import { defineWorkflow, type Workflow } from '../engine/workflow.ts';
+import { certificatesOfPod } from '../resources/pod-certificates.ts';
+import { isNodeUnreachable } from '../resources/pods.ts';
+import { getCachedSecret } from './candidate-certificate.ts';
+import { earliestExpiryTime } from './lifetime.ts';
+
+export type CARolloverState = 'Idle' | 'DistributingCA' | 'ReplacingCertificate' | 'RemovingOldCA';
+
+/** The replacement of the dedicated CA of one certificate. */
+export interface CARollover<Spec> {
+  readonly workflow: Workflow<Spec, CARolloverState>;
+  /** Returns a message that names the Pod for which the current state waits, or undefined if there is no such Pod. */
+  readonly describeWait: (scope: RenderContext<Spec>) => string | undefined;
+  /** Records the old CAs until no Pod trusts them. No Secret lists them in the last state. */
+  readonly checkpointPatch: (scope: RenderContext<Spec>) => CheckpointPatch;
+}
+
+interface CARolloverOptions<Spec> {
+  /** The name suffix of the certificate's Secret. The CA's Secret has the suffix `<id>-ca`. */
+  readonly id: string;
+  readonly isUnused?: (spec: Spec) => boolean;
+  /** Distinguishes the workflow and its guards from those of the kind's main CA, as in `ClusterCARollover`. */
+  readonly qualifier?: 'Cluster' | 'Console';
+}
+
+/** A rollover in progress. */
+interface Rollover {
+  /** The short key IDs of the old CAs. */
+  readonly oldCAIDs: readonly string[];
+  readonly isNewCATrusted: boolean;
+  readonly isOldCAUnused: boolean;
+  /** The Pod that delays the rollover, and the reason as a clause. */
+  readonly blocker?: { readonly pod: KubeObject; readonly cause: string } | undefined;
+}
+
+/**
+ * Defines the workflow that replaces a dedicated CA, so that the Pods trust each other at all times (ADR 31). Its state
+ * is derived from the CA's Secret, the certificate's Secret and the Pods.
+ */
+export function defineCARollover<Spec>({ id, isUnused, qualifier }: CARolloverOptions<Spec>): CARollover<Spec> {
+  const ca = qualifier === undefined ? 'CA' : `${qualifier.toLowerCase()} CA`;
+  const [replaced, trusted, unused] = [`${ca} replaced`, `all Pods trust new ${ca}`, `no Pod uses old ${ca}`];
+  const observe = cachedPerContext((scope: RenderContext<Spec>) =>
+    isUnused?.(scope.cr.spec) === true ? undefined : observeRollover(scope, id),
+  );
+  const describeWait = (scope: RenderContext<Spec>): string | undefined => {
+    const { pod, cause } = observe(scope)?.blocker ?? {};
+    return (
+      pod &&
+      `Secret/${managedResourceName(scope, id)}: the switch to a new CA is waiting for Pod/${pod.metadata.name} to be replaced, because ${cause}`
+    );
+  };
+  const progress = (step: number) => (scope: RenderContext<Spec>) => ({ step, total: 3, message: describeWait(scope) });
+  const workflow = defineWorkflow<Spec, CARolloverState, string>({
+    name: `${qualifier ?? ''}CARollover`,
+    description: `Replaces the CA in the Secret <name>-${id}-ca without interrupting TLS connections.`,
+    activity: 'Progressing',
+    guards: {
+      [replaced]: (scope) => observe(scope) !== undefined,
+      [trusted]: (scope) => observe(scope)?.isNewCATrusted === true,
+      [unused]: (scope) => observe(scope)?.isOldCAUnused === true,
+    },
+    states: {
+      Idle: {
+        description: 'No CA rollover is in progress.',
+        transitions: [{ guard: replaced, target: 'DistributingCA' }],
+      },
+      DistributingCA: {
+        description: 'The operator adds the new CA to the trust bundle, and the Pods restart to load it.',
+        progress: progress(1),
+        transitions: [{ guard: trusted, target: 'ReplacingCertificate' }],
+      },
+      ReplacingCertificate: {
+        description: 'The new CA signs a new certificate, and the Pods restart to load it.',
+        progress: progress(2),
+        transitions: [{ guard: unused, target: 'RemovingOldCA' }],
+      },
+      RemovingOldCA: {
+        description: 'The operator removes the old CA from the trust bundle, and the Pods restart to load the bundle.',
+        progress: progress(3),
+      },
+    },
+  });
+  return {
+    workflow,
+    describeWait,
+    checkpointPatch: (scope) => ({ jobOutputs: { [oldCAKey(id)]: observe(scope)?.oldCAIDs.join(' ') || undefined } }),
+  };
+}
+
+const oldCAKey = (id: string): string => `${id}-old-ca`;
+
+function observeRollover<Spec>(scope: RenderContext<Spec>, id: string): Rollover | undefined {
+  const read = (suffix: string) => getCachedSecret(scope, managedResourceName(scope, suffix))?.certificates;
+  const [current] = read(`${id}-ca`)?.chain ?? [];
+  const { chain: [, issuer] = [], caCertificates: bundle = [] } = read(id) ?? {};
+  if (current === undefined || issuer === undefined) return undefined;
+  const newID = shortKeyID(current.subjectKeyID);
+  const isInBundle = bundle.some(({ pem }) => pem === current.pem);
+  const blockedBy = (cause: string, matches: Parameters<typeof findPod>[1]): Rollover['blocker'] => {
+    const pod = findPod(scope, matches);
+    return pod && { pod, cause };
+  };
+  const oldCAIDs = bundle
+    .filter((other) => other.pem !== current.pem && scope.now < earliestExpiryTime([other]))
+    .map(({ subjectKeyID }) => shortKeyID(subjectKeyID));
+
+  if (!isInBundle) return { oldCAIDs, isNewCATrusted: false, isOldCAUnused: false };
+  if (issuer.pem !== current.pem) {
+    const issuerID = shortKeyID(issuer.subjectKeyID);
+    const blocker = blockedBy(
+      'the Pod does not trust the new CA',
+      ({ caKeyIDs }) => caKeyIDs.includes(issuerID) && !caKeyIDs.includes(newID),
+    );
+    return { oldCAIDs, isNewCATrusted: blocker === undefined, isOldCAUnused: false, blocker };
+  }
+  if (bundle.length > 1) {
+    const blocker = blockedBy('the Pod still uses a certificate signed by the previous CA', ({ leaves }) =>
+      leaves.some(({ issuerID }) => oldCAIDs.includes(issuerID)),
+    );
+    return { oldCAIDs, isNewCATrusted: true, isOldCAUnused: blocker === undefined, blocker };
+  }
+  const removedIDs = scope.checkpoint.jobOutputs[oldCAKey(id)]?.split(' ').filter((keyID) => keyID !== newID);
+  if (removedIDs === undefined) return undefined;
+  const blocker = blockedBy('the Pod still trusts the previous CA', ({ caKeyIDs }) =>
+    caKeyIDs.some((keyID) => removedIDs.includes(keyID)),
+  );
+  return blocker && { oldCAIDs: removedIDs, isNewCATrusted: true, isOldCAUnused: true, blocker };
+}
+
+/** If a Pod still exists this long after its grace period, the operator assumes that its kubelet is down. */
+const terminationMarginMs = 60_000;
+
+/**
+ * Returns any Pod in the namespace whose certificates satisfy `matches`. The Pod may belong to another custom resource.
+ * The search skips exited Pods, Pods stuck terminating and Pods on unreachable nodes, so that they cannot block a CA
+ * rollover.
+ */
+function findPod<Spec>(
+  { lookup, now }: RenderContext<Spec>,
+  matches: (certificates: ReturnType<typeof certificatesOfPod>) => boolean,
+): KubeObject | undefined {
+  const hasExited = ({ status }: CachedPod): boolean => ['Succeeded', 'Failed'].includes(status?.phase ?? '');
+  const isStuckTerminating = ({ metadata }: KubeObject): boolean =>
+    Date.parse(metadata.deletionTimestamp ?? '') + terminationMarginMs < now;
+  return lookup
+    .namespacePods()
+    .filter(
+      (pod) =>
+        !hasExited(pod) && !isNodeUnreachable(pod) && !isStuckTerminating(pod) && matches(certificatesOfPod(pod)),
+    )
+    .toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name))[0];
+}
