@@ -44,10 +44,10 @@ const readSecretKey = (secret: string, key: string): string =>
 
 /**
  * Waits until all APIs are Ready in the TLS mode `targetMode`. Returns the modes that all APIs shared along the way, in
- * order.
+ * order. The list starts with `initialMode`, because the operator may have left that mode before the first check.
  */
-async function waitForMode(targetMode: string): Promise<string[]> {
-  const seen: string[] = [];
+async function waitForMode(targetMode: string, initialMode = 'none'): Promise<string[]> {
+  const seen = [initialMode];
   const hasConverged = (): boolean => {
     const modes = [...new Set(apis.map(modeOf))];
     if (modes.length === 1 && modes[0] !== seen.at(-1)) seen.push(modes[0] ?? '');
@@ -76,9 +76,9 @@ it('a new control plane with TLS serves only HTTPS, with certificates that all s
 it('a running control plane enables and disables TLS one mode at a time', async () => {
   await startReady({});
   await cloud.apply('OpenStackControlPlane', 'c', { ...minimalSpec, tls: { enabled: true } });
-  expect(await waitForMode('Required')).toEqual(['Optional', 'Preferred', 'Required']);
+  expect(await waitForMode('Required')).toEqual(['none', 'Optional', 'Preferred', 'Required']);
   await cloud.apply('OpenStackControlPlane', 'c', { ...minimalSpec, tls: { enabled: false } });
-  expect(await waitForMode('none')).toEqual(['Preferred', 'Optional', 'none']);
+  expect(await waitForMode('none', 'Required')).toEqual(['Required', 'Preferred', 'Optional', 'none']);
   expect(endpointOf('Nova')).toBe('http://c-nova-api.default.svc:8774/v2.1');
 });
 
