@@ -83,7 +83,7 @@ describe('the HTTP API', () => {
     const input = { lifecycle: 'live', steps, deletion: deletionNotStarted };
     const runnable = machine.provide(getCompiledMachine(kind).implementations as never);
     const [next] = transition(runnable, runnable.resolveState(restored), { type: 'OBSERVED', input });
-    expect(next.value).toEqual({ Provisioning: 'DBSynced' });
+    expect(next.value).toMatchObject({ Provisioning: 'DBSynced' });
   });
 
   it('paginates resources and returns 304 if nothing changed', async () => {

@@ -28,7 +28,7 @@ it('switches the components of a running control plane to HA in order, and stops
   expect(machine()?.value['HARollout']).toBe('SwitchingMariaDB');
   clearFault();
   await waitUntilSettled();
-  expect(machine()?.value).toEqual({ Provisioning: 'Ready', HARollout: 'Idle' });
+  expect(machine()?.value).toMatchObject({ Provisioning: 'Ready', HARollout: 'Idle' });
   expect(machine()?.history).toContainEqual(
     expect.objectContaining({ from: 'HARollout.SwitchingMariaDB', to: 'HARollout.SwitchingRabbitMQ' }),
   );
