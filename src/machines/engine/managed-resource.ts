@@ -51,6 +51,8 @@ export interface ManagedResource<Spec> {
    * ownership signature.
    */
   readonly isRecreatedByStatefulSet?: (scope: RenderContext<Spec>, live: KubeObject) => boolean;
+  /** For a workload: returns the desired image of its main container. */
+  readonly desiredImage?: (scope: RenderContext<Spec>) => string;
   /** True if the workload runs privileged containers. */
   readonly isPrivileged?: boolean;
   /**

@@ -5,12 +5,15 @@ import { dbSyncJob } from './db-sync.ts';
 const image = 'quay.io/openstack.kolla/glance-api:2026.2-ubuntu-noble';
 
 it('clears a pending upgrade marker from an outdated status if the migration has completed', () => {
-  const job = dbSyncJob<{ readonly release: string; readonly database: object }>({
-    image: () => image,
-    container: () => ({ user: 1, command: [], mounts: [] }),
-    statusCommand: () => [],
-    rollback: 'supported',
-  });
+  const job = dbSyncJob<{ readonly release: string; readonly database: object }>(
+    {
+      image: () => image,
+      container: () => ({ user: 1, command: [], mounts: [] }),
+      statusCommand: () => [],
+      rollback: 'supported',
+    },
+    () => undefined,
+  );
   const scope = createRenderContext({
     kind: 'Glance',
     spec: { release: '2026.2', database: {} },

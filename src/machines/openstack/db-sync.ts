@@ -3,6 +3,7 @@ import { Annotation } from '../engine/annotations.ts';
 import {
   invalidateJobRun,
   isInvalidatedForNewData,
+  isJobRunInvalidated,
   parseJobInputs,
   serializeJobInputs,
   stripInvalidationMarker,
@@ -23,10 +24,9 @@ import {
 } from '../resources/job.ts';
 import { optionalResource } from '../resources/optional-resource.ts';
 import type { ContainerOptions } from '../resources/pod-spec.ts';
-import { isPodTerminating, listComponentPods } from '../resources/pods.ts';
+import { listComponentPods } from '../resources/pods.ts';
 import { databaseJobMutex, getServiceDatabase, verifyDatabaseDataID, type DatabaseSpec } from './database.ts';
 import { withInitialSyncRecovery } from './db-sync-script.ts';
-import { checkReleaseCompatibility } from './release-check.ts';
 import {
   desiredRelease,
   hasContractMigration,
@@ -39,6 +39,8 @@ import {
 } from './releases.ts';
 
 const id = 'db-sync';
+export const dbSyncJobId = id;
+export const contractJobId = 'db-contract';
 
 /**
  * A phase of a two-phase schema migration. `expand` runs before the Pods are upgraded, and `contract` runs afterwards.
@@ -76,9 +78,12 @@ export interface SchemaMigrationOptions<Spec> {
  * Declares the `-db-sync` Job, which migrates the schema once for each combination of image and database. An upgrade to
  * another release first requires the service's upgrade check to pass. The Job does not run on a rollback, because the
  * older release uses the newer schema unchanged.
+ *
+ * @param findBlocker Returns the reason why the desired release must not be deployed, or undefined if it may be.
  */
 export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
   options: SchemaMigrationOptions<Spec>,
+  findBlocker: (scope: RenderContext<Spec>, options: SchemaMigrationOptions<Spec>) => BlockedResult | undefined,
 ): ManagedResource<Spec> {
   const isUpgrade = (scope: RenderContext<Spec>): boolean => {
     const current = schemaRelease(scope.checkpoint);
@@ -90,9 +95,7 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
     isMigration: true,
     inputs: (scope) => {
       const inputs = migrationJobInputs(scope, id, options.image(scope));
-      return isBlocked(inputs)
-        ? inputs
-        : (checkReleaseCompatibility(scope, options.image(scope)) ?? options.upgradeBlocker?.(scope) ?? inputs);
+      return isBlocked(inputs) ? inputs : (findBlocker(scope, options) ?? inputs);
     },
     container: (scope) => {
       const isSameRelease = !isUpgrade(scope);
@@ -147,14 +150,12 @@ function isRestored<Spec>({ checkpoint }: RenderContext<Spec>): boolean {
   return (checkpoint.jobOutputs[releaseBeforeRestoreKey] ?? '') !== '';
 }
 
-const contractJobId = 'db-contract';
 /**
- * Declares the `-db-contract` Job, which drops obsolete tables and columns after all `workloads` run the new release. A
+ * Declares the `-db-contract` Job, which drops obsolete tables and columns after all Pods run the new release. A
  * rollback is impossible afterwards. Most releases have no contract migration.
  */
 export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
   options: SchemaMigrationOptions<Spec>,
-  workloads: readonly ManagedResource<Spec>[],
 ): ManagedResource<Spec> {
   const baseJob = jobResource<Spec>({
     id: contractJobId,
@@ -170,31 +171,22 @@ export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
       ...options.container(scope, 'contract'),
     }),
   });
-  const gatedJob: ManagedResource<Spec> = {
-    ...baseJob,
-    observe: (scope) => {
-      const pending = workloads
-        .map((workload) => workload.observe(scope))
-        .find(({ completed }) => !completed)?.involvedObject;
-      // A rollout can be complete while old Pods are still finishing requests, so also wait for terminating Pods.
-      // mutation-site: contract-ignores-terminating-pods
-      const terminatingPod = workloads
-        .flatMap(({ id: workloadId }) => listComponentPods(scope, workloadId))
-        .find(isPodTerminating);
-      if (pending === undefined && terminatingPod === undefined) return withStartRecorded(baseJob.observe(scope));
-      const involvedObject = { kind: 'Job', name: baseJob.name(scope) };
-      const [kind, name] =
-        pending === undefined ? ['Pod', terminatingPod?.metadata.name] : [pending.kind, pending.name];
-      return waitingObservation(involvedObject, `Job/${involvedObject.name} is waiting for ${kind}/${name}`, 'Waiting');
-    },
-  };
-  return optionalResource(gatedJob, (scope) => {
+  const job: ManagedResource<Spec> = { ...baseJob, observe: (scope) => withStartRecorded(baseJob.observe(scope)) };
+  return optionalResource(job, (scope) => {
     if (hasContractMigration(scope.kind, desiredRelease(scope))) return undefined;
     return {
       ...unneeded,
       message: `The db-contract Job is not needed, because this ${scope.kind} release has no obsolete database tables or columns to drop`,
     };
   });
+}
+
+/** Returns true if the schema has the desired release, and that release's contract migration has not succeeded yet. */
+export function isContractMigrationPending<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolean {
+  const release = desiredRelease(scope);
+  if (!hasContractMigration(scope.kind, release) || schemaRelease(scope.checkpoint) !== release) return false;
+  const lastRun = scope.checkpoint.jobs[contractJobId];
+  return lastRun?.['release'] !== release || isJobRunInvalidated(lastRun);
 }
 
 /**
@@ -231,6 +223,61 @@ function runsDifferentImage<Spec>(scope: RenderContext<Spec>, deployment: string
   return live?.spec?.template.spec?.containers.some((container) => container.image !== image) === true;
 }
 
+/** Returns true if the desired release can run on the schema of a newer release that has been fully or partly migrated. */
+function supportsRollback<Spec extends ImageSpec & DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  options: SchemaMigrationOptions<Spec>,
+): boolean {
+  const { jobs, jobOutputs } = scope.checkpoint;
+  const lastRun = jobs[id];
+  const current = schemaRelease(scope.checkpoint);
+  if (lastRun === undefined || current === undefined || isInvalidatedForNewData(lastRun)) return false;
+  const desired = desiredRelease(scope);
+  const newest = jobOutputs[id] ?? current;
+  // mutation-site: rollback-after-contract
+  if (!isSchemaCompatible(options.rollback, desired, newest) || jobs[contractJobId]?.['release'] === newest)
+    return false;
+  // While the database is unknown, the db-sync Job is blocked and reports that cause.
+  const database = verifyDatabaseDataID(scope);
+  if (typeof database === 'string' && database !== lastRun['database']) return false;
+  if (options.hasRunLaterRelease?.(scope) === true) return false;
+  return !Object.entries(options.rollbackGuardImages?.(scope) ?? {}).some(([workloadId, image]) =>
+    runsDifferentImage(scope, workloadId, image),
+  );
+}
+
+/** Returns true if the desired release is a rollback that uses the current schema without a migration. */
+export function isSchemaKept<Spec extends ImageSpec & DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  options: SchemaMigrationOptions<Spec>,
+): boolean {
+  return supportsRollback(scope, options) && desiredRelease(scope) <= (schemaRelease(scope.checkpoint) ?? '');
+}
+
+/** Returns true if an existing schema was last migrated with another image, and must be migrated again. */
+export function isSchemaOutdated<Spec extends ImageSpec & DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  options: SchemaMigrationOptions<Spec>,
+): boolean {
+  const lastRun = scope.checkpoint.jobs[id];
+  return lastRun !== undefined && lastRun['image'] !== options.image(scope) && !isSchemaKept(scope, options);
+}
+
+/** Returns true if the db-sync Job has succeeded with the desired image, or if a rollback keeps the schema. */
+export function isSchemaMigrated<Spec extends ImageSpec & DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  options: SchemaMigrationOptions<Spec>,
+): boolean {
+  const lastRun = scope.checkpoint.jobs[id];
+  return (lastRun?.['image'] === options.image(scope) && !isJobRunInvalidated(lastRun)) || isSchemaKept(scope, options);
+}
+
+/** Returns true if the db-sync Job of a newer release than the desired one is pending or running. */
+export function isLaterMigrationActive<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolean {
+  const live = (scope.checkpoint.jobOutputs[id] ?? '') > desiredRelease(scope) ? getLiveJob(scope, id) : undefined;
+  return live !== undefined && ['pending', 'running'].includes(jobPhase(live, listComponentPods(scope, id)));
+}
+
 /**
  * Observes the db-sync Job during a rollback to an older release. Returns undefined if the normal Job logic applies. If
  * the older release can run on the newer schema, the migration is skipped, because older migration tools do not
@@ -244,20 +291,10 @@ function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
   const { jobs, jobOutputs } = scope.checkpoint;
   const lastRun = jobs[id];
   const current = schemaRelease(scope.checkpoint);
-  if (lastRun === undefined || current === undefined || isInvalidatedForNewData(lastRun)) return undefined;
+  if (lastRun === undefined || current === undefined || !supportsRollback(scope, options)) return undefined;
+  if (typeof verifyDatabaseDataID(scope) !== 'string') return undefined;
   const desired = desiredRelease(scope);
   const newest = jobOutputs[id] ?? current;
-  // mutation-site: rollback-after-contract
-  if (!isSchemaCompatible(options.rollback, desired, newest) || jobs[contractJobId]?.['release'] === newest)
-    return undefined;
-  if (verifyDatabaseDataID(scope) !== lastRun['database']) return undefined;
-  if (options.hasRunLaterRelease?.(scope) === true) return undefined;
-  if (
-    Object.entries(options.rollbackGuardImages?.(scope) ?? {}).some(([workloadId, image]) =>
-      runsDifferentImage(scope, workloadId, image),
-    )
-  )
-    return undefined;
   const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
   const upgradeJob = observeUpgradeJob(scope, baseJob, lastRun, newest);
   if (upgradeJob !== undefined) return upgradeJob;

@@ -42,6 +42,7 @@ import {
 } from './messaging.ts';
 import type { ExtraConfigEntry } from './oslo-config.ts';
 import type { ControlPlaneIntegration, OpenStackServiceKind, ServiceDescriptor } from './service-descriptor.ts';
+import { blockIfRejected, withServiceUpgrade, type ServiceUpgradeOptions } from './service-upgrade.ts';
 import { commonServiceDependencies, commonServiceFields, databaseServiceRules } from './spec-fields.ts';
 import { servicePodDefaults } from './timeouts.ts';
 import { omitUndefined } from '../../kube/object.ts';
@@ -146,6 +147,7 @@ interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKin
   /** The files that `extraConfig` can change. */
   readonly configFileNames: readonly [string, ...string[]];
   readonly migration: SchemaMigrationOptions<Spec>;
+  readonly upgrade: ServiceUpgradeOptions<Spec>;
   /** The workloads whose Pods must all be replaced before an old credential is revoked. */
   readonly credentialUsers: readonly ManagedResource<Spec>[];
   /** Returns the service's workloads and related objects, which the `Deployed` reconcile step manages. */
@@ -198,6 +200,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   const credentialRotation = defineCredentialRotation<BaseServiceSpec>(credentials, options.credentialUsers);
   const context = { url, credentialRotation };
   const steps = buildStandardSteps(options, context, { entry, isKeystoneClient, messaging, standardDependencies });
+  const upgrade = withServiceUpgrade(migration, options.upgrade, options.steps?.(steps, context) ?? steps);
 
   const spec = z.strictObject({
     ...(isKeystoneClient ? commonServiceFields : identityServiceFields),
@@ -223,8 +226,8 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
       ...omitUndefined({ allowFrom: options.allowFrom }),
       checkpointSecret: 'db-password',
       dependencies: { ...standardDependencies, ...options.dependencies },
-      steps: options.steps?.(steps, context) ?? steps,
-      workflows: [...credentialRotation.workflows, ...(options.workflows ?? [])],
+      steps: upgrade.steps,
+      workflows: [upgrade.workflow, ...credentialRotation.workflows, ...(options.workflows ?? [])],
       cleanUp: [...(isKeystoneClient ? [catalogRemovalJob()] : []), databaseDropJob(), ...messaging.cleanUp],
       onDataReplaced: [
         onDataAccepted ?? checkpointPatchForAcceptedData,
@@ -302,7 +305,7 @@ function buildStandardSteps(
       description: 'The database schema is migrated to the version that the image requires.',
       completeWhen: 'db-sync Job succeeded',
       dependsOn: ['database'],
-      resources: withMigrationBudget(dbSyncJob(migration)),
+      resources: withMigrationBudget(dbSyncJob(migration, blockIfRejected)),
     },
     Deployed: {
       description: options.stepDescriptions?.Deployed ?? `The ${kind} API is running and ready.`,

@@ -28,6 +28,8 @@ import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } fr
 import { commonOsloSections, databaseConfigSection, renderOsloConfig } from './oslo-config.ts';
 import type { RollbackSupport } from './releases.ts';
 import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from './service-container.ts';
+import { contractStages } from './service-upgrade.ts';
+import type { WorkloadGroup } from './upgrade-workflow.ts';
 import { uwsgiConfigFiles, uwsgiContainerOptions } from './uwsgi.ts';
 
 /** Returns the container options that replace the generated `defaults`. */
@@ -99,6 +101,8 @@ interface ServiceOptions<Spec> extends CommonServiceOptions<Spec, ServiceContext
   readonly mountedFiles?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
   /** The background processes, keyed by the name suffix of their Deployment. */
   readonly workers?: Readonly<Record<string, WorkerOptions<Spec>>>;
+  /** The workloads that the `steps` hook adds. They are upgraded in this order, after the API and the workers. */
+  readonly workloadGroups?: readonly WorkloadGroup[];
 }
 
 type Scope = RenderContext<BaseServiceSpec>;
@@ -123,12 +127,17 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
   const migration = schemaMigration(options);
   const files = (scope: Scope) => renderConfigFiles(scope, options);
   const workloads = [...apiResources(options, files), ...workerDeployments(options, files)];
-  const contractMigration = options.database.phases ? withMigrationBudget(dbContractJob(migration, workloads)) : [];
+  const contractMigration = options.database.phases ? withMigrationBudget(dbContractJob(migration)) : [];
+  const databaseClients = [options.api.workload ?? 'api', ...Object.keys(options.workers ?? {})];
   const service = defineServiceKind({
     ...options,
     configFileNames: [mainFile, ...otherFiles],
     files,
     migration,
+    upgrade: {
+      groups: [{ name: 'API', label: 'API Pods', workloads: databaseClients }, ...(options.workloadGroups ?? [])],
+      finalStages: options.database.phases ? contractStages(databaseClients) : [],
+    },
     credentialUsers: workloads,
     workloads: ({ credentialRotation: { withGrantJobs, revokeJobs } }) => [
       ...withGrantJobs([...workloads, ...contractMigration]),

@@ -105,7 +105,7 @@ export function workloadResource<Spec, T extends Workload>(
   getRolloutStatus: RolloutStatusReader<Spec, T>,
   spec: (scope: RenderContext<Spec>) => object,
 ): ManagedResource<Spec> {
-  const resource = serverSideAppliedResource<Spec, T>({
+  const applied = serverSideAppliedResource<Spec, T>({
     id: options.id,
     ...(options.suffix === undefined ? {} : { suffix: options.suffix }),
     type,
@@ -114,6 +114,7 @@ export function workloadResource<Spec, T extends Workload>(
     assessHealth: (scope, live, desired) =>
       assessWorkloadHealth(scope, options, type, live, getRolloutStatus, isLastApplied(live, desired)),
   });
+  const resource = { ...applied, desiredImage: options.image };
   if (options.isAuxiliary === true || type === Builtin.DaemonSet) return resource;
   return {
     ...resource,

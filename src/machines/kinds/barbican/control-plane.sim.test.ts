@@ -150,6 +150,7 @@ describe('Barbican in a control plane', () => {
     expect([...messages].filter((message) => message !== undefined)).toEqual([
       expect.stringContaining('until the first Pod of Nova is upgraded'),
       expect.stringContaining('roll back until the first Nova Pod'),
+      expect.stringContaining('no longer possible'),
     ]);
   });
 

@@ -18,7 +18,7 @@ import { sortCallersFirst } from './service-order.ts';
 import { buildServiceTlsSpec } from './service-tls.ts';
 import { sectionOf, type ComponentSection, type ControlPlaneSpec } from './spec.ts';
 import { defineTlsMigration, type TlsMigration } from './tls-migration.ts';
-import { upgradeGate, type UpgradeHold } from './upgrade-gate.ts';
+import { defineControlPlaneUpgrade, type ControlPlaneUpgrade } from './upgrade.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
 
@@ -48,7 +48,7 @@ export function getComponent<T extends KubeObject>(
 }
 
 /** Returns the OpenStack release that all services must eventually run. */
-export function targetRelease(scope: Scope): string {
+function targetRelease(scope: Scope): string {
   return (
     scope.cr.spec.release ??
     sectionOf(scope.cr.spec, 'keystone')?.release ??
@@ -83,6 +83,16 @@ export function tlsWorkflowsFor(services: readonly OpenStackServiceKind[], apis:
   };
 }
 
+/** Defines the workflow that upgrades the given services. `services` must be in upgrade order. */
+export function upgradeFor(services: readonly OpenStackServiceKind[]): ControlPlaneUpgrade {
+  return defineControlPlaneUpgrade(services, {
+    targetRelease,
+    followsTarget,
+    getService: (scope, kind) =>
+      sectionOf(scope.cr.spec, kind.service.name) && getComponent(scope, kind, kind.service.name),
+  });
+}
+
 /**
  * Defines the components of a control plane. Each component's spec is its section of the control plane spec, plus the
  * fields that the control plane sets. `services` must be in upgrade order.
@@ -92,6 +102,7 @@ export function defineComponents(
   apis: readonly PublicApi[],
   haRollout: HaRollout,
   { migration, caRollover }: TlsWorkflows,
+  upgrade: ControlPlaneUpgrade,
 ): readonly ControlPlaneComponent<ControlPlaneSpec>[] {
   const sections = listComponentSections(services);
 
@@ -126,7 +137,7 @@ export function defineComponents(
       kind,
       isOptionalService,
       ...(isOpenStackService(kind) && { annotations: serviceAnnotations }),
-      holdReason: (scope) => findUpgradeHold(scope, services, id)?.message,
+      holdReason: (scope) => upgrade.findHold(scope, kind.type.kind)?.message,
       deletionPolicy: (spec) => getSection(spec) && (getSection(spec)?.deletionPolicy ?? spec.deletionPolicy),
       spec: (scope) => {
         const configured = getSection(scope.cr.spec);
@@ -139,7 +150,7 @@ export function defineComponents(
           ...(networkPolicy && { networkPolicy }),
           ...(leastPrivilege === true && 'leastPrivilege' in shape && { leastPrivilege }),
           ...Object.fromEntries(referencedIds.map((other) => [`${other}Ref`, managedResourceName(scope, other)])),
-          ...releaseFields(scope, services, component),
+          ...releaseFields(scope, services, upgrade, component),
           ...configured,
           ...haRollout.specOverrides(scope, kind.type.kind, configured),
           ...(isOpenStackService(kind) && serviceFields(scope, kind)),
@@ -166,24 +177,10 @@ function needsRabbitMQ(spec: ControlPlaneSpec, services: readonly OpenStackServi
   });
 }
 
-/** Returns the enabled services that follow the target release, because they set neither `release` nor `image`. */
-function listFollowingServices({ cr }: Scope, services: readonly OpenStackServiceKind[]): OpenStackServiceKind[] {
-  return services.filter(({ service }) => {
-    const section = sectionOf(cr.spec, service.name);
-    return section !== undefined && section.release === undefined && section.image === undefined;
-  });
-}
-
-/** Returns why a service must wait before it moves to the target release, or undefined if it can move now. */
-function findUpgradeHold(scope: Scope, services: readonly OpenStackServiceKind[], id: string): UpgradeHold | undefined {
-  const following = listFollowingServices(scope, services);
-  const position = following.findIndex(({ service }) => service.name === id);
-  const component = following[position] && getComponent(scope, following[position], id);
-  if (component === undefined) return undefined;
-  return upgradeGate(targetRelease(scope), component, () => ({
-    before: Object.values(getLiveServices(scope, following.slice(0, position))),
-    after: Object.values(getLiveServices(scope, following.slice(position + 1))),
-  }));
+/** Returns true if the service is enabled and follows the target release, because it sets neither `release` nor `image`. */
+function followsTarget({ cr }: Scope, { service }: OpenStackServiceKind): boolean {
+  const section = sectionOf(cr.spec, service.name);
+  return section !== undefined && section.release === undefined && section.image === undefined;
 }
 
 /**
@@ -191,7 +188,8 @@ function findUpgradeHold(scope: Scope, services: readonly OpenStackServiceKind[]
  * this release, so that adding it during an upgrade does not prevent a rollback.
  */
 function oldestRelease(scope: Scope, services: readonly OpenStackServiceKind[]): string {
-  return Object.values(getLiveServices(scope, listFollowingServices(scope, services)))
+  const following = services.filter((kind) => followsTarget(scope, kind));
+  return Object.values(getLiveServices(scope, following))
     .flatMap((live) => specRelease(live) ?? [])
     .reduce((oldest, release) => (release < oldest ? release : oldest), targetRelease(scope));
 }
@@ -200,6 +198,7 @@ function oldestRelease(scope: Scope, services: readonly OpenStackServiceKind[]):
 function releaseFields(
   scope: Scope,
   services: readonly OpenStackServiceKind[],
+  upgrade: ControlPlaneUpgrade,
   { kind, id }: ComponentSection,
 ): ImageSpec {
   const release = currentComponentRelease(scope, { kind, id });
@@ -207,6 +206,6 @@ function releaseFields(
   if (getComponent(scope, kind, id) === undefined)
     return { release: release ?? (isOpenStackService(kind) ? oldestRelease(scope, services) : targetRelease(scope)) };
   if (isOpenStackService(kind))
-    return { release: findUpgradeHold(scope, services, id)?.currentRelease ?? targetRelease(scope) };
+    return { release: upgrade.findHold(scope, kind.type.kind)?.currentRelease ?? targetRelease(scope) };
   return release === undefined ? {} : { release };
 }

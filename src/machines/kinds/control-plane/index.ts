@@ -26,14 +26,13 @@ import {
   getComponent,
   haRolloutFor,
   listComponentSections,
-  targetRelease,
   tlsWorkflowsFor,
+  upgradeFor,
 } from './components.ts';
 import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec.ts';
 import { publicEndpointResources } from './public-endpoints.ts';
 import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './spec.ts';
 import { controlPlaneCASecret } from './service-tls.ts';
-import { upgradeStatus } from './upgrade-gate.ts';
 import { controlPlaneValidationRules } from './validation-rules.ts';
 
 type Spec = ControlPlaneSpec;
@@ -115,8 +114,9 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
   const sections = listComponentSections(services);
   const apis = listPublicApis(services);
   const haRollout = haRolloutFor(services);
+  const upgrade = upgradeFor(services);
   const tls = tlsWorkflowsFor(services, apis);
-  const components = defineComponents(services, apis, haRollout, tls);
+  const components = defineComponents(services, apis, haRollout, tls, upgrade);
   const inPhase = (phase: ReturnType<typeof phaseOf>) => components.filter((component) => phaseOf(component) === phase);
   const optionalNames = services.flatMap(({ service }) => (service.controlPlane.isRequired ? [] : [service.name]));
   const requiredCoreKinds = inPhase('CoreServices').flatMap(({ id, kind }) =>
@@ -143,7 +143,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
     },
     {
       version: 1,
-      workflows: [haRollout.workflow, tls.migration.workflow, tls.caRollover.workflow],
+      workflows: [upgrade.workflow, haRollout.workflow, tls.migration.workflow, tls.caRollover.workflow],
       steps: {
         InfrastructureReady: phaseStep(
           'infrastructure deployed',
@@ -173,11 +173,13 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           .flatMap((component) => copyCondition(getComponent(scope, component.kind, component.id), 'SchemaConsistent'))
           .slice(0, 1),
       ],
-      status: (scope) =>
-        buildStatus(
+      status: (scope) => ({
+        ...buildStatus(
           scope,
           components.filter((component) => component.spec(scope) !== undefined),
         ),
+        ...upgrade.status(scope),
+      }),
     },
   );
 }
@@ -186,15 +188,9 @@ function buildStatus(scope: RenderContext<Spec>, enabled: readonly ControlPlaneC
   const { computes } = getComponent(scope, nova, 'nova')?.status ?? {};
   const { publicEndpoint } = getComponent(scope, keystone, 'keystone')?.status ?? {};
   const services = enabled.map((component) => getComponentStatus(scope, component));
-  const releases = enabled.flatMap(({ kind }, index) =>
-    isOpenStackService(kind)
-      ? [{ kind: kind.type.kind, rollback: kind.service.rollback, release: services[index]?.release }]
-      : [],
-  );
   const firstPending = enabled.find(({ id }) => scope.checkpoint.completed[id] !== 'Ready');
   return {
     phase: firstPending === undefined ? 'Ready' : phaseOf(firstPending),
-    ...upgradeStatus(targetRelease(scope), releases),
     ...(computes === undefined ? {} : { computes }),
     ...(publicEndpoint === undefined ? {} : { publicEndpoint }),
     progress: `${services.filter(({ ready }) => ready).length}/${services.length}`,

@@ -21,7 +21,6 @@ import {
 } from '../../openstack/ovn-client.ts';
 import { dependencyRefField, hostNameField } from '../../openstack/spec-fields.ts';
 import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../openstack/timeouts.ts';
-import { orderWorkloadUpgrades } from '../../openstack/workload-upgrade-order.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { celValidations, patternStringField } from '../../resources/field-validation.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
@@ -79,12 +78,6 @@ const fields = {
 };
 
 type Spec = ServiceSpec<typeof fields>;
-
-/**
- * Update the metadata agent after the server. The agent then runs a release only after the schema migration for that
- * release has succeeded.
- */
-const inUpgradeOrder = orderWorkloadUpgrades<Spec>([{ ids: ['server'] }, { ids: ['metadata-agent'] }], 'same');
 
 const metadataAgentResource = metadataAgentDaemonSet<Spec>({
   files: metadataAgentConfigFiles,
@@ -144,6 +137,7 @@ export const neutron = defineOpenStackService({
       container: (scope) => ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb']),
     },
   },
+  workloadGroups: [{ name: 'Agents', label: 'node agents', workloads: [metadataAgentResource.id] }],
   database: {
     sync: ['neutron-db-manage', 'upgrade', 'heads'],
     phases: {
@@ -180,9 +174,9 @@ export const neutron = defineOpenStackService({
         ),
       ],
     },
-    Deployed: { ...Deployed, resources: Deployed.resources.map(inUpgradeOrder) },
+    Deployed,
     Bootstrapped,
-    NodesReady: nodeAgentsStep([inUpgradeOrder(metadataAgentResource)], 'network'),
+    NodesReady: nodeAgentsStep([metadataAgentResource], 'network'),
   }),
   onDataAccepted: resyncOvnOnDataAccepted,
   status: (scope) => ({ nodes: toNodesStatus(countReadyNodes(scope, metadataAgentResource)) }),

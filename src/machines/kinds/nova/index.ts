@@ -51,9 +51,9 @@ import {
   computeVersionCheckJob,
   hasRunLaterRelease,
   novaUpgradeCheckScript,
+  novaUpgradeOrder,
   onlineDataMigrationResources,
   rpcPinEnv,
-  withUpgradeHeldUntil,
   withReleaseRecorded,
 } from './upgrade.ts';
 
@@ -141,13 +141,9 @@ const frontends = [
   }),
 ];
 
-const controlServiceWorkloads = [
-  ...rpcServers,
-  ...frontends.map((frontend) => withUpgradeHeldUntil(rpcServers, frontend)),
-].map(withReleaseRecorded);
+const controlServiceWorkloads = [...rpcServers, ...frontends].map(withReleaseRecorded);
 
 const upgradeOptions = {
-  controlServices: controlServiceWorkloads,
   computes: activeComputes,
   container: (scope: RenderContext<Spec>) => ({ image: image(scope), user: serviceUid, mounts: serviceMounts(scope) }),
 };
@@ -201,6 +197,14 @@ export const nova = defineServiceKind({
     rollbackGuardImages: (scope) =>
       Object.fromEntries(Object.entries(controlServiceImages).map(([id, name]) => [id, novaImage(scope, name)])),
   },
+  upgrade: novaUpgradeOrder(
+    {
+      rpcServers: rpcServers.map(({ id }) => id),
+      frontends: frontends.map(({ id }) => id),
+      computes: computeWorkloads.map(({ id }) => id),
+    },
+    image,
+  ),
   credentialUsers: [...controlServiceWorkloads, ...computeWorkloads],
   workloads: ({ credentialRotation }) => [
     apiService<Spec>('api', novaApiPorts.api),

@@ -1,3 +1,4 @@
+import { Builtin } from '../../../kube/object.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -5,25 +6,18 @@ import { withWriteAheadOutputs } from '../../resources/checkpoint-outputs.ts';
 import { databaseJobMutex, type DatabaseSpec } from '../../openstack/database.ts';
 import { desiredRelease, schemaRelease, type ImageSpec } from '../../openstack/releases.ts';
 import { migrationJobInputs } from '../../openstack/db-sync.ts';
+import type { ServiceUpgradeOptions } from '../../openstack/service-upgrade.ts';
+import { deploymentRolloutStatus } from '../../resources/rollout.ts';
 import { jobResource, type BlockedResult } from '../../resources/job.ts';
 import { withMigrationBudget } from '../../resources/migration-job.ts';
 import type { ContainerOptions } from '../../resources/pod-spec.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../openstack/service-container.ts';
 import { novaConfigPath } from './config.ts';
 
-/*
- * The order of a Nova upgrade after the schema migration (ADR 29, and `doc/source/admin/upgrades.rst` in Nova):
- *
- * 1. The conductor and the scheduler, and then the APIs.
- * 2. The compute services. The Job `-compute-versions` confirms that each has registered the new service version.
- * 3. A restart of the control services. With `upgrade_levels.compute=auto`, each process caches the RPC version of the
- *    oldest compute service.
- * 4. The Job `-online-migrations`.
- */
-
 const versionsJobId = 'compute-versions';
 const migrationsJobId = 'online-migrations';
 const controlReleaseEntry = 'control-release';
+const rpcPinVariable = 'COMPUTE_RELEASE';
 
 /**
  * Returns the release that all compute services are known to run. It differs from the desired release during an
@@ -42,24 +36,57 @@ function isUpgrading<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolea
  * control services, so they stop using the older RPC version.
  */
 export function rpcPinEnv<Spec extends ImageSpec>(scope: RenderContext<Spec>): Record<string, string> {
-  return { COMPUTE_RELEASE: computeRelease(scope) };
+  return { [rpcPinVariable]: computeRelease(scope) };
 }
 
-/** Wraps `workload` to delay its release upgrade until all `predecessors` run the new release. */
-export function withUpgradeHeldUntil<Spec extends ImageSpec>(
-  predecessors: readonly ManagedResource<Spec>[],
-  workload: ManagedResource<Spec>,
-): ManagedResource<Spec> {
+/** Returns true if a Deployment has completed a rollout with the RPC version of the desired release. */
+function usesNewRpcVersion<Spec extends ImageSpec>(scope: RenderContext<Spec>, id: string): boolean {
+  const name = managedResourceName(scope, id);
+  const live = scope.lookup.get(Builtin.Deployment, { namespace: scope.namespace, name });
+  const pin = live?.spec?.template.spec?.containers[0]?.env?.find((variable) => variable.name === rpcPinVariable);
+  return live !== undefined && pin?.value === desiredRelease(scope) && deploymentRolloutStatus(live).complete;
+}
+
+/**
+ * Returns the order of a Nova upgrade after the schema migration. Sources: ADR 29, and `doc/source/admin/upgrades.rst`
+ * in Nova. `ids` lists the workloads by role.
+ */
+export function novaUpgradeOrder<Spec extends ImageSpec>(
+  ids: Readonly<Record<'rpcServers' | 'frontends' | 'computes', readonly string[]>>,
+  image: (scope: RenderContext<Spec>) => string,
+): ServiceUpgradeOptions<Spec> {
+  const areDataMigrationsOutdated = (scope: RenderContext<Spec>): boolean => {
+    const lastRun = scope.checkpoint.jobs[migrationsJobId];
+    const isRollback = desiredRelease(scope) < (schemaRelease(scope.checkpoint) ?? '');
+    return lastRun !== undefined && lastRun['image'] !== image(scope) && !isRollback;
+  };
   return {
-    ...workload,
-    observe: (scope) => {
-      const observation = workload.observe(scope);
-      if (observation.action?.verb !== 'apply' || observation.completed || !isUpgrading(scope)) return observation;
-      return withholdActionIfBlocked(
-        observation,
-        predecessors.map((resource) => resource.observe(scope)).find(({ completed }) => !completed)?.involvedObject,
-      );
-    },
+    groups: [
+      { name: 'Conductor', label: 'conductor and scheduler', workloads: ids.rpcServers },
+      { name: 'API', label: 'API Pods', workloads: ids.frontends },
+      { name: 'Computes', label: 'compute Pods', workloads: ids.computes },
+    ],
+    finalStages: [
+      {
+        state: 'VerifyingComputes',
+        description: 'The compute-versions Job confirms that every compute service has registered the new release.',
+        completeWhen: 'compute-versions Job succeeded',
+        isComplete: (scope) => !isUpgrading(scope),
+        job: { id: versionsJobId, isOutdated: isUpgrading },
+      },
+      {
+        // With `upgrade_levels.compute=auto`, each process caches the RPC version of the oldest compute service.
+        state: 'UnpinningRPC',
+        description: 'The control services restart, so that they stop using the RPC version of the old release.',
+        completeWhen: 'control services restarted',
+        isComplete: (scope) => [...ids.rpcServers, ...ids.frontends].every((id) => usesNewRpcVersion(scope, id)),
+      },
+      {
+        state: 'MigratingData',
+        description: 'The online-migrations Job converts the existing records to the new format.',
+        job: { id: migrationsJobId, isOutdated: areDataMigrationsOutdated },
+      },
+    ],
   };
 }
 
@@ -109,7 +136,6 @@ export function checkPreviousUpgradeFinished<Spec extends ImageSpec>(
 }
 
 interface NovaUpgradeOptions<Spec> {
-  readonly controlServices: readonly ManagedResource<Spec>[];
   readonly computes: ManagedResource<Spec>;
   /** Returns the base container settings for a Job that uses Nova's image and configuration. */
   readonly container: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'command'>;
@@ -180,39 +206,7 @@ export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSp
     }),
     checkpointOnSuccess: (scope) => ({ jobOutputs: { [migrationsJobId]: desiredRelease(scope) } }),
   });
-  const findBlocker = (scope: RenderContext<Spec>): Observation['involvedObject'] | undefined => {
-    if (isUpgrading(scope)) return { kind: 'Job', name: managedResourceName(scope, versionsJobId) };
-    // The first run of the online migrations does not wait, because a new deployment has no services of an older
-    // release.
-    if (scope.checkpoint.jobs[migrationsJobId] === undefined) return undefined;
-    const computes = options.computes.observe(scope);
-    if (!computes.completed) return computes.involvedObject;
-    const services = options.controlServices.map((resource) => resource.observe(scope));
-    return services.find(({ health, action }) => health !== 'ready' || action !== undefined)?.involvedObject;
-  };
-  return withMigrationBudget({
-    ...migrations,
-    observe: (scope) => {
-      const observation = migrations.observe(scope);
-      return observation.action?.verb === 'create'
-        ? withholdActionIfBlocked(observation, findBlocker(scope))
-        : observation;
-    },
-  });
-}
-
-/**
- * Removes a Job's pending action from an observation while the Job waits for the object `blocker`. The health becomes
- * `absent`, the least severe value. The status therefore reports `blocker` instead of the Job.
- */
-function withholdActionIfBlocked(
-  observation: Observation,
-  blocker: Observation['involvedObject'] | undefined,
-): Observation {
-  if (blocker === undefined) return observation;
-  const { action: _, ...rest } = observation;
-  const message = `${observation.involvedObject.kind}/${observation.involvedObject.name} is waiting for ${blocker.kind}/${blocker.name}`;
-  return { ...rest, health: 'absent', reason: 'Waiting', message };
+  return withMigrationBudget(migrations);
 }
 
 /** Python program that waits until every compute service has the service version of this release. */

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { CertificateSecretID } from '../../engine/certificates.ts';
-import { defineKind } from '../../engine/kind.ts';
+import { defineKind, type ReconcilePlan } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
@@ -21,7 +21,12 @@ import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { restrictedPodSpec, minimalResourceRequests } from '../../resources/pod-spec.ts';
 import { serviceResource } from '../../resources/service.ts';
-import { orderWorkloadUpgrades } from '../../openstack/workload-upgrade-order.ts';
+import {
+  rollbackStage,
+  upgradeStage,
+  withUpgradeWorkflow,
+  type WorkloadGroup,
+} from '../../openstack/upgrade-workflow.ts';
 import { deploymentResource } from '../../resources/workload.ts';
 import { resourcePerName, singleOrClusteredResource } from '../../resources/for-each.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
@@ -83,20 +88,15 @@ const nodeResources = ovnNodeAgentResources<Spec>({
 });
 
 /**
- * Updates the OVN workloads in OVN's rolling upgrade order:
- * https://docs.ovn.org/en/latest/intro/install/ovn-upgrades.html. A rollback uses the reverse order, so ovn-controller
- * is always at least as new as ovn-northd. Open vSwitch and any unavailable database are updated immediately, because
- * ovn-controller needs them to become ready.
+ * The OVN workloads in OVN's rolling upgrade order: https://docs.ovn.org/en/latest/intro/install/ovn-upgrades.html. A
+ * rollback uses the reverse order, so ovn-controller is always at least as new as ovn-northd.
  */
-const inUpgradeOrder = orderWorkloadUpgrades<Spec>(
-  [
-    { ids: ['ovs'], skipsWait: () => true },
-    { ids: ['controller'] },
-    { ids: [northboundDb.id, southboundDb.id], skipsWait: ({ available }) => available === false },
-    { ids: ['northd'] },
-  ],
-  'reverse',
-);
+const workloadGroups: readonly WorkloadGroup[] = [
+  { name: 'OVS', label: 'Open vSwitch Pods', workloads: ['ovs'] },
+  { name: 'Controller', label: 'ovn-controller Pods', workloads: ['controller'] },
+  { name: 'Databases', label: 'OVN databases', workloads: [northboundDb.id, southboundDb.id] },
+  { name: 'Northd', label: 'ovn-northd Pods', workloads: ['northd'] },
+];
 
 const northdReadinessProbe = { exec: { command: shellCommand(northdReadinessScript) }, timeoutSeconds: 5 };
 
@@ -111,6 +111,67 @@ const chassisAvailableCondition = nodeAvailabilityCondition<Spec>({
 
 /** The certificate that the databases and all of their clients share. */
 const certificate = certificateWithDedicatedCA<Spec>({ id: CertificateSecretID.transport, usage: 'peer' });
+
+const steps: ReconcilePlan<Spec, never>['steps'] = {
+  Deployed: {
+    description: 'The OVN northbound and southbound databases accept connections, and ovn-northd is connected to both.',
+    completeWhen: 'Pods ready',
+    resources: [
+      ingressNetworkPolicy<Spec>(),
+      ...certificate.secrets,
+      ...databaseResources(northboundDb),
+      ...databaseResources(southboundDb),
+      podDisruptionBudget<Spec>({ workloadId: 'northd', replicas: (cr) => cr.northdReplicas }),
+      deploymentResource<Spec>({
+        id: 'northd',
+        replicas: (cr) => cr.northdReplicas,
+        image: (scope) => relatedServiceImage(scope, northboundDb.image, 'ovn-northd'),
+        blockedBy: (scope) =>
+          checkDatabaseAddresses(scope, northboundDb) ?? checkDatabaseAddresses(scope, southboundDb),
+        pod: (scope) =>
+          restrictedPodSpec(scope, {
+            name: 'northd',
+            image: relatedServiceImage(scope, northboundDb.image, 'ovn-northd'),
+            user: serviceUid,
+            command: [
+              'ovn-northd',
+              '-vconsole:info',
+              '--pidfile=/run/ovn/ovn-northd.pid',
+              '--unixctl=/run/ovn/ovn-northd.ctl',
+              `--ovnnb-db=${databaseAddresses(scope, northboundDb) ?? ''}`,
+              `--ovnsb-db=${databaseAddresses(scope, southboundDb) ?? ''}`,
+              ...ovnTlsArgs(),
+            ],
+            env: { OVS_RUNDIR: '/run/ovn' },
+            mounts: [{ path: '/run/ovn', empty: true }, { path: '/tmp', empty: true }, ovnCertificateMount(scope)],
+            startup: { ...northdReadinessProbe, periodSeconds: 1, failureThreshold: 600 },
+            readiness: { ...northdReadinessProbe, periodSeconds: 10 },
+            liveness: {
+              exec: { command: northdLivenessCommand('/run/ovn/ovn-northd.ctl') },
+              periodSeconds: 15,
+              failureThreshold: 6,
+              timeoutSeconds: 10,
+            },
+            requests: minimalResourceRequests,
+            scheduling: scope.cr.spec,
+          }),
+      }),
+    ],
+  },
+  NodesReady: nodeAgentsStep(nodeResources),
+};
+
+const upgrade = withUpgradeWorkflow<Spec, never>(
+  {
+    description: "Replaces the OVN Pods in OVN's rolling upgrade order. A rollback uses the reverse order.",
+    stages: workloadGroups.map(upgradeStage),
+    rollbackStages: workloadGroups.toReversed().map(rollbackStage),
+    // ovn-controller needs Open vSwitch and the databases to become ready.
+    skipsWait: (id, { available }) =>
+      id === 'ovs' || ((id === northboundDb.id || id === southboundDb.id) && available === false),
+  },
+  steps,
+);
 
 /**
  * The OVNNetwork kind, which deploys OVN. The northbound database holds the logical network configuration, and
@@ -168,56 +229,8 @@ export const ovnNetwork = defineKind(
       otherKinds: { Nova: [southboundDb.port] },
       nodes: [southboundDb.port],
     },
-    workflows: [certificate.caRollover],
-    steps: {
-      Deployed: {
-        description:
-          'The OVN northbound and southbound databases accept connections, and ovn-northd is connected to both.',
-        completeWhen: 'Pods ready',
-        resources: [
-          ingressNetworkPolicy<Spec>(),
-          ...certificate.secrets,
-          ...databaseResources(northboundDb),
-          ...databaseResources(southboundDb),
-          podDisruptionBudget<Spec>({ workloadId: 'northd', replicas: (cr) => cr.northdReplicas }),
-          deploymentResource<Spec>({
-            id: 'northd',
-            replicas: (cr) => cr.northdReplicas,
-            image: (scope) => relatedServiceImage(scope, northboundDb.image, 'ovn-northd'),
-            blockedBy: (scope) =>
-              checkDatabaseAddresses(scope, northboundDb) ?? checkDatabaseAddresses(scope, southboundDb),
-            pod: (scope) =>
-              restrictedPodSpec(scope, {
-                name: 'northd',
-                image: relatedServiceImage(scope, northboundDb.image, 'ovn-northd'),
-                user: serviceUid,
-                command: [
-                  'ovn-northd',
-                  '-vconsole:info',
-                  '--pidfile=/run/ovn/ovn-northd.pid',
-                  '--unixctl=/run/ovn/ovn-northd.ctl',
-                  `--ovnnb-db=${databaseAddresses(scope, northboundDb) ?? ''}`,
-                  `--ovnsb-db=${databaseAddresses(scope, southboundDb) ?? ''}`,
-                  ...ovnTlsArgs(),
-                ],
-                env: { OVS_RUNDIR: '/run/ovn' },
-                mounts: [{ path: '/run/ovn', empty: true }, { path: '/tmp', empty: true }, ovnCertificateMount(scope)],
-                startup: { ...northdReadinessProbe, periodSeconds: 1, failureThreshold: 600 },
-                readiness: { ...northdReadinessProbe, periodSeconds: 10 },
-                liveness: {
-                  exec: { command: northdLivenessCommand('/run/ovn/ovn-northd.ctl') },
-                  periodSeconds: 15,
-                  failureThreshold: 6,
-                  timeoutSeconds: 10,
-                },
-                requests: minimalResourceRequests,
-                scheduling: scope.cr.spec,
-              }),
-          }),
-        ].map(inUpgradeOrder),
-      },
-      NodesReady: nodeAgentsStep(nodeResources.map(inUpgradeOrder)),
-    },
+    steps: upgrade.steps,
+    workflows: [upgrade.workflow, certificate.caRollover],
     conditions: (scope) => [chassisAvailableCondition(scope)],
     status: (scope) => ({
       northboundDBEndpoint: `ssl:${managedResourceName(scope, northboundDb.id)}.${scope.namespace}.svc:${northboundDb.port}`,

@@ -1,0 +1,275 @@
+/** The `Upgrade` workflow of a control plane, which changes the release of one service at a time (ADR 21, ADR 39). */
+
+import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { isResourceNotReady } from '../../engine/status/dependencies.ts';
+import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
+import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
+import { isSchemaCompatible, releaseInImageTag, specRelease, type RollbackSupport } from '../../openstack/releases.ts';
+import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
+import { migratingSchemaState } from '../../openstack/service-upgrade.ts';
+import { releaseRejectedState, rollbackStatePrefix, upgradeWorkflowName } from '../../openstack/upgrade-workflow.ts';
+import type { ControlPlaneSpec } from './spec.ts';
+
+type Scope = RenderContext<ControlPlaneSpec>;
+
+/** Describes a service that must stay at its current release while the control plane moves to another release. */
+interface UpgradeHold {
+  readonly currentRelease: string;
+  readonly message: string;
+}
+
+/** The upgrade of a control plane. */
+export interface ControlPlaneUpgrade {
+  readonly workflow: Workflow<ControlPlaneSpec>;
+  /** Returns why a service must wait before it moves to the target release, or undefined if it can move now. */
+  readonly findHold: (scope: Scope, kind: string) => UpgradeHold | undefined;
+  /** Returns the status fields `release` and `rollback`. */
+  readonly status: (scope: Scope) => { readonly release?: string; readonly rollback?: string };
+}
+
+interface UpgradeInputs {
+  readonly targetRelease: (scope: Scope) => string;
+  /** Returns the custom resource of an enabled service. */
+  readonly getService: (scope: Scope, kind: OpenStackServiceKind) => StoredResource | undefined;
+  /** Returns false if the service's section sets its own release or image. */
+  readonly followsTarget: (scope: Scope, kind: OpenStackServiceKind) => boolean;
+}
+
+/** The position of one service relative to the target release. */
+interface ServiceProgress {
+  readonly kind: string;
+  readonly name: string;
+  /** The release in the service's spec. */
+  readonly release: string;
+  /** The release of the API's last completed rollout. */
+  readonly apiRelease: string;
+  /** The state of the service's own `Upgrade` workflow. Undefined if it is idle. */
+  readonly state: string | undefined;
+  readonly isReady: boolean;
+  readonly isAtTarget: boolean;
+  /** The change that the service has not started or not finished yet. */
+  readonly pending: Direction | undefined;
+}
+
+type Direction = 'upgrade' | 'rollback';
+
+const pointOfNoReturnState = 'PointOfNoReturn';
+const upgradingState = (kind: string): string => `Upgrading${kind}`;
+const rollingBackState = (kind: string): string => rollbackStatePrefix + kind;
+
+/**
+ * Defines the upgrade of a control plane. `services` must be in upgrade order.
+ *
+ * - Idle → UpgradingKeystone → … → UpgradingNova → PointOfNoReturn → UpgradingBarbican
+ * - Idle → RollingBackBarbican → … → RollingBackKeystone
+ * - Idle → RollbackRejected
+ *
+ * Each service waits until the previous services are Ready at the target release, so a failure affects only one. A new
+ * service never waits, and an unhealthy service rolls back immediately.
+ */
+export function defineControlPlaneUpgrade(
+  services: readonly OpenStackServiceKind[],
+  inputs: UpgradeInputs,
+): ControlPlaneUpgrade {
+  const listProgress = cachedPerContext((scope: Scope) =>
+    services.flatMap((kind) => observeService(scope, kind, inputs) ?? []),
+  );
+  const kinds = services.map(({ type }) => type.kind);
+  const irreversibleKind = services.find(({ service }) => service.rollback === 'until-first-pod')?.type.kind;
+  const workflow = buildWorkflow(kinds, irreversibleKind, listProgress, inputs.targetRelease);
+  const laterKinds = kinds.slice(kinds.findIndex((kind) => kind === irreversibleKind) + 1);
+  const irreversibleStates = [pointOfNoReturnState, ...laterKinds.map(upgradingState)];
+
+  return {
+    workflow,
+    findHold: (scope, kind) => {
+      const progress = listProgress(scope);
+      const service = progress.find((each) => each.kind === kind);
+      if (service === undefined || service.isAtTarget) return undefined;
+      const [state, target] = [scope.workflowState(workflow), inputs.targetRelease(scope)];
+      const isRollback = target < service.release;
+      const ownState = (isRollback ? rollingBackState : upgradingState)(kind);
+      if (state === ownState || (isRollback && !service.isReady)) return undefined;
+      const current = progress.find((other) =>
+        state === pointOfNoReturnState
+          ? other.kind === irreversibleKind
+          : [upgradingState(other.kind), rollingBackState(other.kind)].includes(state),
+      );
+      const until =
+        current === undefined
+          ? `while the upgrade is in the state ${state}`
+          : `until ${current.kind}/${current.name} has reached release ${target} and is Ready`;
+      return {
+        currentRelease: service.release,
+        message: `${kind}/${service.name} stays at release ${service.release} ${until}`,
+      };
+    },
+    status: (scope) => {
+      const target = inputs.targetRelease(scope);
+      const specReleases = services.map((kind) => specRelease(inputs.getService(scope, kind)));
+      const known = [...specReleases, ...listProgress(scope).map(({ apiRelease }) => apiRelease)].filter(
+        (release) => release !== undefined,
+      );
+      if (known.length === 0) return {};
+      const others = [...new Set(known)].filter((release) => release !== target).toSorted();
+      const release = [...others, target].join(' → ').slice(0, 40);
+      const isPastPointOfNoReturn =
+        irreversibleStates.includes(scope.workflowState(workflow)) &&
+        listProgress(scope).some(({ kind }) => kind === irreversibleKind);
+      if (isPastPointOfNoReturn)
+        return {
+          release,
+          rollback: `A rollback is no longer possible, because ${irreversibleKind} Pods run release ${target}. To return to the previous release, restore a backup`,
+        };
+      const [from] = others;
+      if (from === undefined || target < from) return { release };
+      const deployed = services.flatMap(({ type, service }, index) =>
+        specReleases[index] === undefined
+          ? []
+          : [{ kind: type.kind, rollback: service.rollback, release: specReleases[index] }],
+      );
+      return { release, rollback: describeRollback(deployed, from, target) };
+    },
+  };
+}
+
+function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: UpgradeInputs): ServiceProgress | undefined {
+  const live = inputs.followsTarget(scope, kind) ? inputs.getService(scope, kind) : undefined;
+  const release = specRelease(live);
+  if (live === undefined || release === undefined) return undefined;
+  const target = inputs.targetRelease(scope);
+  const isReady = !isResourceNotReady(live);
+  // The status of a service that is not Ready shows whether it is still applying the release in its spec.
+  const apiImage = isReady ? undefined : readStatusCheckpoint(live)?.completed[kind.plan.scaleTarget ?? ''];
+  const apiRelease = releaseInImageTag(apiImage) ?? release;
+  const state = isReady ? undefined : live.status?.workflows?.find(({ name }) => name === upgradeWorkflowName)?.state;
+  const isAtTarget = release === target;
+  const isRollingBack = isAtTarget ? apiRelease > target || state?.startsWith(rollbackStatePrefix) : release > target;
+  const isUpgrading = !isAtTarget || apiRelease < target || state !== undefined;
+  const pending = isRollingBack === true ? 'rollback' : isUpgrading ? 'upgrade' : undefined;
+  return { kind: kind.type.kind, name: live.metadata.name, release, apiRelease, state, isReady, isAtTarget, pending };
+}
+
+/**
+ * Returns true if the workflow may pass the service `kind`. `progress` must be in the order of `direction`.
+ *
+ * A service that fails after its own change stops the next change from starting. It does not move the workflow back
+ * while a later service is already changing.
+ */
+function hasFinished(progress: readonly ServiceProgress[], kind: string, direction: Direction): boolean {
+  const service = progress.find((each) => each.kind === kind);
+  if (service === undefined) return true;
+  if (service.pending === direction) return false;
+  return service.isReady || progress.find(({ pending }) => pending === direction)?.isAtTarget === true;
+}
+
+/** Returns true if the service has started to replace its Pods with the target release. */
+function isReplacingPods({ isAtTarget, release, apiRelease, state }: ServiceProgress): boolean {
+  if (!isAtTarget) return false;
+  if (state === undefined) return apiRelease === release;
+  return ![migratingSchemaState, releaseRejectedState].includes(state) && !state.startsWith(rollbackStatePrefix);
+}
+
+function buildWorkflow(
+  kinds: readonly string[],
+  irreversibleKind: string | undefined,
+  listProgress: (scope: Scope) => readonly ServiceProgress[],
+  targetRelease: (scope: Scope) => string,
+): Workflow<ControlPlaneSpec> {
+  const isPending = (direction: Direction) => (scope: Scope) =>
+    listProgress(scope).some(({ pending }) => pending === direction);
+  const guards: Record<string, WorkflowGuard<ControlPlaneSpec>> = {
+    'newer release requested': isPending('upgrade'),
+    'older release requested': isPending('rollback'),
+    'a service rejects the rollback': (scope) =>
+      listProgress(scope).some(
+        ({ pending, isAtTarget, state }) => pending === 'rollback' && isAtTarget && state === releaseRejectedState,
+      ),
+  };
+  const states: Record<string, WorkflowState<string, string, ControlPlaneSpec>> = {};
+
+  const addBranch = (direction: Direction): void => {
+    const isUpgrade = direction === 'upgrade';
+    const inOrder = <T>(items: readonly T[]): readonly T[] => (isUpgrade ? items : items.toReversed());
+    const [stateOf, verb] = isUpgrade ? [upgradingState, 'upgrades'] : [rollingBackState, 'rolls back'];
+    const order = inOrder(kinds);
+    order.forEach((kind, index) => {
+      const progress = (scope: Scope) => {
+        const included = listProgress(scope).map((service) => service.kind);
+        const message = `The operator ${verb} ${kind} to release ${targetRelease(scope)}`;
+        return { step: inOrder(included).indexOf(kind) + 1, total: included.length, message };
+      };
+      const next = order[index + 1];
+      const finished = `${kind} ${isUpgrade ? 'upgraded' : 'rolled back'} and Ready`;
+      if (next !== undefined) guards[finished] = (scope) => hasFinished(inOrder(listProgress(scope)), kind, direction);
+      const transitions = next === undefined ? [] : [{ guard: finished, target: stateOf(next) }];
+      const description = `The operator ${verb} ${kind}, and waits until it is Ready.`;
+      states[stateOf(kind)] = { description, progress, transitions };
+      if (!isUpgrade || kind !== irreversibleKind) return;
+
+      const started = `first ${kind} Pod upgraded`;
+      guards[started] = (scope) => listProgress(scope).every((each) => each.kind !== kind || isReplacingPods(each));
+      states[stateOf(kind)] = {
+        description: `The operator migrates the database schema of ${kind}. A rollback is still possible.`,
+        progress,
+        transitions: [{ guard: started, target: pointOfNoReturnState }],
+      };
+      states[pointOfNoReturnState] = {
+        description: `The operator replaces the ${kind} Pods. A rollback is no longer possible.`,
+        progress,
+        transitions,
+      };
+    });
+  };
+  addBranch('upgrade');
+  addBranch('rollback');
+
+  return defineWorkflow<ControlPlaneSpec, string, string>({
+    name: upgradeWorkflowName,
+    description: 'Upgrades or rolls back the OpenStack services, one at a time.',
+    activity: 'Upgrading',
+    guards,
+    states: {
+      Idle: {
+        description: 'All services that follow spec.release run that release.',
+        transitions: [
+          { guard: 'a service rejects the rollback', target: 'RollbackRejected' },
+          { guard: 'older release requested', target: rollingBackState(kinds.at(-1) ?? '') },
+          { guard: 'newer release requested', target: upgradingState(kinds[0] ?? '') },
+        ],
+      },
+      ...states,
+      RollbackRejected: {
+        description: 'A service cannot return to the older release. Set spec.release back to the newer release.',
+        category: 'fault',
+      },
+    },
+  });
+}
+
+interface ServiceRelease {
+  readonly kind: string;
+  readonly rollback: RollbackSupport;
+  readonly release: string | undefined;
+}
+
+/** Describes whether and how an upgrade can still be rolled back. `services` must be in upgrade order. */
+function describeRollback(services: readonly ServiceRelease[], oldRelease: string, newRelease: string): string {
+  const pointOfNoReturn = services.find(({ rollback }) => rollback === 'until-first-pod');
+  // Find the services whose new database schema prevents a rollback. Services that upgrade after `pointOfNoReturn`
+  // count only once they have the new release. They can get there first if `pointOfNoReturn` sets its own release.
+  const lastIndex = pointOfNoReturn === undefined ? services.length : services.indexOf(pointOfNoReturn);
+  const incompatibleKinds = services
+    .filter(({ release }, index) => index <= lastIndex || release === newRelease)
+    .filter(({ rollback }) => !isSchemaCompatible(rollback, oldRelease, newRelease))
+    .map(({ kind }) => kind)
+    .join(', ');
+  if (incompatibleKinds !== '')
+    return `You can roll back until the upgrade to release ${newRelease} reaches ${incompatibleKinds}. To roll back before then, set spec.release to "${oldRelease}"`;
+  if (pointOfNoReturn === undefined) return `To roll back without data loss, set spec.release to "${oldRelease}"`;
+  const { kind, release } = pointOfNoReturn;
+  if (release === newRelease)
+    return `You can roll back until the first ${kind} Pod is upgraded. To roll back before then, set spec.release to "${oldRelease}"`;
+  const service = pointOfNoReturn === services.at(-1) ? `${kind}, the last service,` : kind;
+  return `To roll back without data loss, set spec.release to "${oldRelease}". This is possible until the first Pod of ${service} is upgraded`;
+}

@@ -1,0 +1,66 @@
+/**
+ * Compares the images that a workload runs with its desired image. These functions render no manifests, so they are
+ * cheap enough for workflow guards.
+ */
+
+import { isSameImage } from '../../kube/difference.ts';
+import { Builtin, type WithPodTemplate } from '../../kube/object.ts';
+import type { ManagedResource } from '../engine/managed-resource.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import { listComponentPods } from '../resources/pods.ts';
+import { workloadImage } from '../resources/rollout.ts';
+import { isOlderVersion } from './downgrade-guard.ts';
+import { versionInImageTag } from './releases.ts';
+
+/** Returns the cached Deployment, StatefulSet or DaemonSet of a managed resource. */
+export function getLiveWorkload<Spec>(
+  scope: RenderContext<Spec>,
+  workload: ManagedResource<Spec>,
+): WithPodTemplate | undefined {
+  return scope.lookup.get(workload.type, { namespace: scope.namespace, name: workload.name(scope) });
+}
+
+/**
+ * Returns true if the workload has completed a rollout of its desired image. A later Pod restart does not change the
+ * result. A missing DaemonSet or StatefulSet counts as rolled out, because it can be disabled.
+ */
+export function isRolledOut<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): boolean {
+  const live = getLiveWorkload(scope, workload);
+  if (live === undefined) return workload.type !== Builtin.Deployment;
+  const desired = workload.desiredImage?.(scope) ?? '';
+  return scope.checkpoint.completed[workload.id] === desired && isSameImage(desired, workloadImage(live));
+}
+
+/** Returns true from the moment that the desired image changes until the rollout of that image is complete. */
+export function runsOtherImage<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): boolean {
+  return listOtherImages(scope, workload).length > 0;
+}
+
+/** Returns true if the workload may still run an image with a higher version than its desired image. */
+export function runsNewerImage<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): boolean {
+  return listOtherImages(scope, workload).some((image) => {
+    const [desired, other] = [workload.desiredImage?.(scope) ?? '', image].map(versionInImageTag);
+    return desired !== undefined && other !== undefined && isOlderVersion(desired, other);
+  });
+}
+
+/**
+ * Returns the images that the desired image replaces. The first source is the last completed rollout. That record is
+ * missing after an interrupted rollout or a lost status, so the live objects count too. They count only if their
+ * version differs, because an admission policy can rewrite the other parts of an image name.
+ */
+function listOtherImages<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): string[] {
+  const live = getLiveWorkload(scope, workload);
+  if (live === undefined) return [];
+  const desired = workload.desiredImage?.(scope) ?? '';
+  const completed = scope.checkpoint.completed[workload.id];
+  const { name, image: template } = live.spec?.template?.spec?.containers?.[0] ?? {};
+  if (completed === desired && template === desired) return [];
+  const podImages = (completed === desired ? [] : listComponentPods(scope, workload.id)).map(
+    ({ status }) => status?.containerStatuses?.find((container) => container.name === name)?.image,
+  );
+  const otherVersions = [template, ...podImages]
+    .filter((image) => image !== undefined)
+    .filter((image) => versionInImageTag(image) !== versionInImageTag(desired));
+  return completed === undefined || completed === desired ? otherVersions : [completed, ...otherVersions];
+}
