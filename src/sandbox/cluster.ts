@@ -54,6 +54,8 @@ export interface SimulatedCluster {
    * snapshot.
    */
   readonly restore: (snapshot: SimulatedClusterSnapshot) => void;
+  /** Pauses the controllers and nodes until the returned function is called. The API server keeps running. */
+  readonly pause: () => () => void;
   /** Stops all faults and controllers. The timers of watches that are still open keep running. */
   readonly stop: () => void;
 }
@@ -94,6 +96,10 @@ export function startSimulatedCluster(options: SimulatedClusterOptions): Simulat
     restore: (snapshot) => {
       kubelet.restore(snapshot.kubelet);
       api.restore(snapshot.api);
+    },
+    pause: () => {
+      const resumers = controllers.map((controller) => controller.pause());
+      return () => resumers.forEach((resume) => resume());
     },
     stop: () => {
       faults.clear();

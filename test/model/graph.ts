@@ -133,8 +133,8 @@ export function describeModelTransition(transition: MachineTransition): string {
 }
 
 /**
- * Lists the transitions of a kind's state machine, except those of workflows such as an upgrade. `workflows.ts` tests
- * the workflow transitions.
+ * Lists the transitions of a kind's state machine, except those of workflows such as an upgrade. The `workflows`
+ * folder tests the workflow transitions.
  */
 export function listTransitions(machine: KindMachine): MachineTransition[] {
   const transitions = descendantStates(machine.root).flatMap(transitionsOf);

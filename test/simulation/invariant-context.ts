@@ -28,7 +28,7 @@ export interface InvariantChecker {
 
 /** The simulation state that is available to the invariant checkers. */
 export interface InvariantContext {
-  readonly api: SandboxApi;
+  readonly api: Pick<SandboxApi, 'find' | 'list'>;
   readonly clock: Clock;
   readonly kinds: readonly KindDefinition[];
   /** Number of operator processes. */

@@ -37,6 +37,8 @@ export class SimulatedController implements RequeueHandle {
   readonly #scheduled = new Map<string, { at: number; cancel: () => void }>();
   readonly #failures = new Map<string, number>();
   readonly #subscriptions: (() => void)[] = [];
+  /** The keys that became due during a pause. Undefined while the controller is running. */
+  #deferredKeys: Set<string> | undefined;
 
   constructor(options: SimulatedControllerOptions) {
     this.#options = options;
@@ -66,6 +68,15 @@ export class SimulatedController implements RequeueHandle {
     this.#scheduled.set(key, { at, cancel: clock.after(ms, () => this.#run(key)) });
   }
 
+  /** Defers all reconciles until the returned function is called. */
+  pause(): () => void {
+    const keys = (this.#deferredKeys ??= new Set());
+    return () => {
+      this.#deferredKeys = undefined;
+      for (const key of keys) this.add(key);
+    };
+  }
+
   stop(): void {
     for (const unsubscribe of this.#subscriptions.splice(0)) unsubscribe();
     for (const { cancel } of this.#scheduled.values()) cancel();
@@ -74,6 +85,10 @@ export class SimulatedController implements RequeueHandle {
 
   #run(key: string): void {
     this.#scheduled.delete(key);
+    if (this.#deferredKeys !== undefined) {
+      this.#deferredKeys.add(key);
+      return;
+    }
     try {
       this.#options.reconcile(key, this);
       this.#failures.delete(key);

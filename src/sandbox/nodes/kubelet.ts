@@ -113,6 +113,11 @@ export class Kubelet {
     this.#allocatedIpCount = allocatedIpCount;
   }
 
+  /** Leaves all Pods unchanged until the returned function is called. */
+  pause(): () => void {
+    return this.#controller.pause();
+  }
+
   stop(): void {
     this.#controller.stop();
   }

@@ -153,6 +153,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
     for (const { id, type } of kind.managedResources) {
       if (type !== Builtin.Job || conditionalJobIds.includes(id)) continue;
       if (/-(grant|revoke)$/.test(id) && getPath(cr, 'spec', 'leastPrivilege') !== true) continue;
+      if (id === 'discover-hosts' && !usesFakeDriver(cr)) continue;
       const runs = succeededJobs.get(`${namespace}/${kind.declaration.kind.toLowerCase()}/${name}/${id}`) ?? [];
       const last = runs.at(-1);
       if (last === undefined) return `Job ${id} never succeeded`;
@@ -254,6 +255,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
         for (const suffix of suffixes) {
           const objectName = suffix.endsWith('-') ? `${suffix}${name}-0` : name + suffix;
           if (mayBeUnobserved(`${type.kind}/${objectName}`)) continue;
+          if (suffix === '-compute' && !usesFakeDriver(cr)) continue;
           const managed = findStoredObject(ctx, type, namespace, objectName);
           if (managed === undefined) return `${type.kind}/${objectName} does not exist`;
           const isWorkload = type === Builtin.Deployment || type === Builtin.StatefulSet;
@@ -266,6 +268,11 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
         : (checkJobs(kind, cr) ?? checkPodConfig(kind, cr));
     },
   };
+}
+
+/** Returns true if Nova runs its compute hosts as a StatefulSet. With any other driver, they run on labeled nodes. */
+function usesFakeDriver(nova: object): boolean {
+  return getPath(nova, 'spec', 'virtType') === 'fake';
 }
 
 function replicasOf(kind: string, suffix: string, spec: Readonly<Record<string, number | undefined>>): number {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { guestbook } from '../../examples/guestbook.ts';
-import { defineKind } from '../../src/machines/engine/kind.ts';
-import { getCompiledMachine } from '../../src/machines/engine/machine/next-state.ts';
-import { defineWorkflow, type Workflow } from '../../src/machines/engine/workflow.ts';
-import { kinds } from '../../src/machines/index.ts';
-import { generateMachineMutants } from '../support/mutants.ts';
-import { checkWorkflow, guardsOfPaths } from './workflows.ts';
+import { guestbook } from '../../../examples/guestbook.ts';
+import { defineKind } from '../../../src/machines/engine/kind.ts';
+import { getCompiledMachine } from '../../../src/machines/engine/machine/next-state.ts';
+import { defineWorkflow, type Workflow } from '../../../src/machines/engine/workflow.ts';
+import { kinds } from '../../../src/machines/index.ts';
+import { generateMachineMutants } from '../../support/mutants.ts';
+import { checkWorkflow, guardsOfPaths } from './graph.ts';
 
 const kindWith = (...workflows: Workflow<unknown>[]) =>
   defineKind(

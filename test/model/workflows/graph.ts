@@ -1,11 +1,20 @@
-import { adjacencyMapToArray, getAdjacencyMap } from 'xstate/graph';
-import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { createStepStatus, deletionNotStarted } from '../../src/machines/engine/machine/machine-input.ts';
-import { descendantStates, transitionsOf, type ObservedEvent } from '../../src/machines/engine/machine/machine.ts';
-import { getCompiledMachine, nextWorkflowState } from '../../src/machines/engine/machine/next-state.ts';
-import type { MachineValue } from '../../src/machines/engine/machine/state-value.ts';
-import type { Workflow } from '../../src/machines/engine/workflow.ts';
-import { transitionName } from './graph.ts';
+import { adjacencyMapToArray, getAdjacencyMap, getShortestPaths } from 'xstate/graph';
+import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
+import {
+  createStepStatus,
+  deletionNotStarted,
+  type MachineInput,
+} from '../../../src/machines/engine/machine/machine-input.ts';
+import {
+  buildWorkflowMachine,
+  descendantStates,
+  transitionsOf,
+  type ObservedEvent,
+} from '../../../src/machines/engine/machine/machine.ts';
+import { getCompiledMachine, nextWorkflowState } from '../../../src/machines/engine/machine/next-state.ts';
+import type { MachineValue } from '../../../src/machines/engine/machine/state-value.ts';
+import type { Workflow } from '../../../src/machines/engine/workflow.ts';
+import { transitionName } from '../graph.ts';
 
 /** Lists the workflow's paths from the initial state. Each path is given as the guards that must be true along it. */
 export function guardsOfPaths({ states }: Workflow<never>): string[][] {
@@ -46,11 +55,7 @@ export function checkWorkflow(
   const { name } = workflow;
   const steps = Object.fromEntries(kind.stepNames.map((step) => [step, createStepStatus('todo')]));
   const guards = Object.keys(workflow.guards);
-  const events = satisfiedGuards.map((satisfied): ObservedEvent => {
-    const results = Object.fromEntries(guards.map((guard) => [guard, { satisfied: satisfied.includes(guard) }]));
-    const workflows = { [name]: results };
-    return { type: 'OBSERVED', input: { lifecycle: 'live', steps, deletion: deletionNotStarted, workflows } };
-  });
+  const events = satisfiedGuards.map((satisfied) => observedEvent(workflow, satisfied, steps));
   const edges = adjacencyMapToArray(
     getAdjacencyMap(machine, { events, serializeState: ({ value }) => JSON.stringify(value) }),
   );
@@ -71,4 +76,42 @@ export function checkWorkflow(
       .filter((transition) => transition.workflow === name && !taken.has(transitionName(transition)))
       .map((transition) => `${transitionName(transition)} is never taken`),
   ];
+}
+
+function observedEvent(
+  { name, guards }: Workflow<never>,
+  satisfied: readonly string[],
+  steps: MachineInput['steps'] = {},
+): ObservedEvent {
+  const results = Object.keys(guards).map((guard) => [guard, { satisfied: satisfied.includes(guard) }] as const);
+  const workflows = { [name]: Object.fromEntries(results) };
+  return { type: 'OBSERVED', input: { lifecycle: 'live', steps, deletion: deletionNotStarted, workflows } };
+}
+
+/** A path through a workflow: it reaches the state `from`, and then takes one transition out of that state. */
+export interface WorkflowPath {
+  readonly from: string;
+  /** The last transition of the path, such as `Stopping → Idle`. */
+  readonly transition: string;
+}
+
+/**
+ * Generates one path for each transition of a workflow with `xstate/graph`. This includes the generated transitions
+ * back to the initial state.
+ */
+export function generatePaths(workflow: Workflow<never>): WorkflowPath[] {
+  const { machine } = buildWorkflowMachine(workflow);
+  const events = guardsOfPaths(workflow).map((satisfied) => observedEvent(workflow, satisfied));
+  return getShortestPaths(machine, { events, serializeState: ({ value }) => JSON.stringify(value) }).flatMap(
+    ({ state }) => {
+      const from = String((state.value as MachineValue)[workflow.name]);
+      const node = machine.root.states[workflow.name]!.states[from]!;
+      return transitionsOf(node).map((transition) => ({ from, transition: shortTransitionName(transition) }));
+    },
+  );
+}
+
+/** Names a workflow's transition without the workflow, such as `Stopping → Idle`. */
+export function shortTransitionName({ from, to }: { readonly from: string; readonly to: string }): string {
+  return transitionName({ from: from.slice(from.indexOf('.') + 1), to: to.slice(to.indexOf('.') + 1) });
 }

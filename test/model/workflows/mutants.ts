@@ -1,0 +1,77 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Workflow } from '../../../src/machines/engine/workflow.ts';
+import { transitionName } from '../graph.ts';
+import { runReplay, type Replay, type WorkflowReport, type WorkflowUnderTest } from './replay.ts';
+import type { WorkflowRun } from './workflow-run.ts';
+
+/** A workflow in which one declared transition, or the guard of that transition, is removed. */
+export interface WorkflowMutant {
+  /** Describes the mutation, such as `Stopping → Migrating without its guard`. */
+  readonly name: string;
+  readonly from: string;
+  readonly workflow: Workflow<unknown>;
+}
+
+/** Returns two mutants for each declared transition of a workflow. */
+export function generateWorkflowMutants(workflow: Workflow<unknown>): WorkflowMutant[] {
+  const guards = { ...workflow.guards, always: () => true };
+  return Object.entries(workflow.states).flatMap(([from, state]) =>
+    (state.transitions ?? []).flatMap(({ target }, index, transitions) =>
+      Object.entries({ removed: [], 'without its guard': [{ guard: 'always', target }] }).map(
+        ([mutation, replacement]) => {
+          const mutated = { ...state, transitions: transitions.toSpliced(index, 1, ...replacement) };
+          return {
+            name: `${transitionName({ from, to: target })} ${mutation}`,
+            from,
+            workflow: { ...workflow, guards, states: { ...workflow.states, [from]: mutated } },
+          };
+        },
+      ),
+    ),
+  );
+}
+
+/**
+ * Runs the operator with each mutant, and returns the names of the mutants that never change its behavior. Behavior
+ * means the operator's writes and their times. A different status alone does not count.
+ */
+export async function findSurvivingMutants(
+  { kind }: WorkflowUnderTest,
+  { stops, replays }: WorkflowReport,
+  mutants: readonly WorkflowMutant[],
+): Promise<string[]> {
+  const originals = new Map<Replay, WorkflowRun>();
+  async function changesBehavior({ workflow }: WorkflowMutant, replay: Replay): Promise<boolean> {
+    const original = originals.get(replay) ?? (await runReplay(replay));
+    originals.set(replay, original);
+    const expected = new Set(original.effects);
+    const workflows = (kind.plan.workflows ?? []).map((each) => (each.name === workflow.name ? workflow : each));
+    const mutatedKind = { ...kind, plan: { ...kind.plan, workflows } };
+    const kinds = replay.options.kinds.map((each) => (each === kind ? mutatedKind : each));
+    const { effects } = await runReplay({ ...replay, options: { ...replay.options, kinds } }, (run) => {
+      const hasDiverged = () => run.effects.length > 0 && !expected.has(run.effects.at(-1)!);
+      return run.finish(undefined, () => hasDiverged() || run.now() > original.now());
+    });
+    return !isDeepStrictEqual(new Set(effects), expected);
+  }
+  const survivors: string[] = [];
+  for (const mutant of mutants) {
+    let isDetected = false;
+    for (const replay of [...stops.filter(({ state }) => state === mutant.from), ...replays])
+      isDetected ||= await changesBehavior(mutant, replay);
+    if (!isDetected) survivors.push(mutant.name);
+  }
+  return survivors;
+}
+
+/** Compares the surviving mutants with those that the scenarios list, and describes each difference. */
+export function checkSurvivors({ scenarios }: WorkflowUnderTest, survivors: readonly string[]): string[] {
+  const listed = new Set(scenarios.flatMap(({ statusOnlyMutants = {} }) => Object.keys(statusOnlyMutants)));
+  return [...listed, ...survivors]
+    .filter((name) => listed.has(name) !== survivors.includes(name))
+    .map((name) =>
+      listed.has(name)
+        ? `'${name}' is listed in statusOnlyMutants, but it changes the behavior or does not exist`
+        : `'${name}' does not change the behavior`,
+    );
+}

@@ -1,0 +1,214 @@
+import { API_GROUP, API_VERSION } from '../../../src/machines/engine/custom-resource.ts';
+import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
+import type { Workflow } from '../../../src/machines/engine/workflow.ts';
+import { getPath } from '../../simulation/invariant-context.ts';
+import { namespace } from '../../support/test-cluster.ts';
+import { defaultDependenciesOf, kindOfManagedResource, mergeSpecs, testResourceName } from '../specs.ts';
+import { generatePaths } from './graph.ts';
+import type { ScenarioAction, WorkflowScenario } from './scenario.ts';
+import { interruptions, WorkflowRun, type Interruption, type RunOptions, type RunSnapshot } from './workflow-run.ts';
+
+/** A workflow of a kind, with its scenarios. */
+export interface WorkflowUnderTest {
+  /** The kind and the workflow, such as `Keystone Upgrade`. */
+  readonly title: string;
+  readonly kind: KindDefinition;
+  readonly workflow: Workflow<unknown>;
+  readonly scenarios: readonly WorkflowScenario[];
+  /** All registered kinds. */
+  readonly kinds: readonly KindDefinition[];
+}
+
+/** Lists the workflows of `kinds`, each with its scenarios. */
+export function listWorkflows(
+  kinds: readonly KindDefinition[],
+  scenarios: readonly WorkflowScenario[],
+): WorkflowUnderTest[] {
+  return kinds.flatMap((kind) =>
+    (kind.plan.workflows ?? []).map((workflow) => ({
+      title: `${kind.type.kind} ${workflow.name}`,
+      kind,
+      workflow,
+      scenarios: scenarios.filter((each) => each.kind === kind.type.kind && each.workflow === workflow.name),
+      kinds,
+    })),
+  );
+}
+
+/** A run that can be repeated: it restores a snapshot, runs an action and continues until the cluster converges. */
+export interface Replay {
+  readonly title: string;
+  readonly options: RunOptions;
+  readonly from: RunSnapshot;
+  readonly action?: ScenarioAction;
+}
+
+/** Runs a replay, and returns the finished run. `finish` defaults to a run without stops. */
+export async function runReplay(
+  { options, from, action }: Replay,
+  finish = (run: WorkflowRun) => run.finish(),
+): Promise<WorkflowRun> {
+  const run = new WorkflowRun(options, from);
+  try {
+    if (action !== undefined) await run.act(action);
+    await finish(run);
+    return run;
+  } finally {
+    run.close();
+  }
+}
+
+/** The spec fields that apply unless a scenario overrides them. The fake driver needs no compute nodes. */
+const baseSpecs: Readonly<Record<string, object>> = {
+  Nova: { virtType: 'fake' },
+  OpenStackControlPlane: { ovnNetwork: {}, nova: { virtType: 'fake' } },
+};
+
+const readyClusters = new Map<string, Promise<RunSnapshot>>();
+
+/** Returns the replay that starts a scenario. Each test process deploys each initial cluster only once. */
+export async function startReplay(scenario: WorkflowScenario, allKinds: readonly KindDefinition[]): Promise<Replay> {
+  const { kind, specs = {}, nodes, settings, title, start } = scenario;
+  const names = new Map<KindDefinition, string>();
+  const add = (definition: KindDefinition, name = testResourceName(definition)): void => {
+    names.set(definition, name);
+    for (const dependency of defaultDependenciesOf(definition, allKinds)) add(dependency.kind, dependency.name);
+  };
+  for (const each of allKinds) if (each.type.kind === kind || each.type.kind in specs) add(each);
+  const children = [...names.keys()].flatMap(({ managedResources }) =>
+    managedResources.map((resource) => kindOfManagedResource(resource, allKinds)),
+  );
+  const options = { ...scenario, kinds: allKinds.filter((each) => names.has(each) || children.includes(each)) };
+  const resources = [...names].map(([{ type }, name]) => ({
+    apiVersion: `${API_GROUP}/${API_VERSION}`,
+    kind: type.kind,
+    metadata: { namespace, name },
+    spec: mergeSpecs(baseSpecs[type.kind] ?? {}, specs[type.kind] ?? {}),
+  }));
+  const deploy = async (): Promise<RunSnapshot> => {
+    const run = new WorkflowRun(options);
+    await run.deploy(resources);
+    await run.finish();
+    run.close();
+    if (run.problems.length > 0) throw new Error(`cannot deploy the scenario '${title}': ${run.problems.join('\n')}`);
+    return run.snapshot();
+  };
+  const key = JSON.stringify([resources, nodes, settings]);
+  if (!readyClusters.has(key)) readyClusters.set(key, deploy());
+  const ready = await readyClusters.get(key)!;
+  const cr = ready.world.api.store.objects.find(({ object }) => object.kind === kind);
+  const state = String(getPath(cr?.object, 'status', 'machine', 'value', scenario.workflow));
+  return { title, options, from: { ...ready, state }, action: start };
+}
+
+/** The result of replaying the generated paths of one workflow. */
+export interface WorkflowReport {
+  readonly problems: readonly string[];
+  /** The number of transitions of the workflow, and the number of those that the operator has taken. */
+  readonly transitions: { readonly total: number; readonly covered: number };
+  /** The states in which the workflow was stopped and the operator was interrupted. */
+  readonly stoppedStates: ReadonlySet<string>;
+  /** For each scenario and state, the replay that continues from that state. */
+  readonly stops: readonly Stop[];
+  /** The replays that start a scenario or run one of its actions, including those that were not needed. */
+  readonly replays: readonly Replay[];
+}
+
+interface Stop extends Replay {
+  readonly scenario: WorkflowScenario;
+  readonly state: string;
+}
+
+/**
+ * Replays the generated paths of a workflow on the sandbox, and interrupts the operator in every state.
+ *
+ * Each scenario first runs from start to finish, which saves a snapshot in each state. For each path whose last
+ * transition is still missing, the test restores the path's state and tries the scenario's actions. If `isExhaustive`
+ * is true, it tries every action in every state, and also runs each interruption separately.
+ */
+export async function replayWorkflow(subject: WorkflowUnderTest, isExhaustive: boolean): Promise<WorkflowReport> {
+  const { workflow, scenarios, kinds } = subject;
+  const paths = generatePaths(workflow);
+  const unreachable = new Set(scenarios.flatMap((scenario) => Object.keys(scenario.unreachable ?? {})));
+  const problems: string[] = [];
+  const covered = new Set<string>();
+  const stops: Stop[] = [];
+  const replays: Replay[] = [];
+  const untried: { readonly stop: Stop; readonly replay: Replay }[] = [];
+  const collect = (title: string, run: WorkflowRun): void =>
+    void problems.push(...run.problems.map((problem) => `${title}: ${problem}`));
+
+  /** Runs a replay and stops in each state that is new to the scenario. */
+  async function explore(scenario: WorkflowScenario, replay: Replay): Promise<void> {
+    const known = stops.filter((stop) => stop.scenario === scenario).map(({ state }) => state);
+    const stopCount = stops.length;
+    const run = await interruptInNewStates(replay, known, 'operator restart', (state, from) => {
+      const stop = { title: `${replay.title}, in ${state}`, options: replay.options, from, scenario, state };
+      stops.push(stop);
+      for (const [name, action] of Object.entries(scenario.actions ?? {}))
+        untried.push({ stop, replay: { ...stop, title: `${stop.title}: ${name}`, action } });
+    });
+    collect(replay.title, run);
+    replays.push(replay);
+    for (const transition of run.transitions) covered.add(transition);
+    if (stops.length > stopCount)
+      collect(`${replay.title}, with status deletions`, await interruptInNewStates(replay, known, 'status deletion'));
+  }
+
+  const listMissing = () => [
+    ...paths.filter(({ transition }) => !covered.has(transition)).map((path) => ({ ...path, name: path.transition })),
+    ...Object.keys(workflow.states)
+      .filter((state) => stops.every((stop) => stop.state !== state))
+      .map((name) => ({ from: undefined, name })),
+  ];
+  for (const scenario of scenarios) await explore(scenario, await startReplay(scenario, kinds));
+  while (untried.length > 0) {
+    const missing = listMissing().filter(({ name }) => !unreachable.has(name));
+    if (missing.length === 0 && !isExhaustive) break;
+    // An action can also cause a transition out of another state, so the remaining actions follow.
+    const index = untried.findIndex(({ stop }) => missing.some(({ from }) => from === stop.state));
+    const { stop, replay } = untried.splice(Math.max(index, 0), 1)[0]!;
+    await explore(stop.scenario, replay);
+  }
+  if (isExhaustive)
+    for (const stop of stops)
+      for (const interruption of interruptions.slice(1))
+        collect(`${stop.title}: ${interruption}`, await runReplay(stop, (run) => run.finishAfter(interruption)));
+
+  const missing = listMissing().map(({ name }) => name);
+  problems.push(
+    ...missing
+      .filter((name) => !unreachable.has(name))
+      .map((name) => `${name} is not covered. Add an action that causes it, or list it as unreachable`),
+    ...[...unreachable]
+      .filter((name) => !missing.includes(name))
+      .map((name) => `${name} is listed as unreachable, but it was reached or does not exist`),
+  );
+  return {
+    problems,
+    transitions: { total: paths.length, covered: paths.filter(({ transition }) => covered.has(transition)).length },
+    stoppedStates: new Set(stops.map(({ state }) => state)),
+    stops,
+    replays: [...replays, ...untried.map(({ replay }) => replay)],
+  };
+}
+
+/** Runs a replay, and interrupts the operator once in each state that is not in `known`. */
+export function interruptInNewStates(
+  replay: Replay,
+  known: readonly string[],
+  interruption: Interruption | undefined,
+  onSnapshot?: (state: string, snapshot: RunSnapshot) => void,
+): Promise<WorkflowRun> {
+  const seen = new Set(known);
+  return runReplay(replay, (run) =>
+    run.finish({
+      shouldStop: (state) => !seen.has(state),
+      onStop: async (state) => {
+        seen.add(state);
+        onSnapshot?.(state, run.snapshot());
+        if (interruption !== undefined) await run.interrupt(interruption);
+      },
+    }),
+  );
+}

@@ -1,0 +1,61 @@
+/**
+ * Replays the generated tests of the workflows whose titles match PATTERN, such as `Keystone Upgrade`. See
+ * docs/contributing/workflows.md.
+ *
+ * Usage: npx node test/model/workflows/run.ts [PATTERN] [--exhaustive] [--mutants] [--overlaps] [--write]
+ */
+import { writeFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { coveragePagePath, renderCoveragePage } from './coverage-page.ts';
+import { checkSurvivors, findSurvivingMutants, generateWorkflowMutants } from './mutants.ts';
+import { listPairs, replayPair } from './overlaps.ts';
+import { replayWorkflow } from './replay.ts';
+import { registeredWorkflows } from './scenarios/index.ts';
+
+const flag = { type: 'boolean', default: false } as const;
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { exhaustive: flag, mutants: flag, overlaps: flag, write: flag },
+});
+const pattern = new RegExp(positionals[0] ?? '', 'i');
+const selected = (values.overlaps ? listPairs(registeredWorkflows) : registeredWorkflows).filter(({ title }) =>
+  pattern.test(title),
+);
+if (selected.length === 0 || (values.write && (values.overlaps || positionals.length > 0))) {
+  console.error('PATTERN must match a workflow, and --write cannot be combined with PATTERN or --overlaps');
+  process.exit(2);
+}
+
+let problemCount = 0;
+let cpuUsage = process.cpuUsage();
+function print(summary: string, problems: readonly string[]): void {
+  const { user, system } = process.cpuUsage(cpuUsage);
+  cpuUsage = process.cpuUsage();
+  console.log(`${summary} (${Math.round((user + system) / 1e6)} CPU-seconds)`);
+  for (const problem of problems) console.log(`  FAILED: ${problem}`);
+  problemCount += problems.length;
+}
+
+const rows = [];
+for (const subject of selected) {
+  if ('first' in subject) {
+    print(subject.title, await replayPair(subject));
+    continue;
+  }
+  const report = await replayWorkflow(subject, values.exhaustive);
+  const { transitions, stoppedStates } = report;
+  rows.push({ subject, covered: transitions.covered, stopped: stoppedStates.size });
+  print(
+    `${subject.title}: ${transitions.covered} of ${transitions.total} transitions, ${stoppedStates.size} states`,
+    report.problems,
+  );
+  if (!values.mutants) continue;
+  const mutants = generateWorkflowMutants(subject.workflow);
+  const survivors = await findSurvivingMutants(subject, report, mutants);
+  print(
+    `  ${mutants.length - survivors.length} of ${mutants.length} mutants detected`,
+    checkSurvivors(subject, survivors),
+  );
+}
+if (values.write && problemCount === 0) writeFileSync(coveragePagePath, await renderCoveragePage(rows));
+process.exit(problemCount === 0 ? 0 : 1);

@@ -1,0 +1,25 @@
+import type { WorkflowScenario } from '../scenario.ts';
+
+const kind = 'OpenStackControlPlane';
+
+export const haRolloutScenarios: readonly WorkflowScenario[] = [
+  {
+    kind,
+    workflow: 'HARollout',
+    title: 'conversion to high availability',
+    specs: { [kind]: { barbican: {} } },
+    start: (cluster) => cluster.patch(kind, { spec: { availability: 'HA' } }),
+    // The CRD rejects a return to Single, so the workflow cannot be canceled.
+    actions: {
+      'the database fails': (cluster) => cluster.failPods(/-mariadb-0$/, { neverReady: true }),
+      'a user resets the availability of a service': (cluster) =>
+        cluster.patch('Keystone', { spec: { availability: null } }),
+    },
+    unreachable: {
+      'PinningServices → Idle': 'The conversion cannot be canceled, and no component switches in this state.',
+    },
+    statusOnlyMutants: {
+      'Idle → PinningServices without its guard': 'The workflow affects only components that have not switched yet.',
+    },
+  },
+];

@@ -1,0 +1,419 @@
+import { isDeepStrictEqual } from 'node:util';
+import { buildCrd } from '../../../src/codegen/crd.ts';
+import type { KubeClient } from '../../../src/kube/client.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../../../src/kube/object.ts';
+import { VirtualClock } from '../../../src/kube/virtual-clock.ts';
+import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
+import { defaultOperatorConfig } from '../../../src/machines/engine/operator-config.ts';
+import type { RenderContext } from '../../../src/machines/engine/render-context.ts';
+import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
+import { createOperator } from '../../../src/runtime/operator.ts';
+import {
+  startSimulatedCluster,
+  type SimulatedCluster,
+  type SimulatedClusterSnapshot,
+} from '../../../src/sandbox/cluster.ts';
+import type { PodBehavior } from '../../../src/sandbox/nodes/behavior.ts';
+import { REALISTIC_DELAYS, type SimulationDelays } from '../../../src/sandbox/nodes/delays.ts';
+import { seededRandom } from '../../../src/sandbox/test-fixtures.ts';
+import { apiErrorForFault, type SimulatedRequest } from '../../simulation/faults.ts';
+import { createFaultyClient } from '../../simulation/faulty-client.ts';
+import { writeVerbs } from '../../simulation/invariant-context.ts';
+import { SimulatedNetwork } from '../../simulation/network.ts';
+import { SimulatedProcess } from '../../simulation/process.ts';
+import { isReady, namespace, silentLogger } from '../../support/test-cluster.ts';
+import { shortTransitionName } from './graph.ts';
+import { InvariantMonitor, type RecordedChange } from './invariants.ts';
+import type { ScenarioAction, ScenarioCluster, ScenarioSetup } from './scenario.ts';
+
+/** The workflow that a run observes, and the cluster in which it runs. */
+export interface RunOptions extends ScenarioSetup {
+  readonly workflow: string;
+  /** The kinds that the operator manages. */
+  readonly kinds: readonly KindDefinition[];
+  readonly timeoutMs?: number;
+}
+
+/** Everything that is needed to continue a run in a new cluster, with a new operator process. */
+export interface RunSnapshot {
+  readonly world: SimulatedClusterSnapshot;
+  readonly now: number;
+  readonly state: string | undefined;
+  readonly changes: readonly RecordedChange[];
+  readonly jobRuns: readonly string[];
+  readonly podFaults: readonly PodFault[];
+  readonly scheduled: readonly ScheduledAction[];
+}
+
+interface PodFault {
+  readonly names: RegExp;
+  readonly behavior: PodBehavior;
+}
+
+interface ScheduledAction {
+  readonly at: number;
+  readonly action: (run: WorkflowRun) => unknown;
+}
+
+/** Selects the states in which `WorkflowRun.finish` stops, and acts in them. */
+export interface StopHandler {
+  readonly shouldStop: (state: string) => boolean;
+  /** Runs while the cluster is frozen and the status reports `state`. */
+  readonly onStop: (state: string) => Promise<void>;
+}
+
+/** The ways to interrupt the operator. */
+export const interruptions = ['operator restart', 'status deletion', 'status deletion during a restart'] as const;
+export type Interruption = (typeof interruptions)[number];
+
+const minuteMs = 60_000;
+export const defaultTimeoutMs = 120 * minuteMs;
+/** Fixed delays, so that two runs differ only if the operator behaves differently. */
+const delays = Object.fromEntries(
+  Object.entries(REALISTIC_DELAYS).map(([name, [min]]) => [name, [min, min] as const]),
+) as SimulationDelays;
+
+/**
+ * Runs the real operator on a simulated cluster and observes one workflow. No guard is forced.
+ *
+ * To stop in a state, the run freezes the cluster as soon as the operator evaluates that state. The simulated
+ * controllers and nodes pause, and the operator may write only the status of the observed custom resource. This also
+ * stops the workflow in states that normally last for only a part of one reconcile.
+ */
+export class WorkflowRun implements ScenarioCluster {
+  readonly admin: KubeClient;
+  /** The transitions that the operator has reported for the workflow, such as `Idle → Stopping`. */
+  readonly transitions = new Set<string>();
+  /** The states that the operator has evaluated, for all workflows, such as `Keystone Upgrade.Stopping`. */
+  readonly states = new Set<string>();
+  /** The operator's writes with their times, except for statuses and Events. */
+  readonly effects: string[] = [];
+  readonly #options: RunOptions;
+  readonly #clock: VirtualClock;
+  readonly #world: SimulatedCluster;
+  readonly #network: SimulatedNetwork;
+  readonly #monitor: InvariantMonitor;
+  readonly #podFaults = new Map<PodFault, () => void>();
+  #scheduled: ScheduledAction[];
+  #process: SimulatedProcess | undefined;
+  #state: string | undefined;
+  #evaluations = 0;
+  #shouldStop: (state: string) => boolean = () => false;
+  #unfreeze: (() => void) | undefined;
+  #isUserWriting = false;
+  #isInterrupted = false;
+
+  /** Creates an empty cluster, or restores a snapshot. Call `close` to release it. */
+  constructor(options: RunOptions, snapshot?: RunSnapshot) {
+    const { kinds, nodes = ['a', 'b', 'c'].map((name) => ({ name })) } = options;
+    const clock = new VirtualClock(snapshot?.now);
+    const world = startSimulatedCluster({ clock, random: seededRandom(clock.now() % 2 ** 31), nodes, delays });
+    if (snapshot !== undefined) world.restore(snapshot.world);
+    const monitor = new InvariantMonitor({ api: world.api, clock, kinds }, snapshot ?? { changes: [], jobRuns: [] });
+    this.#options = options;
+    this.#clock = clock;
+    this.#world = world;
+    this.#monitor = monitor;
+    this.#state = snapshot?.state;
+    this.#scheduled = [...(snapshot?.scheduled ?? [])];
+    this.#network = this.#createNetwork();
+    this.admin = this.#createAdminClient();
+    for (const fault of snapshot?.podFaults ?? []) this.#injectPodFault(fault);
+    world.api.store.subscribe(undefined, (event) => {
+      // The operator retries failed Jobs.
+      if (this.#podFaults.size > 0) monitor.jobRuns.clear();
+      const request = this.#network.currentRequest;
+      monitor.record({ event, request, isUserWrite: this.#isUserWriting, at: clock.now() });
+    });
+    if (snapshot !== undefined) this.#startOperator();
+  }
+
+  /** Installs the CRDs in an empty cluster, starts the operator and creates the custom resources. */
+  async deploy(resources: readonly KubeObject[]): Promise<void> {
+    await this.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'operator' } });
+    for (const kind of this.#options.kinds) await this.admin.create(Builtin.CustomResourceDefinition, buildCrd(kind));
+    this.#startOperator();
+    for (const resource of resources) await this.admin.create(this.#typeOf(resource.kind), resource);
+  }
+
+  /** The invariant violations and failed checks so far. */
+  get problems(): readonly string[] {
+    return [...this.#monitor.violations];
+  }
+
+  now(): number {
+    return this.#clock.now();
+  }
+
+  cr(kind: string): StoredResource {
+    const [cr] = this.list(this.#typeOf(kind));
+    if (cr === undefined) throw new Error(`the cluster has no ${kind}`);
+    return cr;
+  }
+
+  list(type: ResourceType): readonly KubeObject[] {
+    return this.#world.api.store.list(type, type.namespaced ? namespace : undefined);
+  }
+
+  async patch(kind: string, patch: object): Promise<void> {
+    await this.admin.mergePatch(this.#typeOf(kind), { namespace, name: this.cr(kind).metadata.name }, patch);
+  }
+
+  failPods(names: RegExp, behavior: PodBehavior): void {
+    const fault = { names, behavior };
+    this.#injectPodFault(fault);
+    this.#schedule(10 * minuteMs, (run) => {
+      run.#podFaults.get(fault)?.();
+      run.#podFaults.delete(fault);
+    });
+  }
+
+  later(action: ScenarioAction, ms = 10 * minuteMs): void {
+    this.#schedule(ms, action);
+  }
+
+  /** Runs an action of the scenario. Afterward, a Job may run again with inputs that it had before. */
+  async act(action: (run: WorkflowRun) => unknown): Promise<void> {
+    this.#monitor.jobRuns.clear();
+    await action(this);
+  }
+
+  /**
+   * Runs the cluster until all custom resources are Ready, all workflows are idle and the operator has stopped writing.
+   * Records a problem on timeout. Returns early if `shouldAbort` becomes true.
+   */
+  async finish(handler?: StopHandler, shouldAbort = () => false): Promise<void> {
+    const deadline = this.now() + (this.#options.timeoutMs ?? defaultTimeoutMs);
+    const isInterrupted = () => this.#unfreeze !== undefined || shouldAbort();
+    this.#shouldStop = handler?.shouldStop ?? (() => false);
+    while (this.now() < deadline && !shouldAbort()) {
+      const [next] = this.#scheduled;
+      if (this.#unfreeze !== undefined) await this.#handleStop(handler);
+      else if (next !== undefined) {
+        if (await this.#waitFor(isInterrupted, next.at - this.now())) continue;
+        this.#scheduled.shift();
+        await this.act(next.action);
+      } else if (this.#listUnfinished().length > 0) {
+        await this.#waitFor(() => isInterrupted() || this.#listUnfinished().length === 0, deadline - this.now());
+      } else {
+        const effectCount = this.effects.length;
+        const isActive = () => isInterrupted() || this.effects.length > effectCount;
+        if ((await this.#waitFor(isActive, 2 * minuteMs)) || this.#listUnfinished().length > 0) continue;
+        for (const checker of this.#monitor.checkers) checker.onRunEnd?.();
+        return;
+      }
+    }
+    if (!shouldAbort()) this.#monitor.violations.add(`does not converge: ${this.#describeUnfinished()}`);
+  }
+
+  /** Interrupts the operator in a frozen cluster, and checks that all workflows resume in the same state. */
+  async interrupt(interruption: Interruption): Promise<void> {
+    const { kind } = this.#options;
+    const [before, evaluations] = [this.#storedStates(), this.#evaluations];
+    // Without a status, the operator reports all transitions from the initial state. They do not count as covered.
+    this.#isInterrupted = true;
+    if (interruption !== 'status deletion') this.#process?.kill();
+    if (interruption !== 'operator restart')
+      await this.admin.replace(this.#typeOf(kind), { ...this.cr(kind), status: {} }, { subresource: 'status' });
+    if (interruption !== 'status deletion') this.#startOperator();
+    const hasResumed = await this.#waitFor(() => this.#evaluations > evaluations, minuteMs);
+    await this.#clock.advance(100);
+    this.#isInterrupted = false;
+    const after = this.#storedStates();
+    if (!hasResumed || !isDeepStrictEqual(before, after))
+      this.#monitor.violations.add(
+        `after the ${interruption} in ${JSON.stringify(before)}, the states are ${JSON.stringify(after)}`,
+      );
+  }
+
+  /** Interrupts the operator once in the state that a snapshot has restored, and then finishes the run. */
+  async finishAfter(interruption: Interruption): Promise<void> {
+    this.#unfreeze = this.#world.pause();
+    await this.#handleStop({ shouldStop: () => true, onStop: () => this.interrupt(interruption) });
+    await this.finish();
+  }
+
+  snapshot(): RunSnapshot {
+    return {
+      world: this.#world.snapshot(),
+      now: this.now(),
+      state: this.#state,
+      changes: [...this.#monitor.changes],
+      jobRuns: [...this.#monitor.jobRuns],
+      podFaults: [...this.#podFaults.keys()],
+      scheduled: [...this.#scheduled],
+    };
+  }
+
+  close(): void {
+    this.#process?.kill();
+    this.#world.stop();
+  }
+
+  async #handleStop(handler: StopHandler | undefined): Promise<void> {
+    // Let the writes in flight complete. They can move the workflow to the next state.
+    await this.#clock.advance(100);
+    const isReported = () => this.#storedStates()[this.#options.workflow] === this.#state;
+    const hasStopped = await this.#waitFor(isReported, minuteMs);
+    const state = this.#state ?? '';
+    if (!hasStopped) this.#monitor.violations.add(`the status does not report the state ${state}`);
+    else if (handler?.shouldStop(state) === true) await handler.onStop(state);
+    this.#unfreeze?.();
+    this.#unfreeze = undefined;
+  }
+
+  #onEvaluation({ type, plan }: KindDefinition, scope: RenderContext<unknown>): void {
+    for (const workflow of plan.workflows ?? []) {
+      const state = scope.workflowState(workflow);
+      this.states.add(`${type.kind} ${workflow.name}.${state}`);
+      if (type.kind !== this.#options.kind || workflow.name !== this.#options.workflow) continue;
+      if (state !== this.#state && this.#shouldStop(state)) this.#unfreeze ??= this.#world.pause();
+      this.#state = state;
+      this.#evaluations++;
+    }
+  }
+
+  #startOperator(): void {
+    const { kind: observedKind, workflow, settings } = this.#options;
+    const process = new SimulatedProcess('operator', this.#clock);
+    this.#process = process;
+    // The engine calls `conditions` once in each evaluation, with the workflow states that gate the effects.
+    const kinds = this.#options.kinds.map((kind) => {
+      const conditions = (scope: RenderContext<unknown>) => {
+        if (!process.isDead) this.#onEvaluation(kind, scope);
+        return kind.plan.conditions?.(scope) ?? [];
+      };
+      return { ...kind, plan: { ...kind.plan, conditions } };
+    });
+    const onTransition = (kind: string, from: string, to: string): void => {
+      if (kind === observedKind && from.startsWith(`${workflow}.`) && !this.#isInterrupted)
+        this.transitions.add(shortTransitionName({ from, to }));
+    };
+    createOperator({
+      client: this.#rejectWritesWhileFrozen(createFaultyClient(process, this.#network, this.#world.client())),
+      clock: process.clock,
+      random: seededRandom((this.now() % 2 ** 31) + 1),
+      kinds,
+      settings: { ...defaultOperatorConfig, ...settings },
+      identity: process.identity,
+      ownNamespace: 'operator',
+      log: silentLogger,
+      hooks: { onTransition },
+    })
+      .then((operator) => {
+        process.onDeath = () => operator.kill();
+        return operator.runAsLeader();
+      })
+      .catch(
+        (error: unknown) => process.isDead || this.#monitor.violations.add(`the operator failed: ${String(error)}`),
+      );
+  }
+
+  #rejectWritesWhileFrozen(client: KubeClient): KubeClient {
+    return wrapWrites(client, (type, subresource, write) => {
+      const isAllowed = type.kind === 'Event' || (type.kind === this.#options.kind && subresource === 'status');
+      if (this.#unfreeze === undefined || isAllowed) return write();
+      return Promise.reject(apiErrorForFault('forbidden', 'the test has frozen the cluster'));
+    });
+  }
+
+  #createAdminClient(): KubeClient {
+    return wrapWrites(this.#world.client({ manager: 'kubectl' }), (_type, _subresource, write) => {
+      // The simulated API server applies the write before it returns the promise.
+      this.#isUserWriting = true;
+      const response = write();
+      this.#isUserWriting = false;
+      return response;
+    });
+  }
+
+  #createNetwork(): SimulatedNetwork {
+    const { checkers } = this.#monitor;
+    const network = new SimulatedNetwork(this.#clock, this.#world.api.store, {
+      onRequestSent: (request) => checkers.forEach((checker) => checker.onRequestSent?.(request)),
+      onRequestSettled: (request) => checkers.forEach((checker) => checker.onRequestSettled?.(request)),
+      onRequestProcessed: (request, changed, error) => {
+        if (changed && isEffect(request))
+          this.effects.push(`${this.now()} ${request.verb} ${request.type.kind}/${request.name}`);
+        checkers.forEach((checker) => checker.onRequestProcessed?.(request, changed, error));
+      },
+    });
+    // Only effects take time. Their times then show their order, and do not depend on the status writes.
+    let latencyMs = 0;
+    network.faultProfile = {
+      request: (request) => void (latencyMs = isEffect(request) ? 1 : 0),
+      event: () => undefined,
+      latencyMs: () => latencyMs,
+      lagMs: () => 0,
+    };
+    return network;
+  }
+
+  #injectPodFault(fault: PodFault): void {
+    const matches = ({ metadata }: KubeObject) => fault.names.test(metadata.name);
+    this.#podFaults.set(fault, this.#world.overridePodBehavior(matches, fault.behavior));
+  }
+
+  #schedule(ms: number, action: ScheduledAction['action']): void {
+    this.#scheduled = [...this.#scheduled, { at: this.now() + ms, action }].toSorted((a, b) => a.at - b.at);
+  }
+
+  /** Advances the clock until `condition` is true. Returns false after advancing it by `limitMs`. */
+  async #waitFor(condition: () => boolean, limitMs: number): Promise<boolean> {
+    const endsAt = this.now() + limitMs;
+    if (await this.#clock.advanceUntil(condition, Math.max(0, limitMs))) return true;
+    await this.#clock.advance(Math.max(0, endsAt - this.now()));
+    return false;
+  }
+
+  #storedStates(): Readonly<Record<string, unknown>> {
+    const { Provisioning: _, ...workflows } = this.cr(this.#options.kind).status?.machine?.value ?? {};
+    return workflows;
+  }
+
+  #listUnfinished(): StoredResource[] {
+    return this.#options.kinds
+      .flatMap(({ type }): readonly StoredResource[] => this.list(type))
+      .filter(
+        (cr) =>
+          !isReady(cr) ||
+          cr.status?.observedGeneration !== cr.metadata.generation ||
+          (cr.status?.workflows ?? []).length > 0,
+      );
+  }
+
+  #describeUnfinished(): string {
+    const descriptions = this.#listUnfinished().map(
+      ({ kind, status }) => `${kind} is in ${JSON.stringify(status?.machine?.value)} (${status?.waitingFor})`,
+    );
+    return descriptions.join('; ') || `the operator keeps writing, last at ${this.effects.at(-1)}`;
+  }
+
+  #typeOf(name: string): ResourceType {
+    const kind = this.#options.kinds.find(({ type }) => type.kind === name);
+    if (kind === undefined) throw new Error(`the operator does not manage the kind ${name} in this scenario`);
+    return kind.type;
+  }
+}
+
+function isEffect({ verb, type, name }: SimulatedRequest): boolean {
+  return writeVerbs.includes(verb) && type.kind !== 'Event' && !name.endsWith('/status');
+}
+
+/** Returns a client that passes each write through `around`. */
+function wrapWrites(
+  client: KubeClient,
+  around: <T>(type: ResourceType, subresource: string | undefined, write: () => Promise<T>) => Promise<T>,
+): KubeClient {
+  return {
+    get: (...args) => client.get(...args),
+    list: (...args) => client.list(...args),
+    watch: (...args) => client.watch(...args),
+    create: (type, object, options) => around(type, options?.subresource, () => client.create(type, object, options)),
+    apply: (type, object, options) => around(type, options?.subresource, () => client.apply(type, object, options)),
+    replace: (type, object, options) => around(type, options?.subresource, () => client.replace(type, object, options)),
+    mergePatch: (type, ref, patch, options) =>
+      around(type, options?.subresource, () => client.mergePatch(type, ref, patch, options)),
+    delete: (type, ref, options) => around(type, undefined, () => client.delete(type, ref, options)),
+  };
+}
