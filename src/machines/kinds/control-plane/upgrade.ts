@@ -4,7 +4,13 @@ import { cachedPerContext, type RenderContext } from '../../engine/render-contex
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
-import { isSchemaCompatible, releaseInImageTag, specRelease, type RollbackSupport } from '../../openstack/releases.ts';
+import {
+  isSchemaCompatible,
+  releaseInImageTag,
+  schemaRelease,
+  specRelease,
+  type RollbackSupport,
+} from '../../openstack/releases.ts';
 import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 import { migratingSchemaState } from '../../openstack/service-upgrade.ts';
 import { releaseRejectedState, rollbackStatePrefix, upgradeWorkflowName } from '../../openstack/upgrade-workflow.ts';
@@ -47,6 +53,8 @@ interface ServiceProgress {
   readonly state: string | undefined;
   readonly isReady: boolean;
   readonly isAtTarget: boolean;
+  /** True if the service refuses to return to the target release. */
+  readonly rejectsRollback: boolean;
   /** The change that the service has not started or not finished yet. */
   readonly pending: Direction | undefined;
 }
@@ -139,15 +147,26 @@ function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: Upgrad
   if (live === undefined || release === undefined) return undefined;
   const target = inputs.targetRelease(scope);
   const isReady = !isResourceNotReady(live);
-  // The status of a service that is not Ready shows whether it is still applying the release in its spec.
-  const apiImage = isReady ? undefined : readStatusCheckpoint(live)?.completed[kind.plan.scaleTarget ?? ''];
-  const apiRelease = releaseInImageTag(apiImage) ?? release;
-  const state = isReady ? undefined : live.status?.workflows?.find(({ name }) => name === upgradeWorkflowName)?.state;
+  const { apiRelease = release, schema = release, state } = isReady ? {} : readUpgradeStatus(live, kind);
   const isAtTarget = release === target;
-  const isRollingBack = isAtTarget ? apiRelease > target || state?.startsWith(rollbackStatePrefix) : release > target;
+  const rejectsRollback = isAtTarget && state === releaseRejectedState && schema > target;
+  const isRollingBack = isAtTarget
+    ? apiRelease > target || rejectsRollback || state?.startsWith(rollbackStatePrefix) === true
+    : release > target;
   const isUpgrading = !isAtTarget || apiRelease < target || state !== undefined;
-  const pending = isRollingBack === true ? 'rollback' : isUpgrading ? 'upgrade' : undefined;
-  return { kind: kind.type.kind, name: live.metadata.name, release, apiRelease, state, isReady, isAtTarget, pending };
+  const pending = isRollingBack ? 'rollback' : isUpgrading ? 'upgrade' : undefined;
+  const { name } = live.metadata;
+  return { kind: live.kind, name, release, apiRelease, state, isReady, isAtTarget, rejectsRollback, pending };
+}
+
+/** Reads from a service's status how far it has applied the release in its spec. `schema` is the schema's release. */
+function readUpgradeStatus(live: StoredResource, { plan }: OpenStackServiceKind) {
+  const checkpoint = readStatusCheckpoint(live);
+  return {
+    apiRelease: releaseInImageTag(checkpoint?.completed[plan.scaleTarget ?? '']),
+    schema: checkpoint && schemaRelease(checkpoint),
+    state: live.status?.workflows?.find(({ name }) => name === upgradeWorkflowName)?.state,
+  };
 }
 
 /**
@@ -181,10 +200,7 @@ function buildWorkflow(
   const guards: Record<string, WorkflowGuard<ControlPlaneSpec>> = {
     'newer release requested': isPending('upgrade'),
     'older release requested': isPending('rollback'),
-    'a service rejects the rollback': (scope) =>
-      listProgress(scope).some(
-        ({ pending, isAtTarget, state }) => pending === 'rollback' && isAtTarget && state === releaseRejectedState,
-      ),
+    'a service rejects the rollback': (scope) => listProgress(scope).some(({ rejectsRollback }) => rejectsRollback),
   };
   const states: Record<string, WorkflowState<string, string, ControlPlaneSpec>> = {};
 
