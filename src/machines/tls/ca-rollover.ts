@@ -8,7 +8,7 @@ import { isNodeUnreachable } from '../resources/pods.ts';
 import { getCachedSecret } from './candidate-certificate.ts';
 import { earliestExpiryTime } from './lifetime.ts';
 
-export type CARolloverState = 'Idle' | 'DistributingCA' | 'ReplacingCertificate' | 'RemovingOldCA';
+export type CARolloverState = 'Idle' | 'DistributingCA' | 'ReplacingCertificates' | 'RemovingOldCA';
 
 /** The replacement of the dedicated CA of one certificate. */
 export interface CARollover<Spec> {
@@ -72,9 +72,9 @@ export function defineCARollover<Spec>({ id, isUnused, qualifier }: CARolloverOp
       DistributingCA: {
         description: 'The operator adds the new CA to the trust bundle, and the Pods restart to load it.',
         progress: progress(1),
-        transitions: [{ guard: trusted, target: 'ReplacingCertificate' }],
+        transitions: [{ guard: trusted, target: 'ReplacingCertificates' }],
       },
-      ReplacingCertificate: {
+      ReplacingCertificates: {
         description: 'The new CA signs a new certificate, and the Pods restart to load it.',
         progress: progress(2),
         transitions: [{ guard: unused, target: 'RemovingOldCA' }],

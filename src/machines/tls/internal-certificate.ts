@@ -131,7 +131,7 @@ function planLeaf<Spec>(
     const renewal = { reason: 'adding the new CA to the trust bundle', keys: bundle(...previous) };
     return { keys, renewal, isUntrusted: true };
   }
-  if (state === 'ReplacingCertificate' && issuer.pem !== current.pem)
+  if (state === 'ReplacingCertificates' && issuer.pem !== current.pem)
     return reissue('reissuing the certificate with the new CA, which all Pods now trust');
   if (now >= renewAt) return reissue('reissuing the certificate because it is due for renewal');
   if (state === 'RemovingOldCA' && caCertificates.length > 1) {

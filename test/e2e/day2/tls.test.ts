@@ -22,6 +22,7 @@ import {
 } from '../support/minimal-control-plane.ts';
 import { capturePodTraffic } from './packet-capture.ts';
 import { patchControlPlaneSpec } from '../support/control-plane.ts';
+import { watchStates } from '../support/workflow-states.ts';
 import { deployControlPlaneWithTraffic } from './harness.ts';
 import { expectedTlsResults, probeTlsPorts } from './ports.ts';
 
@@ -31,6 +32,8 @@ const replicatedApis = apis.filter((api) => api !== 'glance');
 const testCas = { first: generateCa('first'), second: generateCa('second') };
 const domain = 'tls.example.org';
 let gatewayCaFile: string;
+const enablingStates = ['OpeningTLSPorts', 'MovingClientsToTLS', 'ClosingHTTPPorts'];
+const disablingStates = ['OpeningHTTPPorts', 'MovingClientsToHTTP', 'ClosingTLSPorts'];
 
 /**
  * These tests share one control plane with two Pods per API. It receives continuous requests, both from inside the
@@ -104,10 +107,11 @@ describe('API TLS', () => {
   it('fails no request while the APIs migrate to a cert-manager issuer with a different CA', () =>
     disruptWithGatewayTraffic({
       description: 'CA replaced',
-      change: async () => {
-        await patchControlPlaneSpec({ tls: { caSecretName: null, issuerRef: { name: 'second' } } });
-        await waitForAllApis('to trust only the new CA', (tls) => tls?.caBundle === testCas.second.crt);
-      },
+      change: () =>
+        expectWorkflow('CARollover', ['DistributingCA', 'ReplacingCertificates', 'RemovingOldCA'], async () => {
+          await patchControlPlaneSpec({ tls: { caSecretName: null, issuerRef: { name: 'second' } } });
+          await waitForAllApis('to trust only the new CA', (tls) => tls?.caBundle === testCas.second.crt);
+        }),
     }));
 
   it('fails no request while every certificate is renewed', () =>
@@ -130,15 +134,33 @@ describe('API TLS', () => {
 function migrateTls(tls: object | null, targetMode: string | undefined): Promise<void> {
   return disruptWithGatewayTraffic({
     description: `TLS of the APIs: ${targetMode ?? 'none'}`,
-    change: async () => {
-      await patchControlPlaneSpec({ tls });
-      await waitForAllApis(`to be in mode ${targetMode}`, (current) => current?.mode === targetMode);
-    },
+    change: () =>
+      expectWorkflow('TLSMigration', targetMode === undefined ? disablingStates : enablingStates, async () => {
+        await patchControlPlaneSpec({ tls });
+        await waitForAllApis(`to be in mode ${targetMode}`, (current) => current?.mode === targetMode);
+      }),
     reruns: ['keystone-bootstrap', ...apis.slice(1).map((api) => `${api}-endpoint-create`)],
     // Ignore the endpoint URLs when comparing the Keystone catalog before and after, because switching TLS changes
     // them.
     ignoredData: /https?:\/\/\S+\.svc:\d+/g,
   });
+}
+
+/**
+ * Runs `change` and waits until a workflow of the control plane is idle again. Expects a watch to show exactly `states`
+ * in between, and no custom resource to report Degraded.
+ */
+async function expectWorkflow(workflow: string, states: readonly string[], change: () => Promise<void>): Promise<void> {
+  const controlPlane = `OpenStackControlPlane/${controlPlaneName}`;
+  const watch = await watchStates(controlPlaneNamespace, ['oscp', ...apis], async ({ statesOf }) => {
+    await change();
+    await waitFor(`${workflow} to finish`, 300, () => {
+      const seen = statesOf(controlPlane, workflow);
+      return Promise.resolve(seen.length > 1 && seen.at(-1) === 'Idle');
+    });
+  });
+  expect(watch.statesOf(controlPlane, workflow)).toEqual(['Idle', ...states, 'Idle']);
+  expect(watch.degraded()).toEqual([]);
 }
 
 /**
