@@ -15,6 +15,8 @@ import { LeaderElector } from './runtime/leader-election.ts';
 import { runOperatorProcess } from './runtime/main.ts';
 import { systemClock, systemRandom } from './runtime/system.ts';
 import { startSandboxHttpServer } from './sandbox/http/server.ts';
+import { DEMO_DELAYS } from './sandbox/nodes/delays.ts';
+import { createPlayground } from './playground/playground.ts';
 import { startSimulatedCluster, type SimulatedCluster } from './sandbox/cluster.ts';
 import { createDryRunPatch, loopbackAuthenticator } from './web/access/access.ts';
 import { findDiagramDirectory } from './web/diagrams.ts';
@@ -56,7 +58,7 @@ async function runInSandbox(options: SandboxFlags): Promise<number> {
   const world = startSimulatedCluster({
     clock,
     random: systemRandom,
-    delays: 'realistic',
+    delays: DEMO_DELAYS,
     speed: () => options.speed,
     nodes,
   });
@@ -97,6 +99,7 @@ async function runInSandbox(options: SandboxFlags): Promise<number> {
               dryRunFor: () => createDryRunPatch(client),
               epoch: createEpoch(clock),
               folder: findDiagramDirectory(),
+              extension: createPlayground(world),
             }),
         },
         // Transitions to Degraded are not printed, because the operator already logs them as warnings.
@@ -105,6 +108,7 @@ async function runInSandbox(options: SandboxFlags): Promise<number> {
         },
         onListening: (url) => {
           printLine(`Web UI: ${url}`);
+          printProgress('All delays are simulated and much shorter than on a real cluster.');
           applyAll(world, manifests, printProgress).then(
             () =>
               onAllReady(world, manifests, () => {

@@ -5,7 +5,7 @@ import { startHealthAndMetricsServer } from '../../src/runtime/server/http.ts';
 import type { OperatorView } from '../../src/runtime/server/operator-view.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 import { createDryRunPatch, type RequestAuthenticator } from '../../src/web/access/access.ts';
-import { mountWebUiAndApi } from '../../src/web/web.ts';
+import { mountWebUiAndApi, type WebUiExtension } from '../../src/web/web.ts';
 import type { TestCluster } from './test-cluster.ts';
 import { visibleText } from './messages.ts';
 
@@ -29,6 +29,7 @@ export async function startTestWebServer(
   view: OperatorView,
   access: RequestAuthenticator,
   dryRun = createDryRunPatch(cluster.admin),
+  extension?: WebUiExtension,
 ): Promise<TestWebServer> {
   const folder = join(import.meta.dirname, '..', '..', 'visualizations');
   let mounted = { close: (): void => {} };
@@ -46,6 +47,7 @@ export async function startTestWebServer(
         dryRunFor: () => dryRun,
         epoch: 'e',
         folder,
+        extension,
       })),
   });
   return {

@@ -22,7 +22,8 @@ import {
   type RequestAuthenticator,
   type DryRunPatch,
 } from '../../src/web/access/access.ts';
-import { mountWebUiAndApi } from '../../src/web/web.ts';
+import { mountWebUiAndApi, type WebUiExtension } from '../../src/web/web.ts';
+import { createPlayground } from '../../src/playground/playground.ts';
 import { silentLogger } from '../support/test-cluster.ts';
 
 const chromiumPath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
@@ -133,6 +134,8 @@ export class WebUiHarness {
       'e1',
       (request) => harness.access(request),
       createDryRunPatch(admin),
+      false,
+      createPlayground(world),
     );
     const harness: WebUiHarness = new WebUiHarness(world, operator, served.http, served.pages);
     return harness;
@@ -219,6 +222,7 @@ export async function serveWebUi(
   access: RequestAuthenticator,
   dryRun = unavailableDryRun,
   requiresSignIn = false,
+  extension?: WebUiExtension,
 ): Promise<{ http: HttpServer; pages: { close: () => void } }> {
   let pages = { close: (): void => {} };
   const http = await startHealthAndMetricsServer({
@@ -236,6 +240,7 @@ export async function serveWebUi(
         epoch,
         folder,
         requiresSignIn,
+        extension,
       })),
   });
   return { http, pages };

@@ -1,55 +1,131 @@
-/** Takes the screenshots for the documentation: `npx node test/web-ui/run.ts [FOLDER]`. Defaults to docs/pictures. */
+/**
+ * Takes screenshots of the web UI. `npx node test/web-ui/run.ts` updates docs/pictures. For a design review,
+ * `npx node test/web-ui/run.ts FOLDER [PATTERN]` saves every page in both themes at 1440 and 390 pixels. The pictures use
+ * the fonts Inter and JetBrains Mono if they are installed (Debian: fonts-inter, fonts-jetbrains-mono).
+ */
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { KubeObject } from '../../src/kube/object.ts';
-import { openBrowser, openMonitoredPage, WebUiHarness, getMachineState, waitUntil, waitUntilLive } from './harness.ts';
+import type { Page } from 'playwright-core';
+import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
+import { allowAllAuthorizer } from '../../src/web/access/access.ts';
+import { openBrowser, openMonitoredPage, serveWebUi, WebUiHarness, waitUntil } from './harness.ts';
 
-const folder = process.argv[2] ?? 'docs/pictures';
+const [reviewFolder, pattern = ''] = process.argv.slice(2);
+const cloud = '/resources/OpenStackControlPlane/openstack/cloud';
+const keystone = '/resources/Keystone/openstack/cloud-keystone';
+const glance = '/resources/Glance/openstack/cloud-glance';
+
+/** The pictures of the documentation, each with its theme. */
+const docsPictures: Readonly<Record<string, 'light' | 'dark'>> = {
+  overview: 'light',
+  'control-plane': 'light',
+  resource: 'light',
+  upgrade: 'dark',
+  timeline: 'light',
+  playground: 'light',
+};
+
 const harness = await WebUiHarness.open();
 const browser = await openBrowser();
-const controlPlaneSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
-const statusOf = (cr: KubeObject | undefined) => (cr?.['status'] ?? {}) as { waitingFor?: string; progress?: string };
+const { page } = await openMonitoredPage(browser, {
+  deviceScaleFactor: reviewFolder === undefined ? 1.5 : 1,
+  reducedMotion: 'reduce',
+});
+const statusOf = (kind: string, name: string) => {
+  const cr = harness.cr(kind, name);
+  return cr && readStoredStatus(cr);
+};
+const waitUntilReady = (name: string): Promise<void> =>
+  waitUntil(`${name} is Ready`, () => statusOf('OpenStackControlPlane', name)?.state === 'Ready');
 
-/**
- * Saves a screenshot of the page at `path`. If `topSelector` is set, the screenshot starts at that element instead of
- * the top of the page.
- */
-async function takeScreenshot(
-  name: string,
-  path: string,
-  colorScheme: 'light' | 'dark',
-  height: number,
-  topSelector?: string,
-): Promise<void> {
-  const { page, context } = await openMonitoredPage(browser, { colorScheme, viewport: { width: 1280, height } });
-  await page.goto(harness.url + path);
-  await waitUntilLive(page);
-  const y = topSelector === undefined ? 0 : ((await page.locator(topSelector).boundingBox())?.y ?? 0);
-  await page.screenshot({ path: join(folder, `${name}.png`), fullPage: true, clip: { x: 0, y, width: 1280, height } });
-  await context.close();
+/** Saves the pictures of one page. `prepare` runs after the page has loaded. */
+async function capture(name: string, path: string, prepare?: (page: Page) => Promise<unknown>): Promise<void> {
+  const docsTheme = docsPictures[name];
+  if (reviewFolder === undefined ? docsTheme === undefined : !new RegExp(pattern).test(name)) return;
+  for (const width of reviewFolder === undefined ? [1440] : [1440, 390]) {
+    await page.setViewportSize({ width, height: 900 });
+    if (width === 1440 || prepare === undefined) {
+      await page.goto(new URL(path, harness.url).href);
+      await page.locator('body:is([data-connection], :not([data-stream-query]))').waitFor();
+      await prepare?.(page);
+    }
+    for (const colorScheme of reviewFolder === undefined ? [docsTheme ?? 'light'] : (['light', 'dark'] as const)) {
+      await page.emulateMedia({ colorScheme });
+      const file =
+        reviewFolder === undefined
+          ? `docs/pictures/${name}.png`
+          : join(reviewFolder, `${name}-${width}-${colorScheme}.png`);
+      await page.screenshot({ path: file, fullPage: reviewFolder !== undefined });
+    }
+  }
+}
+
+async function captureOutage(): Promise<void> {
+  const fault = 'pod-crash:cloud-keystone-api';
+  harness.world.faults.inject(fault);
+  await waitUntil(
+    'the Keystone outage affects Nova',
+    () =>
+      statusOf('Nova', 'cloud-nova')?.state === 'Degraded' &&
+      statusOf('Keystone', 'cloud-keystone')?.cause?.reason === 'CrashLoopBackOff',
+  );
+  await capture('overview', '/');
+  await capture('control-plane', cloud);
+  await capture('control-plane-summary', `${cloud}/summary`);
+  await capture('degraded', keystone);
+  for (const tab of ['summary', 'resources', 'events', 'yaml']) await capture(tab, `${keystone}/${tab}`);
+  await capture('preview', `${keystone}/whatif?spec=replicas:%202`);
+  await capture('list', '/resources?sort=Status');
+  for (const name of ['dependencies', 'activity', 'statemachines', 'playground', 'help'])
+    await capture(name, `/${name}`);
+  await capture('machine', '/statemachines/Keystone');
+  harness.world.faults.clear(fault);
+  await waitUntilReady('cloud');
+}
+
+async function captureUpgrade(spec: object): Promise<void> {
+  harness.world.faults.inject('job-hang:cloud-glance-db-sync');
+  await harness.apply('OpenStackControlPlane', 'cloud', { ...spec, release: '2026.2' });
+  await waitUntil('Glance migrates its database', () =>
+    /glance-db-sync/.test(statusOf('Glance', 'cloud-glance')?.waitingFor ?? ''),
+  );
+  await capture('upgrade-overview', '/');
+  await capture('upgrade', cloud);
+  await capture('upgrade-machine', `${cloud}/machine`);
+  harness.world.faults.clear();
+  harness.world.faults.inject('job-fail:cloud-glance-db-sync');
+  await waitUntil('the migration fails', () => statusOf('Glance', 'cloud-glance')?.cause?.reason === 'JobFailed');
+  await capture('resource', glance);
+}
+
+async function captureErrorStates(): Promise<void> {
+  await capture('not-found', '/resources/Keystone/openstack/absent');
+  harness.access = () => Promise.resolve({ ...allowAllAuthorizer, canList: () => Promise.resolve(false) });
+  await capture('forbidden', `${keystone}/events`);
+  const signIn = await serveWebUi(harness.operator.view, 0, 'e', harness.access, undefined, true);
+  await capture('sign-in', `${signIn.http.url}/sign-in`);
+  await capture('disconnected', signIn.http.url, async () => {
+    signIn.pages.close();
+    await signIn.http.close(0);
+    await page.locator('#stale:not(:empty)').waitFor();
+  });
+  signIn.pages.close();
+  await signIn.http.close(0);
 }
 
 try {
-  harness.world.faults.inject('image-missing:cloud-neutron-server');
-  await harness.apply('OpenStackControlPlane', 'cloud', controlPlaneSpec);
-  await waitUntil('every service except Neutron is Ready', () => {
-    const { waitingFor = '', progress } = statusOf(harness.cr('OpenStackControlPlane', 'cloud'));
-    return /Neutron.*BackOff/.test(waitingFor) && progress === '8/9';
-  });
-  await takeScreenshot('control-plane', '/resources/OpenStackControlPlane/openstack/cloud', 'light', 900);
-  harness.world.faults.inject('image-missing:cloud-keystone-db-sync');
-  const image = 'quay.io/openstack.kolla/keystone:2026.1-next';
-  await harness.apply('OpenStackControlPlane', 'cloud', { ...controlPlaneSpec, keystone: { image } });
-  await waitUntil(
-    'Keystone returns to DBCreated',
-    () => getMachineState(harness.cr('Keystone', 'cloud-keystone')) === 'DBCreated',
-  );
-  await waitUntil('the Keystone image pull fails', () =>
-    /BackOff/.test(statusOf(harness.cr('Keystone', 'cloud-keystone')).waitingFor ?? ''),
-  );
-  await takeScreenshot('overview', '/', 'light', 560);
-  await takeScreenshot('resource', '/resources/Keystone/openstack/cloud-keystone', 'light', 800);
-  await takeScreenshot('diagram', '/resources/Keystone/openstack/cloud-keystone', 'light', 780, '.columns');
-  await takeScreenshot('machine', '/statemachines/Keystone', 'dark', 900);
+  if (reviewFolder !== undefined) mkdirSync(reviewFolder, { recursive: true });
+  await capture('empty', '/');
+  const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
+  for (const name of ['cloud', 'staging']) {
+    await harness.apply('OpenStackControlPlane', name, spec);
+    await waitUntilReady(name);
+  }
+  await capture('healthy', '/');
+  await capture('timeline', `${cloud}/timeline`);
+  await captureOutage();
+  await captureUpgrade(spec);
+  await captureErrorStates();
 } finally {
   await browser.close();
   await harness.close();

@@ -47,7 +47,7 @@ export const INSTANT_DELAYS: SimulationDelays = {
   tolerationSecond: [1000, 1000],
 };
 
-/** Delays that are slow enough to follow in the UI or with kubectl. */
+/** Delays of a few seconds, which keep each intermediate state observable in tests. */
 export const REALISTIC_DELAYS: SimulationDelays = {
   controller: [5, 20],
   schedule: [10, 50],
@@ -64,6 +64,18 @@ export const REALISTIC_DELAYS: SimulationDelays = {
   // One second of `tolerationSeconds` lasts 100 ms. Pods are therefore evicted from a lost node after 30 seconds
   // instead of five minutes.
   tolerationSecond: [100, 100],
+};
+
+/** The delays of `npm start`. The sample control plane becomes Ready within 15 seconds, and each step stays visible. */
+export const DEMO_DELAYS: SimulationDelays = {
+  ...REALISTIC_DELAYS,
+  bind: [50, 150],
+  kubelet: [10, 30],
+  pull: [40, 80],
+  init: [40, 80],
+  ready: [300, 600],
+  run: [300, 600],
+  stop: [100, 300],
 };
 
 export function createDelaySampler(

@@ -97,8 +97,8 @@ function cookieOptions(request: Request) {
   return { httpOnly: true, sameSite: 'strict', path: '/', secure: request.secure } as const;
 }
 
-/** Rejects cross-origin form posts, so that another site cannot sign a user in or out. */
-function requireSameOrigin(request: Request, _response: Response, next: NextFunction): void {
+/** Rejects cross-origin form posts, so that another site cannot submit a form on behalf of a user. */
+export function requireSameOrigin(request: Request, _response: Response, next: NextFunction): void {
   const origin = request.get('Origin');
   const isSameOrigin = origin !== undefined && URL.canParse(origin) && new URL(origin).host === request.get('Host');
   next(

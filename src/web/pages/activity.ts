@@ -30,11 +30,9 @@ export function renderActivityPage(context: WebContext, authorizer: Authorizer, 
   const { namespace, q = '', type, hours = Infinity, page } = parsePageQuery(ActivityQuery, query);
   const now = context.view.now();
   const words = q.toLowerCase().split(/\s+/);
-  const found = listActivity(context, authorizer, namespace).filter(({ at, kind, name, from, to, reason, outage }) => {
-    // An outage belongs to the period if any part of it is in the period.
-    const lastMs =
-      outage === undefined ? Date.parse(at) : outage.endTime === undefined ? now : Date.parse(outage.endTime);
-    if (now - lastMs > hours * 3_600_000) return false;
+  const found = listActivity(context, authorizer, namespace).filter((entry) => {
+    const { kind, name, from, to, reason, outage } = entry;
+    if (!isWithinHours(entry, hours, now)) return false;
     if (type !== undefined && (type === 'outages') !== (outage !== undefined)) return false;
     const text = `${kind}/${name} ${from} ${to} ${reason}`.toLowerCase();
     return words.every((word) => text.includes(word));
@@ -74,6 +72,12 @@ export function renderActivityPage(context: WebContext, authorizer: Authorizer, 
       ${pager}
     </div>`;
   return { title: 'Activity', path: '/activity', streamQuery: withQuery('', { namespace }), body };
+}
+
+/** Returns true if a transition, or any part of an outage, happened in the last `hours` hours. */
+export function isWithinHours({ at, outage }: TimelineEntry, hours: number, now: number): boolean {
+  const end = outage === undefined ? at : outage.endTime;
+  return end === undefined || now - Date.parse(end) <= hours * 3_600_000;
 }
 
 export function listActivity(

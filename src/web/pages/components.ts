@@ -14,7 +14,11 @@ export function renderHealthBadge(health: ResourceHealth, label: string = health
 
 /** Renders the status of a custom resource. Every page uses this badge, so that all pages show the same status. */
 export function renderResourceBadge(summary: ResourceSummary): Html {
-  return renderHealthBadge(summary.health);
+  return renderHealthBadge(summary.health, getStatusLabel(summary));
+}
+
+export function getStatusLabel({ health }: ResourceSummary): string {
+  return healthLabels[health];
 }
 
 export function capitalize(text: string): string {

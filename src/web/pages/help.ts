@@ -1,7 +1,7 @@
 import { html } from '../html.ts';
 import { healthValues } from '../health.ts';
 import type { WebPage } from './page.ts';
-import { renderHealthBadge } from './components.ts';
+import { renderCard, renderCommands, renderHealthBadge, renderPageHeader } from './components.ts';
 
 const healthDescriptions = {
   active: 'The operator is creating, updating or deleting objects. The status message shows the current step.',
@@ -13,51 +13,49 @@ const healthDescriptions = {
   paused: 'Reconciliation is paused, so the operator makes no changes.',
 } as const;
 
+const shortcuts = {
+  '/': 'Search resources',
+  '?': 'Open this help page',
+  Esc: 'Leave the current field or close a menu',
+  '← ↑ → ↓': 'Move between the states of a diagram',
+};
+
 export function renderHelpPage(): WebPage {
-  const body = html`<h1>Help</h1>
-    <h2>Resource status</h2>
-    <table>
-      <tbody>
-        ${healthValues.map(
-          (health) =>
-            html`<tr>
-              <td>${renderHealthBadge(health)}</td>
-              <td>${healthDescriptions[health]}</td>
-            </tr>`,
+  const statuses = healthValues.map(
+    (health) =>
+      html`<dt>${renderHealthBadge(health)}</dt>
+        <dd>${healthDescriptions[health]}</dd>`,
+  );
+  const keys = Object.entries(shortcuts).map(
+    ([key, action]) =>
+      html`<dt><kbd>${key}</kbd></dt>
+        <dd>${action}</dd>`,
+  );
+  const body = html`${renderPageHeader('Help')}
+    <div class="columns">
+      <div>
+        ${renderCard('Resource status', html`<dl class="facts">${statuses}</dl>`)}
+        ${renderCard(
+          'State diagrams',
+          html`<p>
+            Each box is a state, and each arrow is a transition. The label of an arrow is its guard: the state machine
+            takes the transition as soon as the guard is true. On a resource page, the diagram highlights the current
+            state and the transition that is blocked. Select a state or a transition to see its details.
+          </p>`,
         )}
-      </tbody>
-    </table>
-    <h2>Transitions</h2>
-    <p>
-      Each arrow in a state diagram is a transition, and its label is the guard condition. The state machine takes a
-      transition as soon as the guard is true. On a resource page, a thick green arrow marks a past transition, and a
-      dashed arrow marks a blocked transition. The Diagnosis panel shows which object blocks it.
-    </p>
-    <h2>Keyboard shortcuts</h2>
-    <table>
-      <tbody>
-        <tr>
-          <td><kbd>/</kbd></td>
-          <td>Search resources</td>
-        </tr>
-        <tr>
-          <td><kbd>?</kbd></td>
-          <td>Open this help page</td>
-        </tr>
-        <tr>
-          <td><kbd>Esc</kbd></td>
-          <td>Leave the current input field</td>
-        </tr>
-        <tr>
-          <td>Arrow keys</td>
-          <td>Move between the states of a diagram</td>
-        </tr>
-      </tbody>
-    </table>
-    <h2>HTTP API</h2>
-    <p>
-      The HTTP API provides resource status as JSON, diagrams as SVG and Mermaid, and a stream of changes. See the
-      <a href="/api/v1/openapi.json">OpenAPI document</a>.
-    </p>`;
+      </div>
+      <div>
+        ${renderCard('Keyboard shortcuts', html`<dl class="facts">${keys}</dl>`)}
+        ${renderCard(
+          'Command line and HTTP API',
+          html`<p>
+              The HTTP API provides resource status as JSON, diagrams as SVG and Mermaid, and a stream of changes. See
+              the
+              <a href="/api/v1/openapi.json">OpenAPI document</a>. The kubectl plugin shows the same status:
+            </p>
+            ${renderCommands(['kubectl openstack status -A'])}`,
+        )}
+      </div>
+    </div>`;
   return { title: 'Help', path: '/help', body };
 }

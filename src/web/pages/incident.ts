@@ -3,36 +3,56 @@ import { html, type Html } from '../html.ts';
 import { getStatusMessage, type ResourceSummary } from '../summary.ts';
 import { formatResourceKey } from '../keys.ts';
 import type { Incident } from '../incidents.ts';
-import { resourcePagePath, renderHealthBadge, renderElapsedSince } from './components.ts';
+import {
+  getStatusLabel,
+  renderElapsedSince,
+  renderHealthIcon,
+  renderResourceBadge,
+  renderResourceLink,
+  resourcePagePath,
+} from './components.ts';
 import { renderSuggestedAction } from './suggested-action.ts';
 
-/**
- * Renders an incident with its root cause, start time, affected resources and suggested action. `owner` is left out of
- * the affected resources.
- */
+const maxAffected = 12;
+
+/** Renders an incident with its root cause, start time, affected resources and suggested action. */
 export function renderIncidentCard(
   { root, affected }: Incident,
   advice: SuggestedAction | undefined,
   now: number,
-  owner?: ResourceSummary,
+  isExpanded: boolean,
 ): Html {
-  const others = affected.filter((other) => other !== owner);
-  return html`<article class="card ${root.health}" id="incident-${formatResourceKey(root)}">
-    <h3>
-      <a href="${resourcePagePath(root)}">${root.kind}/${root.name}</a> ${renderHealthBadge(root.health)}
+  const key = formatResourceKey(root);
+  const more = affected.length - maxAffected;
+  return html`<article class="card incident ${root.health}" id="incident-${key}">
+    <div class="incident-header">
+      <h3>${renderResourceLink(root)}</h3>
+      ${renderResourceBadge(root)}
       <span class="note"
-        >${renderElapsedSince(root.cause?.since ?? root.since, now)}${root.available === 'True' ? ', still available' : ''}</span
+        >in ${root.namespace}
+        ${renderElapsedSince(root.cause?.since ?? root.since, now)}${root.available === 'True' ? ', still available' : ''}</span
       >
-    </h3>
-    <p class="message">${getStatusMessage(root)}</p>
-    ${others.length === 0 ? '' : html`<p>Also affected: ${renderResourceLinks(others)}</p>`}
-    ${renderSuggestedAction(advice)}
+    </div>
+    <p>${getStatusMessage(root)}</p>
+    ${affected.length > 0 && html`<div class="chips"><span class="note">Also affected</span>${affected.slice(0, maxAffected).map((other) => renderResourceChip(other, other.name))}${more > 0 && html`<span class="note">and ${more} more</span>`}</div>`}
+    ${
+      advice &&
+      html`<details id="advice-${key}" ${isExpanded && html`open`}>
+        <summary>Suggested action</summary>
+        ${renderSuggestedAction(advice)}
+      </details>`
+    }
   </article>`;
 }
 
-const maxLinks = 12;
-
-function renderResourceLinks(resources: readonly ResourceSummary[]): Html {
-  const more = resources.length - maxLinks;
-  return html`${resources.slice(0, maxLinks).map((resource, index) => html`${index === 0 ? '' : ', '}<a href="${resourcePagePath(resource)}">${resource.kind}/${resource.name}</a>`)}${more > 0 ? ` and ${more} more` : ''}`;
+/** Renders a compact link to a resource, with the icon and color of its health. */
+export function renderResourceChip(summary: ResourceSummary, text: string): Html {
+  const label = `${summary.kind}/${summary.name}: ${getStatusLabel(summary)}`;
+  return html`<a
+    class="chip ${summary.health}"
+    href="${resourcePagePath(summary)}"
+    title="${label}"
+    aria-label="${label}"
+    >${renderHealthIcon(summary.health)}${text}</a
+  >`;
 }

@@ -1,247 +1,282 @@
 import type { KubeObject } from '../../kube/object.ts';
-import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
-import { buildActivityTimeline, type TimelineEntry } from '../history/activity.ts';
-import { html, type Html } from '../html.ts';
-import { countReadyResources, summarizeResource, type ResourceSummary } from '../summary.ts';
-import { formatResourceKey, getResourceIdentity } from '../keys.ts';
-import { collectUniqueWarnings } from '../warnings.ts';
-import { isControlledBy, getOwnedCustomKinds } from '../owned.ts';
-import { healthValues, healthLabels } from '../health.ts';
-import { groupIntoIncidents, type Incident } from '../incidents.ts';
-import { getRecordedOutages } from '../history/outages.ts';
-import { buildAvailabilitySpans } from '../history/availability.ts';
 import { suggestActionForResource } from '../diagnosis.ts';
-import type { WebPage } from './page.ts';
-import { renderTimestamp, resourcePagePath, renderHealthBadge, renderElapsedSince } from './components.ts';
-import { renderIncidentCard } from './incident.ts';
+import { healthLabels, type ResourceHealth } from '../health.ts';
+import { buildAvailabilitySpans } from '../history/availability.ts';
+import { html, type Html } from '../html.ts';
+import { groupIntoIncidents, healthBySeverity, type Incident } from '../incidents.ts';
+import { formatResourceKey, getResourceIdentity } from '../keys.ts';
+import { getOwnedCustomKinds } from '../owned.ts';
+import { countReadyResources, getStatusMessage, type ResourceSummary } from '../summary.ts';
+import { collectUniqueWarnings } from '../warnings.ts';
+import { isWithinHours, listActivity, renderActivityTable } from './activity.ts';
 import {
-  describeDowntime,
-  renderOutagePeriod,
-  renderAvailabilityTimeline,
-  describeOutageSeverity,
-} from './timeline.ts';
+  capitalize,
+  renderCard,
+  renderCommands,
+  renderEmptyState,
+  renderHealthBadge,
+  renderHtmlTable,
+  renderIcon,
+  renderPageHeader,
+  renderResourceBadge,
+  renderResourceLink,
+  resourcePagePath,
+  withQuery,
+} from './components.ts';
+import { renderIncidentCard, renderResourceChip } from './incident.ts';
+import type { WebPage } from './page.ts';
+import { describeDowntime, renderAvailabilityTimeline } from './timeline.ts';
+import { renderWorkflowProgress } from './workflows.ts';
 
-/** Lower and upper limits on the number of entries under "Recent activity". */
-const [minActivityEntries, maxActivityEntries] = [20, 100];
-const maxIncidents = 10;
+/** The overview stays short with any number of resources. Each section links to a complete list. */
+const maxShown = { incidents: 5, controlPlanes: 12, changes: 5, activity: 10 };
 
 /** A control plane and the services that it owns. */
-interface ControlPlaneOverview {
+interface ControlPlane {
   readonly cr: KubeObject;
   readonly summary: ResourceSummary;
   readonly members: readonly ResourceSummary[];
-  /** Problems that do not affect readiness, each with the resource that reports it. */
-  readonly warnings: readonly { readonly resource: KubeObject; readonly message: string }[];
 }
 
-/**
- * Renders the overview page. It first shows the availability, incidents and outages of each control plane. It then
- * shows standalone resources, counts by kind and recent activity.
- */
-export function renderOverviewPage(context: WebContext, authorizer: Authorizer, namespace?: string): WebPage {
+/** Renders the health summary, the incidents by root cause, one card per control plane and the recent activity. */
+export function renderOverviewPage(
+  context: WebContext,
+  authorizer: Authorizer,
+  namespace: string | undefined,
+): WebPage {
   const { view } = context;
   const now = view.now();
+  const page = { title: 'Overview', path: '/', streamQuery: withQuery('', { namespace }) };
   const all = listVisibleSummaries(context, authorizer, { namespace });
-  const controlPlanes = listControlPlanes(context, authorizer, all);
-  const controlPlaneKeys = new Set(
-    controlPlanes.flatMap(({ summary, members }) => [summary, ...members].map(formatResourceKey)),
-  );
-  const standalone = all.filter((summary) => !controlPlaneKeys.has(formatResourceKey(summary)));
-  const incidents = groupIntoIncidents(all);
-  const incidentsOf = (members: readonly ResourceSummary[]): readonly Incident[] => {
-    const keys = new Set(members.map(formatResourceKey));
-    return incidents.filter(({ root }) => keys.has(formatResourceKey(root)));
-  };
-  const renderIncidentsOf = (members: readonly ResourceSummary[], owner?: ResourceSummary): Html =>
-    renderIncidents(incidentsOf(members), (incident) =>
-      renderIncidentCard(incident, suggestActionForResource(view, authorizer, incident.root), now, owner),
-    );
-  const body = html`<h1>${headline(controlPlanes, all, now)}</h1>
-    ${
-      all.length === 0
-        ? html`<p>No resources found. To create the sample control plane, run this command in the repository:</p>
-            <pre>kubectl apply -k samples/</pre>`
-        : ''
-    }
-    ${controlPlanes.map((controlPlane) => renderControlPlaneSection(controlPlane, renderIncidentsOf([controlPlane.summary, ...controlPlane.members], controlPlane.summary), now))}
-    ${standalone.length === 0 ? '' : renderStandaloneSection(standalone, renderIncidentsOf(standalone), controlPlanes.length > 0)}
-    <h2>Resources by kind</h2>
-    <div class="cards kinds">
-      ${view.kinds.map((kind) =>
-        renderKindCard(
-          kind,
-          all.filter((summary) => summary.kind === kind.declaration.kind),
-        ),
-      )}
-    </div>
-    <h2>Recent activity</h2>
-    ${renderRecentActivity(context, authorizer)}`;
-  return { title: 'Overview', path: '/', streamQuery: '', body };
+  if (all.length === 0) return { ...page, body: renderNoResources(authorizer, namespace) };
+  const controlPlanes = listControlPlanes(context, all);
+  const groups = groupIntoIncidents(all);
+  const incidents = groups.filter(({ root }) => !isExpected(root.health));
+  const changes = groups.filter(({ root }) => isExpected(root.health));
+  const byStatus = withQuery('/resources', { namespace, sort: 'Status' });
+  const activity = listActivity(context, authorizer, namespace);
+  const outageCount = activity.filter((entry) => entry.outage !== undefined && isWithinHours(entry, 24, now)).length;
+  const body = html`${renderPageHeader(headline(controlPlanes, all, now))}
+  ${renderHealthSummary(controlPlanes, all, incidents, outageCount, namespace)}
+  ${renderSection(
+    'Incidents by root cause',
+    incidents,
+    maxShown.incidents,
+    byStatus,
+    (shown) =>
+      html`${shown.map((incident, index) => renderIncidentCard(incident, suggestActionForResource(view, authorizer, incident.root), now, index === 0))}`,
+  )}
+  ${renderSection(
+    'Control planes',
+    controlPlanes,
+    maxShown.controlPlanes,
+    byStatus,
+    (shown) =>
+      html`<div class="control-planes">
+        ${shown.map((controlPlane) => renderControlPlaneCard(context, controlPlane))}
+      </div>`,
+  )}
+  ${renderSection(
+    'In progress',
+    changes,
+    maxShown.changes,
+    byStatus,
+    (shown) =>
+      html`<div class="card flush">
+        ${renderHtmlTable(
+          ['Resource', 'Namespace', 'Status', 'Message'],
+          shown.map(({ root }) => [
+            renderResourceLink(root),
+            root.namespace,
+            renderResourceBadge(root),
+            getStatusMessage(root),
+          ]),
+        )}
+      </div>`,
+  )}
+  ${renderCard(
+    'Recent activity',
+    activity.length === 0
+      ? renderEmptyState('history', 'No activity yet', 'State transitions and outages appear here.')
+      : renderActivityTable(activity.slice(0, maxShown.activity), now),
+    html`<a class="button small" href="${withQuery('/activity', { namespace })}"
+      >View all ${renderIcon('arrow-right')}</a
+    >`,
+  )}`;
+  return { ...page, body };
 }
 
-function listControlPlanes(
-  { view }: WebContext,
-  authorizer: Authorizer,
-  all: readonly ResourceSummary[],
-): ControlPlaneOverview[] {
-  const known = new Map(all.map((summary) => [formatResourceKey(summary), summary]));
+/** Returns true if a resource with this health is not Ready because of a requested change or a requested pause. */
+function isExpected(health: ResourceHealth): boolean {
+  return health === 'active' || health === 'paused';
+}
+
+function renderNoResources({ name }: Authorizer, namespace: string | undefined): Html {
+  const scope = namespace === undefined ? '' : ` in namespace ${namespace}`;
+  const create = renderEmptyState(
+    'cloud',
+    'Deploy your first control plane',
+    `No OpenStack resources were found${scope}. To create the sample control plane, run this command in the repository. This page then updates automatically.`,
+    renderCommands([`kubectl apply -k samples/ -n ${namespace ?? 'openstack'}`]),
+  );
+  const check = renderEmptyState(
+    'lock',
+    'Expected to see resources?',
+    `The web UI shows only the resources that ${name} has permission to list. To check that permission, run this command as that user.`,
+    renderCommands([`kubectl auth can-i list openstackcontrolplanes -n ${namespace ?? 'openstack'}`]),
+  );
+  return html`${renderPageHeader('No control planes')}
+    <div class="card">${create}</div>
+    ${name !== undefined && html`<div class="card">${check}</div>`}`;
+}
+
+/** Renders a section with the first `limit` items, or nothing if there are no items. */
+function renderSection<T>(
+  title: string,
+  items: readonly T[],
+  limit: number,
+  moreHref: string,
+  render: (shown: readonly T[]) => Html,
+): Html | '' {
+  if (items.length === 0) return '';
+  return html`<section aria-label="${title}" id="${title.toLowerCase().replaceAll(' ', '-')}">
+    <div class="section-header">
+      <h2>${title}</h2>
+      ${items.length > limit && html`<a href="${moreHref}">${items.length - limit} more</a>`}
+    </div>
+    ${render(items.slice(0, limit))}
+  </section>`;
+}
+
+/** Returns the control planes among `all`, with the least healthy first. */
+function listControlPlanes({ view }: WebContext, all: readonly ResourceSummary[]): ControlPlane[] {
+  const byOwner = Map.groupBy(all, ({ owner, namespace }) => owner && formatResourceKey({ ...owner, namespace }));
   return view.kinds
     .filter((kind) => getOwnedCustomKinds(kind).length > 0)
     .flatMap((kind) =>
-      view
-        .all(kind)
-        .filter(({ metadata }) => authorizer.canView(kind.declaration.kind, metadata.namespace ?? ''))
-        .map((cr) => {
-          const owned = view
-            .managedResources(kind, cr)
-            .filter((child) => isControlledBy(child, cr) && known.has(formatResourceKey(getResourceIdentity(child))));
-          return {
-            cr,
-            summary: known.get(formatResourceKey(getResourceIdentity(cr))) ?? summarizeResource(kind, cr),
-            members: owned.flatMap((child) => known.get(formatResourceKey(getResourceIdentity(child))) ?? []),
-            warnings: collectUniqueWarnings(
-              [...owned, cr].flatMap((object) => {
-                const definition = view.kinds.find(({ declaration }) => declaration.kind === object.kind);
-                return definition === undefined ? [] : [{ kind: definition, cr: object }];
-              }),
-            ),
-          };
+      all
+        .filter((summary) => summary.kind === kind.declaration.kind)
+        .flatMap((summary) => {
+          const cr = view.find(kind, summary);
+          return cr === undefined ? [] : [{ cr, summary, members: byOwner.get(formatResourceKey(summary)) ?? [] }];
         }),
-    );
+    )
+    .sort((a, b) => healthBySeverity.indexOf(a.summary.health) - healthBySeverity.indexOf(b.summary.health));
 }
 
-function headline(
-  controlPlanes: readonly ControlPlaneOverview[],
-  all: readonly ResourceSummary[],
-  now: number,
-): string {
-  if (all.length === 0) return 'No control planes';
-  if (controlPlanes.length === 0) {
+function headline(controlPlanes: readonly ControlPlane[], all: readonly ResourceSummary[], now: number): string {
+  const [first, second] = controlPlanes;
+  if (first === undefined) {
     const ready = countReadyResources(all);
     return ready === all.length
       ? `All ${all.length} resources are Ready`
       : `${ready} of ${all.length} resources are Ready`;
   }
-  const availableCount = controlPlanes.filter(({ summary }) => summary.available === 'True').length;
-  const [only] = controlPlanes;
-  if (controlPlanes.length === 1 && only !== undefined)
-    return `${only.summary.namespace}/${only.summary.name} is ${availabilityLabels[getAvailabilityHealth(only, now)]}`;
-  return availableCount === controlPlanes.length
-    ? `All ${availableCount} control planes are available`
-    : `${availableCount} of ${controlPlanes.length} control planes are available`;
+  if (second === undefined)
+    return `${first.summary.namespace}/${first.summary.name} is ${describeAvailability(first, now)}`;
+  const available = countAvailable(controlPlanes);
+  return available === controlPlanes.length
+    ? `All ${available} control planes are available`
+    : `${available} of ${controlPlanes.length} control planes are available`;
 }
 
-const availabilityLabels = { done: 'available', failed: 'unavailable', active: 'not available yet' };
-
-function getAvailabilityHealth({ cr, summary }: ControlPlaneOverview, now: number): keyof typeof availabilityLabels {
-  if (summary.available === 'True') return 'done';
-  return buildAvailabilitySpans(cr, now).some(({ phase }) => phase === 'available') ? 'failed' : 'active';
+function countAvailable(controlPlanes: readonly ControlPlane[]): number {
+  return controlPlanes.filter(({ summary }) => summary.available === 'True').length;
 }
 
-function renderControlPlaneSection(controlPlane: ControlPlaneOverview, incidentCards: Html, now: number): Html {
-  const { cr, summary, members, warnings } = controlPlane;
-  const health = getAvailabilityHealth(controlPlane, now);
-  const ready = countReadyResources(members);
-  return html`<section
-    class="control-plane"
-    id="control-plane-${formatResourceKey(summary)}"
-    aria-label="${summary.name}"
-  >
-    <h2>
-      <a href="${resourcePagePath(summary)}">${summary.name}</a> <span class="note">in ${summary.namespace}</span>
-      ${renderHealthBadge(health, availabilityLabels[health])}
+function describeAvailability({ cr, summary }: ControlPlane, now: number): string {
+  if (summary.available === 'True') return 'available';
+  return buildAvailabilitySpans(cr, now).some(({ phase }) => phase === 'available')
+    ? 'unavailable'
+    : 'not available yet';
+}
+
+function renderHealthSummary(
+  controlPlanes: readonly ControlPlane[],
+  all: readonly ResourceSummary[],
+  incidents: readonly Incident[],
+  outageCount: number,
+  namespace: string | undefined,
+): Html {
+  const byHealth = Map.groupBy(all, ({ health }) => health);
+  const counts = healthBySeverity.flatMap((health) => {
+    const count = byHealth.get(health)?.length;
+    return count === undefined ? [] : [{ health, count }];
+  });
+  const affected = incidents.reduce((sum, incident) => sum + 1 + incident.affected.length, 0);
+  return html`<div class="stats">
+    <div class="card stat">
+      <span class="note">${renderIcon('cloud')} Control planes</span>
+      <span><b>${countAvailable(controlPlanes)}</b> of ${controlPlanes.length} available</span>
+    </div>
+    <div class="card stat ${incidents.length > 0 ? 'failed' : ''}">
+      <span class="note">${renderIcon('triangle-alert')} Incidents</span>
+      <span><b>${incidents.length}</b> open${affected > 0 && `, ${affected} affected`}</span>
+    </div>
+    <a class="card stat" href="${withQuery('/activity', { namespace, type: 'outages', hours: '24' })}">
+      <span class="note">${renderIcon('history')} Outages ${renderIcon('arrow-right')}</span>
+      <span><b>${outageCount}</b> in the last 24 h</span>
+    </a>
+    <div class="card stat wide">
       <span class="note"
-        >${ready} of ${members.length} services
-        Ready${summary.ready === 'True' ? '' : html`, ${renderElapsedSince(summary.cause?.since ?? summary.since, now)}`}</span
+        >${renderIcon('boxes')} ${all.length} ${all.length === 1 ? 'resource' : 'resources'}
+        ${renderHealthBar(counts, all.length)}</span
       >
-    </h2>
-    ${incidentCards}
-    ${warnings.map(({ resource, message }) => html`<p class="warning"><a href="${resourcePagePath(getResourceIdentity(resource))}">${resource.kind}/${resource.metadata.name}</a>: ${message}</p>`)}
-    ${renderAvailabilityTimeline(cr, now)}
-    <p class="note">
-      ${describeDowntime(cr, now)}
-      ${getRecordedOutages(cr).length === 0 ? '' : html`<a href="${resourcePagePath(summary)}#outages">Outages</a>`}
-    </p>
-  </section>`;
-}
-
-function renderStandaloneSection(
-  standalone: readonly ResourceSummary[],
-  incidentCards: Html,
-  hasControlPlanes: boolean,
-): Html {
-  const ready = countReadyResources(standalone);
-  return html`<section aria-label="Other resources">
-    <h2>
-      ${hasControlPlanes ? 'Standalone resources' : 'Resources'}
-      <span class="note">${ready} of ${standalone.length} Ready</span>
-    </h2>
-    ${incidentCards}
-  </section>`;
-}
-
-function renderIncidents(incidents: readonly Incident[], renderCard: (incident: Incident) => Html): Html {
-  const more = incidents.length - maxIncidents;
-  return html`${incidents.slice(0, maxIncidents).map(renderCard)}
-  ${more > 0 ? html`<p><a href="/resources">and ${more} more</a></p>` : ''}`;
-}
-
-function renderKindCard(
-  { declaration: { kind, description } }: KindDefinition,
-  resources: readonly ResourceSummary[],
-): Html {
-  return html`<div class="card">
-    <a href="/statemachines/${kind}" title="${description}">${kind}</a>
-    ${
-      resources.length === 0
-        ? html`<span class="note">none</span>`
-        : healthValues.map((health) => {
-            const count = resources.filter((summary) => summary.health === health).length;
-            return count === 0
-              ? ''
-              : html`<a href="/resources?kind=${kind}&health=${health}"
-                  >${renderHealthBadge(health, `${count} ${healthLabels[health]}`)}</a
-                > `;
-          })
-    }
+      <span class="chips"
+        >${counts.map(({ health, count }) => html`<a href="${withQuery('/resources', { namespace, health })}">${renderHealthBadge(health, `${count} ${healthLabels[health]}`)}</a>`)}</span
+      >
+    </div>
   </div>`;
 }
 
-/**
- * Renders the state transitions and outages of the last hour. Older entries pad the list to `minActivityEntries`, so
- * that an idle control plane still shows some activity.
- */
-function renderRecentActivity(context: WebContext, authorizer: Authorizer): Html {
-  const { view } = context;
-  const now = view.now();
-  const visibleResources = view.kinds.flatMap((kind) =>
-    view
-      .all(kind)
-      .filter(({ metadata }) => authorizer.canView(kind.declaration.kind, metadata.namespace ?? ''))
-      .map((cr) => ({ kind: kind.declaration.kind, cr })),
-  );
-  const entries = buildActivityTimeline(visibleResources);
-  const hourAgo = new Date(now - 3_600_000).toISOString();
-  const shownEntries = entries
-    .slice(0, maxActivityEntries)
-    .filter(({ at }, index) => index < minActivityEntries || at >= hourAgo);
-  if (shownEntries.length === 0) return html`<p class="note">No activity yet.</p>`;
-  return html`<ul class="history">
-      ${shownEntries.map((entry) => renderActivityEntry(entry, now))}
-    </ul>
-    ${entries.length === shownEntries.length ? '' : html`<p class="note">${entries.length - shownEntries.length} older entries are not shown. To see them, run <code>kubectl openstack history -A</code> or open the page of a resource.</p>`}`;
+/** Renders a bar whose segments are proportional to the number of resources with each health. */
+function renderHealthBar(counts: readonly { health: ResourceHealth; count: number }[], total: number): Html {
+  const offsetOf = (index: number): number => counts.slice(0, index).reduce((sum, { count }) => sum + count, 0);
+  return html`<svg class="health-bar" viewBox="0 0 ${total} 1" preserveAspectRatio="none" aria-hidden="true">
+    ${counts.map(({ health, count }, index) => html`<rect class="${health}" x="${offsetOf(index)}" width="${count}" height="1" />`)}
+  </svg>`;
 }
 
-function renderActivityEntry(entry: TimelineEntry, now: number): Html {
-  const { at, kind, name, from, to, reason, outage } = entry;
-  const description =
-    outage === undefined
-      ? html`${from} → <strong>${to}</strong>: ${reason}`
-      : html`<strong class="no">${describeOutageSeverity(outage)}</strong> ${renderOutagePeriod(outage, now)}: ${reason}`;
-  // Give the entry a stable ID, so that live updates can match it even when its position changes.
-  return html`<li id="${at}-${formatResourceKey(entry)}-${to}">
-    ${renderTimestamp(at)} · <a href="${resourcePagePath(entry)}">${kind}/${name}</a> ${description}
-  </li>`;
+function renderControlPlaneCard({ view }: WebContext, controlPlane: ControlPlane): Html {
+  const { cr, summary, members } = controlPlane;
+  const now = view.now();
+  const release = readStoredStatus(cr)?.['release'];
+  const warnings = collectUniqueWarnings(
+    [...members, summary].flatMap((member) => {
+      const kind = view.kinds.find(({ declaration }) => declaration.kind === member.kind);
+      const found = kind && view.find(kind, member);
+      return kind === undefined || found === undefined ? [] : [{ kind, cr: found }];
+    }),
+  );
+  const key = formatResourceKey(summary);
+  return html`<article class="card control-plane" id="control-plane-${key}">
+    <div class="control-plane-header">
+      <span class="avatar ${summary.health}">${renderIcon('cloud')}</span>
+      <div>
+        <h3><a href="${resourcePagePath(summary)}">${summary.name}</a></h3>
+        <span class="note"
+          >${summary.namespace}${typeof release === 'string' && ` · ${release}`} ·
+          ${capitalize(describeAvailability(controlPlane, now))}</span
+        >
+      </div>
+      ${renderResourceBadge(summary)}
+    </div>
+    ${renderWorkflowProgress(cr)}
+    <div class="chips">${members.map((member) => renderResourceChip(member, member.kind))}</div>
+    ${renderAvailabilityTimeline(cr, now)}
+    <div class="control-plane-footer">
+      <span class="note">${describeDowntime(cr, now)}</span>
+      <a href="${resourcePagePath(summary)}/timeline">Timeline ${renderIcon('arrow-right')}</a>
+    </div>
+    ${
+      warnings.length > 0 &&
+      html`<details id="warnings-${key}" class="warnings">
+        <summary>${warnings.length} ${warnings.length === 1 ? 'warning' : 'warnings'}</summary>
+        ${warnings.map(({ resource, message }) => html`<p class="warning">${renderResourceLink(getResourceIdentity(resource))}: ${message}</p>`)}
+      </details>`
+    }
+  </article>`;
 }

@@ -26,6 +26,7 @@ import type { ResourceTabContext } from './tabs/tab.ts';
 import { renderTimelineTab } from './tabs/timeline.ts';
 import { renderTopologyTab } from './tabs/topology.ts';
 import { renderYamlTab } from './tabs/yaml.ts';
+import { renderWorkflowProgress } from './workflows.ts';
 
 interface ResourceTab {
   /** The last segment of the tab's URL. */
@@ -113,6 +114,7 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis }: Res
         ${diagnosis.advice && html`<a href="${resourcePagePath(summary)}/summary">Suggested action ${renderIcon('arrow-right')}</a>`}
       </div>
     </div>
+    ${renderWorkflowProgress(cr)}
     ${getResourceWarnings(kind, cr).map((message) => html`<p class="warning">${linkify(message)}</p>`)}`;
 }
 

@@ -20,7 +20,7 @@ import type { ResourceTabContext } from './tab.ts';
 export function renderSummaryTab(tab: ResourceTabContext): Html {
   const { context, authorizer, kind, cr, summary, diagnosis } = tab;
   const target = `${summary.kind.toLowerCase()}/${summary.name} -n ${summary.namespace}`;
-  return html`${diagnosis.advice && html`<div class="card">${renderSuggestedAction(diagnosis.advice)}</div>`}
+  return html`${diagnosis.advice && renderCard('Suggested action', renderSuggestedAction(diagnosis.advice))}
     ${renderOwnedResourcesSection(context, authorizer, kind, cr)}
     <div class="columns">
       ${renderCard('Steps', renderSteps(tab))}

@@ -1,0 +1,108 @@
+import { Annotation } from '../machines/engine/annotations.ts';
+import type { StoredResource } from '../machines/engine/status/stored-status.ts';
+import { allowedUpgradeTargets, defaultRelease } from '../machines/openstack/releases.ts';
+
+/** The fields of an OpenStackControlPlane that the scenarios read. */
+export type ControlPlane = StoredResource<{ release: string; tls: { enabled?: boolean } }, { release: string }>;
+
+interface Scenario {
+  readonly id: string;
+  readonly title: string;
+  readonly icon: string;
+  readonly description: string;
+}
+
+export interface FaultScenario extends Scenario {
+  /** The fault specification, as for the `--fault` flag. */
+  readonly fault: string;
+  /** True if the fault has no effect until a change starts. */
+  readonly affectsOnlyChanges?: boolean;
+}
+
+/** A JSON merge patch for the control plane, or for the service that `target` names. */
+export interface ChangeScenario extends Scenario {
+  readonly target?: { readonly kind: string; readonly name: string };
+  readonly patch: object;
+  /** The reason why the change does not apply to the current spec. */
+  readonly unavailable?: string | undefined;
+}
+
+/** Returns the faults that the playground offers for a control plane. */
+export function listFaultScenarios({ metadata: { name } }: ControlPlane): FaultScenario[] {
+  return [
+    {
+      id: 'crash-keystone',
+      title: 'Crash Keystone',
+      icon: 'zap',
+      description: 'The Keystone API keeps crashing. The failure spreads to every service that depends on it.',
+      fault: `pod-crash:${name}-keystone-api`,
+    },
+    {
+      id: 'database-oom',
+      title: 'Exhaust database memory',
+      icon: 'database',
+      description: 'MariaDB is OOM-killed after each start. One root cause takes down the whole control plane.',
+      fault: `pod-oom:${name}-mariadb`,
+    },
+    {
+      id: 'fail-migration',
+      title: 'Fail a schema migration',
+      icon: 'triangle-alert',
+      description: 'The next db-sync Job of Glance fails. Inject this fault, then start the upgrade to see it stop.',
+      fault: `job-fail:${name}-glance-db-sync`,
+      affectsOnlyChanges: true,
+    },
+    {
+      id: 'slow-motion',
+      title: 'Slow down the nodes',
+      icon: 'clock',
+      description: 'Pods and Jobs take five times as long, so you have time to inspect each step of a change.',
+      fault: 'slow:5',
+      affectsOnlyChanges: true,
+    },
+  ];
+}
+
+/** Returns the changes that the playground offers for a control plane. `requestId` makes a rotation request unique. */
+export function listChangeScenarios({ metadata: { name }, spec }: ControlPlane, requestId: string): ChangeScenario[] {
+  const release = spec?.release ?? defaultRelease;
+  const [next] = allowedUpgradeTargets(release);
+  const hasTls = spec?.tls?.enabled === true;
+  const rotate = (credential: string) => ({
+    metadata: { annotations: { [Annotation.rotate]: `${credential}=${requestId}` } },
+  });
+  return [
+    {
+      id: 'upgrade',
+      title: next === undefined ? 'Upgrade OpenStack' : `Upgrade to ${next}`,
+      icon: 'circle-arrow-up',
+      description: 'Upgrade one service at a time. Each service migrates its database and replaces its Pods.',
+      patch: { spec: { release: next } },
+      unavailable: next === undefined ? `${release} is the latest release` : undefined,
+    },
+    {
+      id: 'enable-tls',
+      title: 'Enable TLS',
+      icon: 'shield-check',
+      description: 'Issue certificates from a built-in CA, and migrate the APIs and their clients to HTTPS.',
+      patch: { spec: { tls: { enabled: true } } },
+      unavailable: hasTls ? 'TLS is enabled' : undefined,
+    },
+    {
+      id: 'rotate-ca',
+      title: 'Rotate the CA',
+      icon: 'refresh-cw',
+      description: 'Distribute a new CA to all clients, reissue the certificates, and then retire the old CA.',
+      patch: rotate('authority'),
+      unavailable: hasTls ? undefined : 'Enable TLS first',
+    },
+    {
+      id: 'rotate-password',
+      title: 'Rotate a password',
+      icon: 'key-round',
+      description: 'Generate a new database password for Glance, and restart the Pods that use it.',
+      target: { kind: 'Glance', name: `${name}-glance` },
+      patch: rotate('db-password'),
+    },
+  ];
+}
