@@ -1,8 +1,8 @@
 type ColorPalette = Readonly<Record<string, string>>;
 
 /**
- * The colors of the light and dark themes. Each health value has one color and one tinted background. Each text color
- * has a contrast ratio of at least 4.5:1 against its tint and against `bg`, `paper` and `box`.
+ * The colors of the light and dark themes. Each health value has one hue: a text color, a `tint` for backgrounds and a
+ * `fill` for bars. Each text color has a contrast ratio of at least 4.5:1 against its tint and against `bg`, `paper` and `box`.
  */
 const themeColors: { readonly light: ColorPalette; readonly dark: ColorPalette } = {
   light: {
@@ -25,6 +25,11 @@ const themeColors: { readonly light: ColorPalette; readonly dark: ColorPalette }
     'failed-tint': '#fdebec',
     paused: '#7a3ea8',
     'paused-tint': '#f4ebfb',
+    'active-fill': '#3b82f6',
+    'done-fill': '#1fae74',
+    'waiting-fill': '#f0a81c',
+    'failed-fill': '#e5484d',
+    'paused-fill': '#a367d6',
   },
   dark: {
     text: '#e7eaf2',
@@ -46,6 +51,11 @@ const themeColors: { readonly light: ColorPalette; readonly dark: ColorPalette }
     'failed-tint': '#3d1a20',
     paused: '#d0a8f5',
     'paused-tint': '#2f2142',
+    'active-fill': '#4c9aff',
+    'done-fill': '#2fbf85',
+    'waiting-fill': '#e8ab2e',
+    'failed-fill': '#f2555a',
+    'paused-fill': '#b183e0',
   },
 };
 

@@ -64,9 +64,9 @@ async function captureOutage(): Promise<void> {
   const fault = 'pod-crash:cloud-keystone-api';
   harness.world.faults.inject(fault);
   await waitUntil(
-    'the Keystone outage affects Nova',
+    'the control plane records the outage',
     () =>
-      statusOf('Nova', 'cloud-nova')?.state === 'Degraded' &&
+      statusOf('OpenStackControlPlane', 'cloud')?.outages !== undefined &&
       statusOf('Keystone', 'cloud-keystone')?.cause?.reason === 'CrashLoopBackOff',
   );
   await capture('overview', '/');

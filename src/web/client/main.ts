@@ -141,7 +141,8 @@ function updateTimeElements(): void {
   const today = new Date().toDateString();
   for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-clock]')) {
     const date = new Date(time.dateTime);
-    const day = date.toDateString() === today ? {} : ({ day: 'numeric', month: 'short' } as const);
+    const day =
+      date.toDateString() === today ? ({ second: '2-digit' } as const) : ({ day: 'numeric', month: 'short' } as const);
     setText(time, date.toLocaleString('en-GB', { ...day, hour: '2-digit', minute: '2-digit' }));
   }
   for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-elapsed]'))

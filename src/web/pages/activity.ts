@@ -90,12 +90,15 @@ export function listActivity(
   );
 }
 
-export function renderActivityTable(entries: readonly TimelineEntry[], now: number): Html {
+export function renderActivityTable(entries: readonly TimelineEntry[], now: number, id = 'activity'): Html {
   const rows = entries.map((entry) => {
     const { at, from, to, reason, outage, blocked = [] } = entry;
     const cells =
       outage === undefined
-        ? [html`<span class="mono transition">${from} → <strong>${to}</strong></span>`, reason]
+        ? [
+            html`<span class="mono transition">${from} → <strong>${to}</strong></span>`,
+            html`<span title="${reason}">${reason}</span>`,
+          ]
         : [
             html`${outage.remainedAvailable === true ? renderHealthBadge('waiting', 'degraded') : renderHealthBadge('failed', 'unavailable')}
               <span class="note">${renderOutagePeriod(outage, now)}</span>`,
@@ -103,5 +106,5 @@ export function renderActivityTable(entries: readonly TimelineEntry[], now: numb
           ];
     return [renderTimestamp(at), renderResourceLink(entry), ...cells];
   });
-  return renderHtmlTable(['Time', 'Resource', 'Transition', 'Message'], rows, { id: 'activity' });
+  return renderHtmlTable(['Time', 'Resource', 'Transition', 'Message'], rows, { id });
 }

@@ -17,6 +17,19 @@ export function renderResourceBadge(summary: ResourceSummary): Html {
   return renderHealthBadge(summary.health, getStatusLabel(summary));
 }
 
+/**
+ * Renders a red badge if a resource is down, or nothing. Availability is separate from health: a resource that only waits
+ * for a failed dependency can be down too.
+ */
+export function renderOutageBadge(summary: ResourceSummary): Html | '' {
+  return isDown(summary) ? html`<span class="pill failed">${renderIcon('unplug')} Unavailable</span>` : '';
+}
+
+/** Returns true if a resource was deployed successfully but does not serve requests now. */
+export function isDown({ available, state }: ResourceSummary): boolean {
+  return available === 'False' && state === 'Degraded';
+}
+
 export function getStatusLabel({ health }: ResourceSummary): string {
   return healthLabels[health];
 }
@@ -163,7 +176,7 @@ type Cell = Html | string | number;
 export function renderHtmlTable(
   headers: readonly string[],
   rows: readonly (readonly Cell[])[],
-  { id, filter = false }: { readonly id?: string; readonly filter?: boolean } = {},
+  { id, filter = false, actions }: { readonly id?: string; readonly filter?: boolean; readonly actions?: Html } = {},
 ): Html {
   const body = rows.map((cells) => renderRow(headers, cells));
   if (id === undefined) return wrapInTable(headers.map(renderPlainHeader), body);
@@ -172,7 +185,19 @@ export function renderHtmlTable(
       html`<th role="columnheader"><button type="button" class="sort" data-sort="${header}">${header}</button></th>`,
   );
   return html`<div id="${id}" data-table>
-    ${filter && html`<label class="search table-filter needs-script">${renderIcon('search')}<input type="search" id="${id}-filter" placeholder="Filter" aria-label="Filter ${id}" data-preserve /></label>`}
+    ${
+      filter &&
+      html`<div class="card-header">
+        <label class="search table-filter needs-script"
+          >${renderIcon('search')}<input
+            type="search"
+            id="${id}-filter"
+            placeholder="Filter"
+            aria-label="Filter ${id}"
+            data-preserve /></label
+        >${actions}
+      </div>`
+    }
     ${wrapInTable(sortHeaders, body)}
     <p class="note no-match" hidden>No rows match the filter.</p>
   </div>`;

@@ -13,7 +13,8 @@ import { countReadyResources, getStatusMessage, type ResourceSummary } from '../
 import { collectUniqueWarnings } from '../warnings.ts';
 import { isWithinHours, listActivity, renderActivityTable } from './activity.ts';
 import {
-  capitalize,
+  isDown,
+  renderOutageBadge,
   renderCard,
   renderCommands,
   renderEmptyState,
@@ -101,7 +102,7 @@ export function renderOverviewPage(
     'Recent activity',
     activity.length === 0
       ? renderEmptyState('history', 'No activity yet', 'State transitions and outages appear here.')
-      : renderActivityTable(activity.slice(0, maxShown.activity), now),
+      : renderActivityTable(activity.slice(0, maxShown.activity), now, 'recent-activity'),
     html`<a class="button small" href="${withQuery('/activity', { namespace })}"
       >View all ${renderIcon('arrow-right')}</a
     >`,
@@ -179,7 +180,7 @@ function headline(controlPlanes: readonly ControlPlane[], all: readonly Resource
     return `${first.summary.namespace}/${first.summary.name} is ${describeAvailability(first, now)}`;
   const available = countAvailable(controlPlanes);
   return available === controlPlanes.length
-    ? `All ${available} control planes are available`
+    ? 'All control planes are available'
     : `${available} of ${controlPlanes.length} control planes are available`;
 }
 
@@ -254,18 +255,17 @@ function renderControlPlaneCard({ view }: WebContext, controlPlane: ControlPlane
   const key = formatResourceKey(summary);
   return html`<article class="card control-plane" id="control-plane-${key}">
     <div class="control-plane-header">
-      <span class="avatar ${summary.health}">${renderIcon('cloud')}</span>
+      <span class="avatar ${isDown(summary) ? 'failed' : summary.health}">${renderIcon('cloud')}</span>
       <div>
         <h3><a href="${resourcePagePath(summary)}">${summary.name}</a></h3>
         <span class="note"
-          >${summary.namespace}${typeof release === 'string' && ` · ${release}`} ·
-          ${capitalize(describeAvailability(controlPlane, now))}</span
+          >${summary.namespace}${typeof release === 'string' && ` · ${release}`}${summary.available === 'True' && ' · Available'}</span
         >
       </div>
-      ${renderResourceBadge(summary)}
+      <span class="chips badges">${renderOutageBadge(summary)}${renderResourceBadge(summary)}</span>
     </div>
     ${renderWorkflowProgress(cr)}
-    <div class="chips">${members.map((member) => renderResourceChip(member, member.kind))}</div>
+    <div class="chips services">${members.map((member) => renderResourceChip(member, member.kind))}</div>
     ${renderAvailabilityTimeline(cr, now)}
     <div class="control-plane-footer">
       <span class="note">${describeDowntime(cr, now)}</span>

@@ -5,11 +5,11 @@ import { abortSignalForRequest, listVisibleChildren, requireVisibleResource, typ
 import { diagnoseResource, type ResourceDiagnosis } from '../diagnosis.ts';
 import { html, type Html } from '../html.ts';
 import { getOwnedCustomKinds } from '../owned.ts';
-import type { ResourceSummary } from '../summary.ts';
 import { getResourceWarnings } from '../warnings.ts';
 import {
   renderElapsedSince,
   renderIcon,
+  renderOutageBadge,
   renderResourceBadge,
   renderResourceLink,
   resourcePagePath,
@@ -93,29 +93,35 @@ export async function renderResourcePage(
   };
 }
 
-function renderHeader({ context, authorizer, kind, cr, summary, diagnosis }: ResourceTabContext): Html {
+function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, href }: ResourceTabContext): Html {
   const { namespace, owner, failures, retryAt } = summary;
-  const linkify = (message: string): Html => linkifyResourceNames(context, authorizer, cr, message);
+  const warnings = getResourceWarnings(kind, cr);
+  const summaryPath = `${resourcePagePath(summary)}/summary`;
   return html`<div class="resource-header">
       <h1>${summary.name}</h1>
       <span class="tag">${summary.kind}</span> <span id="health">${renderResourceBadge(summary)}</span>
+      ${renderOutageBadge(summary)}
       <ul class="meta">
         <li><span class="mono">${summary.state}</span> ${renderElapsedSince(summary.since, context.view.now())}</li>
-        ${describeAvailability(summary).map((text) => html`<li>${text}</li>`)}
+        ${summary.available === 'True' && html`<li>Available</li>`}
         ${owner && authorizer.canView(owner.kind, namespace) && html`<li>Part of <a href="${resourcePagePath({ ...owner, namespace })}">${owner.name}</a></li>`}
+        ${warnings.length > 0 && html`<li><a class="degraded" href="${summaryPath}">${warnings.length} ${warnings.length === 1 ? 'warning' : 'warnings'}</a></li>`}
       </ul>
     </div>
     <div class="banner ${summary.health}">
-      <p class="message ${summary.health}" id="message">${linkify(diagnosis.message)}</p>
-      <div class="banner-details">
-        ${renderRootCause(diagnosis, namespace)}
-        ${(failures > 0 || retryAt !== undefined) && html`<p>${failures > 0 && `Failed attempts: ${failures}. `}${retryAt !== undefined && html`Next retry <time datetime="${retryAt}" data-until>${retryAt}</time>.`}</p>`}
-        ${summary.observedGeneration !== summary.generation && html`<p>The operator has not reconciled the latest spec change yet.</p>`}
-        ${diagnosis.advice && html`<a href="${resourcePagePath(summary)}/summary">Suggested action ${renderIcon('arrow-right')}</a>`}
+      <div>
+        <p class="message ${summary.health}" id="message">
+          ${linkifyResourceNames(context, authorizer, cr, diagnosis.message)}
+        </p>
+        <div class="banner-details">
+          ${renderRootCause(diagnosis, namespace)}
+          ${(failures > 0 || retryAt !== undefined) && html`<p>${failures > 0 && `Failed attempts: ${failures}. `}${retryAt !== undefined && html`Next retry <time datetime="${retryAt}" data-until>${retryAt}</time>.`}</p>`}
+          ${summary.observedGeneration !== summary.generation && html`<p>The operator has not reconciled the latest spec change yet.</p>`}
+        </div>
       </div>
+      ${diagnosis.advice && href !== summaryPath && html`<a class="button small" href="${summaryPath}">${renderIcon('lightbulb')} Suggested action</a>`}
     </div>
-    ${renderWorkflowProgress(cr)}
-    ${getResourceWarnings(kind, cr).map((message) => html`<p class="warning">${linkify(message)}</p>`)}`;
+    ${renderWorkflowProgress(cr)}`;
 }
 
 /** Renders the chain of blocking resources as links, ending with the root cause. */
@@ -128,11 +134,4 @@ function renderRootCause({ cause }: ResourceDiagnosis, namespace: string): Html 
   return html`<p id="cause">
     Root cause: ${links}${object && html` → <strong>${object.kind}/${object.name}</strong>`}
   </p>`;
-}
-
-/** Describes whether the resource is serving requests. A resource can be available without being Ready. */
-function describeAvailability({ available, state }: ResourceSummary): string[] {
-  if (state.startsWith('Deleting') || available === 'Unknown') return [];
-  if (available === 'True') return ['Available'];
-  return [state === 'Degraded' ? 'Unavailable' : 'Not available'];
 }

@@ -4,6 +4,8 @@ import { renderCommands } from './components.ts';
 
 /** Renders the description and commands of a suggested action. */
 export function renderSuggestedAction({ description, commands }: SuggestedAction): Html {
-  return html`<p class="advice">${description}</p>
+  return html`<p class="advice">
+      ${description.split('`').map((part, index) => (index % 2 === 0 ? part : html`<code>${part}</code>`))}
+    </p>
     ${renderCommands(commands)}`;
 }

@@ -3,23 +3,23 @@ import { findForbiddenKinds } from '../../access/access.ts';
 import { abortSignalForRequest } from '../../context.ts';
 import { summarizeEvents, type EventSummary } from '../../events.ts';
 import { html, type Html } from '../../html.ts';
-import {
-  renderCard,
-  renderCommands,
-  renderEmptyState,
-  renderHtmlTable,
-  renderIcon,
-  renderTimestamp,
-} from '../components.ts';
+import { renderCommands, renderEmptyState, renderHtmlTable, renderIcon, renderTimestamp } from '../components.ts';
 import type { ResourceTabContext } from './tab.ts';
 
 /** Renders the Events of a resource and its owned objects. Every request queries the API server. */
 export async function renderEventsTab(tab: ResourceTabContext): Promise<Html> {
-  const reload = html`<a class="button small" href="${tab.href}">${renderIcon('refresh-cw')} Reload</a>`;
-  return renderCard('Events', await renderEvents(tab), reload);
+  return html`<div class="card">${await renderEvents(tab)}</div>`;
 }
 
-async function renderEvents({ context, authorizer, kind, cr, summary, request }: ResourceTabContext): Promise<Html> {
+async function renderEvents({
+  context,
+  authorizer,
+  kind,
+  cr,
+  summary,
+  request,
+  href,
+}: ResourceTabContext): Promise<Html> {
   const { namespace } = summary;
   if ((await findForbiddenKinds(authorizer, ['Event'], namespace)).length > 0)
     return renderEmptyState(
@@ -42,7 +42,8 @@ async function renderEvents({ context, authorizer, kind, cr, summary, request }:
       'By default, Kubernetes deletes Events after one hour. The Timeline tab covers a longer period.',
     );
   const headers = ['Last seen', 'Type', 'Object', 'Reason', 'Message', 'Count', 'Source'];
-  return renderHtmlTable(headers, events.map(toEventCells), { id: 'events', filter: true });
+  const actions = html`<a class="button small" href="${href}">${renderIcon('refresh-cw')} Reload</a>`;
+  return renderHtmlTable(headers, events.map(toEventCells), { id: 'events', filter: true, actions });
 }
 
 function toEventCells({ at, type, object, reason, message, count, source }: EventSummary) {

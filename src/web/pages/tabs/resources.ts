@@ -3,7 +3,6 @@ import { healthLabels, type ResourceHealth } from '../../health.ts';
 import { html, type Html } from '../../html.ts';
 import { summarizeResource } from '../../summary.ts';
 import {
-  renderCard,
   renderEmptyState,
   renderHealthBadge,
   renderHtmlTable,
@@ -50,13 +49,16 @@ export function renderResourcesTab({ context, authorizer, cr, summary, children 
       ];
     });
   const { hidden } = children;
-  return renderCard(
-    'Owned resources',
-    html`${hidden.length > 0 && html`<p class="callout">${renderIcon('lock')} These kinds are hidden because you do not have permission to list them in namespace ${namespace}: ${hidden.join(', ')}.</p>`}
+  return html`<div class="card">
+    ${hidden.length > 0 && html`<p class="callout">${renderIcon('lock')} These kinds are hidden because you do not have permission to list them in namespace ${namespace}: ${hidden.join(', ')}.</p>`}
     ${
       rows.length === 0
         ? renderEmptyState('inbox', 'No objects to show', 'Objects appear here when the operator creates them.')
-        : renderHtmlTable(['Name', 'Kind', 'Status', 'Message', 'Created'], rows, { id: 'objects', filter: true })
-    }`,
-  );
+        : renderHtmlTable(['Name', 'Kind', 'Status', 'Message', 'Created'], rows, {
+            id: 'objects',
+            filter: true,
+            actions: html`<span class="note">${rows.length} owned resources</span>`,
+          })
+    }
+  </div>`;
 }

@@ -2,6 +2,7 @@ import type { Condition } from '../../../kube/object.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import { stepProgressLabel, type ResourceHealth } from '../../health.ts';
 import { html, type Html } from '../../html.ts';
+import { getResourceWarnings } from '../../warnings.ts';
 import {
   renderCard,
   renderCommands,
@@ -21,6 +22,7 @@ export function renderSummaryTab(tab: ResourceTabContext): Html {
   const { context, authorizer, kind, cr, summary, diagnosis } = tab;
   const target = `${summary.kind.toLowerCase()}/${summary.name} -n ${summary.namespace}`;
   return html`${diagnosis.advice && renderCard('Suggested action', renderSuggestedAction(diagnosis.advice))}
+    ${getResourceWarnings(kind, cr).map((message) => html`<p class="warning">${linkifyResourceNames(context, authorizer, cr, message)}</p>`)}
     ${renderOwnedResourcesSection(context, authorizer, kind, cr)}
     <div class="columns">
       ${renderCard('Steps', renderSteps(tab))}
