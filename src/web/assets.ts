@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Express, Request, Response } from 'express';
 import { diagramCss } from './diagram/svg.ts';
+import { logoSvg } from './pages/logo.ts';
 import type { AssetPaths } from './pages/page.ts';
 import { sendTextResponse } from './send.ts';
 import { themeCss } from './theme.ts';
@@ -12,9 +13,6 @@ interface WebAsset {
   readonly type: string;
   readonly text: string;
 }
-
-/** Three states and the transitions between them. */
-const logoSvg = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32"><defs><linearGradient id="g" x2="1" y2="1"><stop stop-color="#7c6cff"/><stop offset="1" stop-color="#2f7df6"/></linearGradient></defs><rect width="32" height="32" rx="8" fill="url(#g)"/><g fill="none" stroke="#fff" stroke-width="2" stroke-linecap="round"><circle cx="16" cy="9" r="3"/><circle cx="9" cy="21.5" r="3"/><circle cx="23" cy="21.5" r="3" fill="#fff"/><path d="M14.4 11.8l-3.9 6.9M12.2 21.5h7.6M17.6 11.8l3.9 6.9"/></g></svg>`;
 
 /** Returns every static file that a page loads. `folder` holds the generated script and style sheet. */
 export function loadWebAssets(folder: string): Record<keyof AssetPaths, WebAsset> {

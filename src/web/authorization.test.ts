@@ -60,19 +60,24 @@ describe('a user with permission to list Keystones but not all of their owned ob
       new Set(['Deployment', 'Service']),
     );
     expect(body['hidden']).toEqual(['Job', 'Pod', 'Secret']);
-    const page = await textOf(keystone);
+    const page = await textOf(`${keystone}/resources`);
     expect(page).toContain('Job, Pod, Secret');
     // The user may read the Keystone resource. Check that the page names only the Pods, Jobs and Secrets that this
     // resource also names.
     const resourceJson = JSON.stringify(cloud.cr('Keystone', 'keystone'));
-    const mentionedObjects = page.match(/\b(Pod|Job|Secret)\/[a-z0-9-]+/g) ?? [];
+    const tabs = await Promise.all(
+      ['machine', 'summary', 'timeline', 'resources', 'yaml'].map((tab) => textOf(`${keystone}/${tab}`)),
+    );
+    expect(page).toContain('keystone-api Deployment');
+    expect(page).not.toMatch(/keystone\S* (Pod|Job|Secret) /);
+    const mentionedObjects = tabs.join().match(/\b(Pod|Job|Secret)\/[a-z0-9-]+/g) ?? [];
     expect(mentionedObjects.filter((object) => !resourceJson.includes(object))).toEqual([]);
   });
 
   it('sees an explanation instead of Events without permission to list them', async () => {
     authorizer = viewer('Pod');
     expect((await pages.request(`/api/v1${keystone}/events`)).body).toEqual({ items: [], hidden: ['Event'] });
-    expect(await errorOn(`${keystone}/events`)).toMatch(mentions('Events', 'default'));
+    expect(await textOf(`${keystone}/events`)).toContain('kubectl auth can-i list events -n default');
     authorizer = viewer('Event');
     expect((await pages.request(`/api/v1${keystone}/events`)).body['items']).not.toEqual([]);
   });
@@ -107,6 +112,26 @@ describe('a user with permission to list Keystones but not all of their owned ob
     authorizer = { ...viewer('Secret'), canView: (kind) => kind === 'Keystone' };
     const path = `${keystone}/whatif?spec=${encodeURIComponent('memcachedRef: another')}`;
     expect(await errorOn(path)).toMatch(mentions('Memcached', 'default'));
+  });
+});
+
+describe('the YAML tab', () => {
+  it('is available only to a user who may list the resource', async () => {
+    expect(await textOf(`${keystone}/yaml`)).toMatch(/secretName ?: mine/);
+    authorizer = { ...allowAllAuthorizer, canView: (kind) => kind !== 'Keystone' };
+    const { status, text } = await pages.request(`${keystone}/yaml`);
+    expect([status, text.includes('secretName')]).toEqual([404, false]);
+  });
+
+  it('contains no Secret data, even for a user who may list Secrets', async () => {
+    const encoded = cloud.world.api.store
+      .list(Builtin.Secret)
+      .flatMap((secret) => Object.values(secret['data'] ?? {}) as string[])
+      .filter((value) => value.length > 24);
+    expect(encoded.length).toBeGreaterThan(3);
+    const page = await textOf(`${keystone}/yaml?machine=true`);
+    expect(page).toContain('checkpoint');
+    expect(encoded.flatMap((value) => [value, atob(value)]).filter((value) => page.includes(value))).toEqual([]);
   });
 });
 

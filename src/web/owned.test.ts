@@ -121,7 +121,7 @@ describe('a control plane in which Placement is not Ready and blocks Nova', () =
 
   it('shows the services by step, including blocked services and those not created yet', async () => {
     const services = async (path = controlPlanePath) =>
-      /id="services">(.*?<\/h2>.*?)<h2/s.exec((await requestPath(path)).text)?.[1] ?? '';
+      /id="services">(.*?<\/h2>.*?)<h2/s.exec((await requestPath(`${path}/summary`)).text)?.[1] ?? '';
     const text = visibleText(await services());
     expect(text).toMatch(/\b7\D+9\D+CoreServices\b/);
     expect(text).toMatch(/1\. InfrastructureReady \D*4\D+4/);
@@ -159,8 +159,9 @@ describe('a control plane in which Placement is not Ready and blocks Nova', () =
 
   it('omits resources that the user may not see', async () => {
     authenticate = () => Promise.resolve({ ...allowAllAuthorizer, canView: (kind) => kind !== 'Placement' });
-    const { text } = await requestPath(controlPlanePath);
-    expect(text).not.toContain('/resources/Placement/');
+    for (const tab of ['topology', 'machine', 'summary', 'timeline', 'resources'])
+      expect((await requestPath(`${controlPlanePath}/${tab}`)).text, tab).not.toContain('/resources/Placement/');
+    const { text } = await requestPath(`${controlPlanePath}/summary`);
     expect(visibleText(text)).toMatch(/\b7\D+8\D+CoreServices\b/);
     expect((await requestPath(`/api/v1${controlPlanePath}/why`)).body).not.toHaveProperty('cause');
     expect(JSON.stringify((await requestPath(`/api/v1${controlPlanePath}/children`)).body)).not.toContain(

@@ -321,8 +321,8 @@ describe('the HTTP API', () => {
     expect((await requestPath('/api/v1/statemachines/MariaDB')).body['counts']).toMatchObject({ Ready: 0 });
     expect((await requestPath('/api/v1/resources/MariaDB/default/mariadb')).status).toBe(404);
     expect((await requestPath('/api/v1/resources/MariaDB/default/mariadb/why')).status).toBe(404);
-    for (const page of ['/', '/resources', '/dependencies'])
-      expect((await requestPath(page)).text, page).not.toContain('MariaDB/mariadb"');
+    for (const page of ['/', '/resources', '/dependencies', '/activity'])
+      expect((await requestPath(page)).text, page).not.toContain('/resources/MariaDB/');
   });
 });
 
@@ -333,10 +333,11 @@ describe('the web UI', () => {
     '/statemachines/Keystone',
     '/resources',
     '/dependencies',
+    '/activity',
     '/help',
     keystone,
     `${keystone}?seq=1`,
-    `${keystone}/whatif`,
+    ...['summary', 'timeline', 'resources', 'events', 'yaml', 'whatif'].map((tab) => `${keystone}/${tab}`),
   ])('renders %s without inline scripts or styles', async (path) => {
     await startReadyKeystone();
     const { status, text, headers } = await requestPath(path);
@@ -372,6 +373,10 @@ describe('the web UI', () => {
       '/',
       '/resources',
       keystone,
+      `${keystone}/summary`,
+      `${keystone}/yaml`,
+      `/?namespace=${encodeURIComponent(xssPayload)}`,
+      `/activity?q=${encodeURIComponent(xssPayload)}`,
       `/resources?q=${encodeURIComponent(xssPayload)}`,
       `${keystone}/whatif?spec=${encodeURIComponent(xssPayload)}`,
     ]) {
@@ -428,7 +433,7 @@ describe('the web UI', () => {
     expect((await requestPath(`${keystone}?seq=1`)).text).not.toContain(' download=');
   });
 
-  it('shows all activity of the last hour on the overview, and limits older entries with a note', async () => {
+  it('shows the latest activity on the overview, and filters all activity on its own page', async () => {
     await startReadyKeystone();
     for (let round = 0; round < 4; round += 1) {
       for (const paused of ['true', null]) {
@@ -438,12 +443,50 @@ describe('the web UI', () => {
         await cloud.clock.advance(10_000);
       }
     }
-    const countActivityEntries = async () => [...(await requestPath('/')).text.matchAll(/<li /g)].length;
-    expect(await countActivityEntries()).toBeGreaterThan(20);
-    expect((await requestPath('/')).text).not.toContain('kubectl openstack history -A');
+    const countEntries = async (path: string) =>
+      (await requestPath(path)).text.split('data-head="Transition"').length - 1;
+    expect(await countEntries('/')).toBe(10);
+    expect(await countEntries('/activity?hours=1')).toBeGreaterThan(20);
+    expect(await countEntries('/activity?q=memcached+paused')).toBeGreaterThanOrEqual(8);
+    expect(await countEntries('/activity?q=keystone+paused')).toBe(0);
+    expect(await countEntries('/activity?type=outages')).toBe(0);
+    cloud.world.faults.inject('pod-crash:keystone-api');
     await cloud.clock.advance(7_200_000);
-    expect(await countActivityEntries()).toBe(20);
-    expect((await requestPath('/')).text).toMatch(/\d+[^<]*<code>kubectl openstack history -A</);
+    // The outage started two hours ago, but it is still going on.
+    expect(await countEntries('/activity?hours=1')).toBe(1);
+    expect(await countEntries('/activity?type=outages')).toBe(1);
+  });
+
+  it('limits the overview, the lists and the namespace filter to the selected or permitted namespaces', async () => {
+    await cloud.apply('Memcached', 'here');
+    await cloud.apply('Keystone', 'there', {}, { namespace: 'operator' });
+    await cloud.clock.advance(10_000);
+    for (const path of ['/', '/resources', '/activity', '/dependencies']) {
+      const { text } = await requestPath(`${path}?namespace=operator`);
+      expect(text, path).toContain('/resources/Keystone/operator/there');
+      expect(text, path).not.toContain('/resources/Memcached/default/here');
+      expect(text, path).toContain('href="/activity?namespace=operator"');
+      expect(text, path).toContain('<option value="default"');
+    }
+    authenticate = () =>
+      Promise.resolve({ ...allowAllAuthorizer, canView: (_, namespace) => namespace === 'operator' });
+    expect((await requestPath('/')).text).not.toContain('<option value="default"');
+  });
+
+  it('sorts the resource list by a column in both directions', async () => {
+    await startReadyKeystone();
+    const kindsIn = async (query: string) =>
+      Array.from((await requestPath(`/resources?${query}`)).text.matchAll(/data-key="(\w+)/g), ([, kind]) => kind);
+    expect(await kindsIn('sort=Resource')).toEqual(['Keystone', 'MariaDB', 'Memcached']);
+    expect(await kindsIn('sort=Resource&order=desc')).toEqual(['Memcached', 'MariaDB', 'Keystone']);
+    expect((await requestPath('/resources?sort=Color')).status).toBe(400);
+  });
+
+  it('has no playground unless the sandbox adds it', async () => {
+    expect((await requestPath('/')).text).not.toContain('playground');
+    expect((await requestPath('/playground')).status).toBe(404);
+    const init = { method: 'POST', headers: { Origin: pages.url } };
+    expect((await requestPath('/playground/clear-faults', init)).status).toBe(404);
   });
 
   it('returns 404 for an unknown resource, kind or page', async () => {
@@ -451,5 +494,8 @@ describe('the web UI', () => {
     expect([status, text.includes('default/absent')]).toEqual([404, true]);
     expect((await requestPath('/statemachines/cinder')).status).toBe(404);
     expect((await requestPath('/elsewhere')).status).toBe(404);
+    await cloud.apply('Keystone', 'keystone');
+    await cloud.clock.advance(1_000);
+    expect((await requestPath(`${keystone}/topology`)).text).toContain('Valid tabs: machine,');
   });
 });

@@ -55,11 +55,11 @@ it.each([
   ['too much text', previewPath(`image: ${'a'.repeat(3000)}`)],
 ])('preview of %s', async (_, path) => {
   const { text } = await pages.request(path);
-  expect(visibleText(/<p class="message .*?<\/p>/s.exec(text)![0])).toMatchSnapshot();
+  expect(visibleText(/<p class="message \w+">.*?<\/p>/s.exec(text)![0])).toMatchSnapshot();
 });
 
 it.each([
-  ['the resource page', keystone],
+  ['the resource page', `${keystone}/resources`],
   ['the Events page', `${keystone}/events`],
   ['a preview that reads another resource', previewPath('memcachedRef: another')],
 ])('%s for a user who can list only Keystones', async (_, path) => {

@@ -35,12 +35,16 @@ it.each(['light', 'dark'] as const)(
   'shows all services without scrolling in %s mode and has no accessibility violations',
   async (colorScheme) => {
     const { page, context, pageErrors } = await openMonitoredPage(browser, { colorScheme });
-    await page.goto(harness.url + path);
+    await page.goto(`${harness.url}${path}/summary`);
     const box = await page.locator('#services').boundingBox();
     expect((box?.y ?? 0) + (box?.height ?? 10_000)).toBeLessThan(900);
     expect(await page.locator('#services .card').count()).toBe(9);
     expect(await page.locator('#services .card.failed').innerText()).toMatch(/^Neutron\/cloud-neutron/);
     expect(await findAccessibilityViolations(page)).toEqual([]);
+    for (const each of ['/', '/playground', path]) {
+      await page.goto(harness.url + each);
+      expect(await findAccessibilityViolations(page), each).toEqual([]);
+    }
     expect(pageErrors).toEqual([]);
     await context.close();
   },
@@ -51,12 +55,14 @@ it.each([
   ['200 %', { viewport: { width: 640, height: 450 }, deviceScaleFactor: 2 }],
 ])('needs no horizontal scrolling at %s', async (_, options) => {
   const { page, context } = await openMonitoredPage(browser, options);
-  await page.goto(harness.url + path);
-  const { contentWidth, viewportWidth } = await page.evaluate(() => ({
-    contentWidth: document.documentElement.scrollWidth,
-    viewportWidth: innerWidth,
-  }));
-  expect(contentWidth).toBeLessThanOrEqual(viewportWidth);
+  for (const each of ['/', '/playground', path, `${path}/summary`, `${path}/resources`]) {
+    await page.goto(harness.url + each);
+    const { contentWidth, viewportWidth } = await page.evaluate(() => ({
+      contentWidth: document.documentElement.scrollWidth,
+      viewportWidth: innerWidth,
+    }));
+    expect(contentWidth, each).toBeLessThanOrEqual(viewportWidth);
+  }
   await context.close();
 });
 
@@ -68,13 +74,13 @@ it('links to the root cause and updates to Ready after the fault is fixed', asyn
   // Waits until the page reports ImagePullBackOff for the Neutron server. The reason alternates between
   // ImagePullBackOff and ErrImagePull.
   await page.locator('#message', { hasText: /Deployment\/cloud-neutron-server\b.*BackOff/ }).waitFor();
-  await page.goto(harness.url + path);
+  await page.goto(`${harness.url}${path}/summary`);
   harness.world.faults.clear(fault);
   await waitUntil(
     'the control plane is Ready',
     () => getMachineState(harness.cr('OpenStackControlPlane', 'cloud')) === 'Ready',
   );
-  await page.locator('.diagram .here[data-state="Ready"]').waitFor();
+  await page.locator('#health .done').waitFor();
   await page.locator('#services .card.done').nth(8).waitFor();
   expect(extractIntegers(await page.locator('#services h2').innerText())).toEqual([9, 9]);
   expect(await page.locator('#message.done').innerText()).toBe(await harness.message(path));

@@ -150,7 +150,7 @@ it('preserves expanded sections, text selection, scroll positions and form input
   /** Changes an annotation and waits until the page has fetched the update. */
   const annotateAndWait = async (marker: string): Promise<void> => {
     const containsMarker = async (response: Response) =>
-      (await response.text().catch(() => '')).includes(`reconcile-at: ${marker}`);
+      (await response.text().catch(() => '')).includes(`reconcile-at</span>: ${marker}`);
     const updated = page.waitForResponse(containsMarker);
     await harness.apply('Keystone', 'keystone', {}, { annotations: { 'openstack.k8s.io/reconcile-at': marker } });
     await updated;
@@ -158,26 +158,21 @@ it('preserves expanded sections, text selection, scroll positions and form input
     await page.evaluate(() => new Promise((resolve) => setTimeout(resolve)));
   };
   const selection = () => page.evaluate(() => getSelection()?.toString());
-  await page.goto(harness.url + keystone);
+  await page.goto(`${harness.url}${keystone}/summary`);
   await waitUntilLive(page);
-  await page.locator('#yaml summary').click();
-  await page.locator('#transitions summary').click();
-  await page.evaluate(() => {
-    document.querySelector('#diagram')!.scrollLeft = 40;
-    document.querySelector('#yaml-text')!.scrollLeft = 30;
-    getSelection()!.selectAllChildren(document.querySelector('.history li')!);
-  });
-  const selectedText = await selection();
-  expect(selectedText).toContain('Ready');
+  await page.locator('#conditions summary').click();
+  await page.evaluate(() => getSelection()!.selectAllChildren(document.querySelector('.command pre')!));
+  await harness.apply('Keystone', 'keystone', { replicas: 2 });
+  await page.locator('dt:text-is("Generation") + dd:text-is("2")').waitFor();
+  expect(await page.locator('#conditions').getAttribute('open')).toBe('');
+  expect(await selection()).toContain('kubectl');
+
+  await page.goto(`${harness.url}${keystone}/yaml`);
+  await waitUntilLive(page);
+  await page.evaluate(() => void (document.querySelector('#yaml-text')!.scrollLeft = 30));
   await annotateAndWait('one');
   await page.locator('#yaml-text', { hasText: 'reconcile-at: one' }).waitFor();
-  const preserved = await page.evaluate(() => ({
-    opened: [...document.querySelectorAll('details[open]')].map(({ id }) => id),
-    diagram: document.querySelector('#diagram')!.scrollLeft,
-    yaml: document.querySelector('#yaml-text')!.scrollLeft,
-  }));
-  expect(preserved).toEqual({ opened: ['transitions', 'yaml'], diagram: 40, yaml: 30 });
-  expect(await selection()).toBe(selectedText);
+  expect(await page.evaluate(() => document.querySelector('#yaml-text')!.scrollLeft)).toBe(30);
   // The page postpones updates to selected text until the selection is cleared.
   await page.evaluate(() => getSelection()!.selectAllChildren(document.querySelector('#yaml-text')!));
   const yaml = await selection();
@@ -189,11 +184,9 @@ it('preserves expanded sections, text selection, scroll positions and form input
   await page.goto(`${harness.url}/resources`);
   await waitUntilLive(page);
   await page.locator('input[name=state]').fill('DBSy');
-  await page.locator('select[name=kind]').selectOption('Nova');
   await harness.apply('Memcached', 'another');
   await page.locator('tr', { hasText: 'Memcached/another' }).waitFor();
   expect(await page.locator('input[name=state]').inputValue()).toBe('DBSy');
-  expect(await page.locator('select[name=kind]').inputValue()).toBe('Nova');
   await context.close();
   await harness.close();
 });

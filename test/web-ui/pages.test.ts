@@ -26,7 +26,10 @@ const paths = [
   keystone,
   `${keystone}?seq=2`,
   `${keystone}/whatif?spec=replicas:%202`,
-  `${keystone}/events`,
+  ...['summary', 'timeline', 'resources', 'events', 'yaml'].map((tab) => `${keystone}/${tab}`),
+  '/activity',
+  '/playground',
+  '/?namespace=empty',
   '/dependencies',
   '/help',
   '/nowhere',
@@ -162,9 +165,9 @@ it('writes nothing for a what-if preview', async () => {
   const before = frozen.world.api.store.version;
   await page.goto(`${frozen.url}${keystone}/whatif`);
   await page.locator('textarea').fill('image: quay.io/openstack.kolla/keystone:new');
-  await page.locator('form button').click();
+  await page.locator('main form button').click();
   await page.getByText('Job/keystone-db-sync', { exact: false }).first().waitFor();
-  expect(await page.locator('.card').first().textContent()).toContain('DBCreated');
+  expect(await page.locator('#preview').textContent()).toContain('DBCreated');
   expect(frozen.world.api.store.version).toBe(before);
   await context.close();
 });
@@ -379,6 +382,7 @@ it('keeps every page small with 10,000 resources', async () => {
     '/',
     '/resources',
     '/resources?q=cache-09',
+    '/activity',
     '/statemachines/Memcached',
     '/dependencies',
     '/dependencies?namespace=ns-0',

@@ -54,9 +54,8 @@ export function renderOverviewPage(
   const all = listVisibleSummaries(context, authorizer, { namespace });
   if (all.length === 0) return { ...page, body: renderNoResources(authorizer, namespace) };
   const controlPlanes = listControlPlanes(context, all);
-  const groups = groupIntoIncidents(all);
-  const incidents = groups.filter(({ root }) => !isExpected(root.health));
-  const changes = groups.filter(({ root }) => isExpected(root.health));
+  const incidents = listIncidents(all);
+  const changes = all.filter(({ health }) => isExpected(health));
   const byStatus = withQuery('/resources', { namespace, sort: 'Status' });
   const activity = listActivity(context, authorizer, namespace);
   const outageCount = activity.filter((entry) => entry.outage !== undefined && isWithinHours(entry, 24, now)).length;
@@ -89,11 +88,11 @@ export function renderOverviewPage(
       html`<div class="card flush">
         ${renderHtmlTable(
           ['Resource', 'Namespace', 'Status', 'Message'],
-          shown.map(({ root }) => [
-            renderResourceLink(root),
-            root.namespace,
-            renderResourceBadge(root),
-            getStatusMessage(root),
+          shown.map((summary) => [
+            renderResourceLink(summary),
+            summary.namespace,
+            renderResourceBadge(summary),
+            getStatusMessage(summary),
           ]),
         )}
       </div>`,
@@ -110,7 +109,17 @@ export function renderOverviewPage(
   return { ...page, body };
 }
 
-/** Returns true if a resource with this health is not Ready because of a requested change or a requested pause. */
+/** Returns the root causes that are failures. Waiting for a dependency is a failure only if that dependency is missing. */
+function listIncidents(all: readonly ResourceSummary[]): Incident[] {
+  const keys = new Set(all.map(formatResourceKey));
+  const exists = ({ cause, namespace }: ResourceSummary): boolean =>
+    cause !== undefined && keys.has(formatResourceKey({ ...cause, namespace }));
+  return groupIntoIncidents(all).filter(
+    ({ root }) => !isExpected(root.health) && !(root.health === 'waiting' && exists(root)),
+  );
+}
+
+/** Returns true if this health results from a requested change or a requested pause. */
 function isExpected(health: ResourceHealth): boolean {
   return health === 'active' || health === 'paused';
 }

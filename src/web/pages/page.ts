@@ -1,5 +1,6 @@
-import { html, type Html } from '../html.ts';
+import { html, unescapedHtml, type Html } from '../html.ts';
 import { renderIcon, renderSelect, withQuery } from './components.ts';
+import { logoSvg } from './logo.ts';
 
 export interface WebPage {
   readonly title: string;
@@ -63,9 +64,7 @@ export function renderHtmlDocument(page: WebPage, shell: Shell): string {
   const links = [...navLinks, ...(extension === undefined ? [] : [extension.link]), helpLink];
   const section = links.find(({ href }) => href === path);
   const isSignIn = path === '/sign-in';
-  const brand = html`<a class="brand" href="/"
-    ><img src="${assets.logo}" width="28" height="28" alt="" />OpenStack Operator</a
-  >`;
+  const brand = html`<a class="brand" href="/">${unescapedHtml(logoSvg)}OpenStack Operator</a>`;
   return html`<!doctype html>
     <html lang="en" ${theme !== undefined && html` data-theme="${theme}"`}>
       <head>

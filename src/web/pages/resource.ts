@@ -102,7 +102,9 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, href 
       <span class="tag">${summary.kind}</span> <span id="health">${renderResourceBadge(summary)}</span>
       ${renderOutageBadge(summary)}
       <ul class="meta">
-        <li><span class="mono">${summary.state}</span> ${renderElapsedSince(summary.since, context.view.now())}</li>
+        <li>
+          <span class="mono" id="state">${summary.state}</span> ${renderElapsedSince(summary.since, context.view.now())}
+        </li>
         ${summary.available === 'True' && html`<li>Available</li>`}
         ${owner && authorizer.canView(owner.kind, namespace) && html`<li>Part of <a href="${resourcePagePath({ ...owner, namespace })}">${owner.name}</a></li>`}
         ${warnings.length > 0 && html`<li><a class="degraded" href="${summaryPath}">${warnings.length} ${warnings.length === 1 ? 'warning' : 'warnings'}</a></li>`}

@@ -1,0 +1,188 @@
+/** Checks that the overview, the resource page, the CLI and the `kubectl get` columns agree in every sandbox fault. */
+import { expect, it, onTestFinished } from 'vitest';
+import { runCli } from '../../src/cli/run.ts';
+import type { Clock } from '../../src/kube/clock.ts';
+import { kinds } from '../../src/machines/index.ts';
+import { HttpKubeClient } from '../../src/runtime/client/client.ts';
+import { KubeCredentials } from '../../src/runtime/client/credentials.ts';
+import { systemClock } from '../../src/runtime/system.ts';
+import { startSimulatedCluster } from '../../src/sandbox/cluster.ts';
+import type { FaultName } from '../../src/sandbox/faults/fault-spec.ts';
+import { startSandboxHttpServer } from '../../src/sandbox/http/server.ts';
+import { loopbackAuthenticator } from '../../src/web/access/access.ts';
+import { healthGlyphs, type ResourceHealth } from '../../src/web/health.ts';
+import { createTestCli } from '../support/cli.ts';
+import { visibleText } from '../support/messages.ts';
+import { createReadyCluster, type TestCluster } from '../support/test-cluster.ts';
+import { startTestWebServer } from '../support/web-server.ts';
+
+const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
+type ApiFault = Extract<FaultName, `api-${string}` | `watch-${string}`>;
+
+interface ClusterFaultCase {
+  readonly target: string;
+  /** A spec change, for a fault that affects only new Pods or objects. */
+  readonly change?: object;
+  /** A resource that the fault must make unhealthy or keep busy. */
+  readonly affects: string;
+}
+
+const upgrade = { release: '2026.2' };
+const scaleKeystone = { keystone: { replicas: 2 } };
+const keystone = 'Keystone/cloud-keystone';
+
+// The record types make a new sandbox fault a compile error until it has a case here.
+const clusterFaults: Readonly<Record<Exclude<FaultName, ApiFault>, ClusterFaultCase>> = {
+  'image-missing': { target: 'cloud-keystone-api', change: scaleKeystone, affects: keystone },
+  'pod-crash': { target: 'cloud-keystone-api', affects: keystone },
+  'pod-oom': { target: 'cloud-mariadb', affects: 'MariaDB/cloud-mariadb' },
+  'pod-not-ready': { target: 'cloud-placement-api', affects: 'Placement/cloud-placement' },
+  'pod-evicted': { target: 'cloud-glance-api', affects: 'Glance/cloud-glance' },
+  'job-fail': { target: 'cloud-keystone-db-sync', change: upgrade, affects: keystone },
+  'job-hang': { target: 'cloud-keystone-db-sync', change: upgrade, affects: keystone },
+  'node-lost': { target: 'sandbox-node', affects: 'RabbitMQ/cloud-rabbitmq' },
+  'volume-lost': { target: 'data-cloud-mariadb-0', affects: 'MariaDB/cloud-mariadb' },
+  'quota-exceeded': { target: 'pods', change: scaleKeystone, affects: keystone },
+  'webhook-dead': { target: 'pods', change: scaleKeystone, affects: keystone },
+  slow: { target: '100000', change: scaleKeystone, affects: keystone },
+};
+
+/** Each API fault is combined with a Keystone crash. With `watch-stop`, the operator cannot detect that crash. */
+const apiFaults: Readonly<Record<ApiFault, { readonly isCrashDetected: boolean }>> = {
+  'api-409': { isCrashDetected: true },
+  'api-410': { isCrashDetected: true },
+  'api-429': { isCrashDetected: true },
+  'api-500': { isCrashDetected: true },
+  'api-timeout-before': { isCrashDetected: true },
+  'api-timeout-after': { isCrashDetected: true },
+  'watch-stop': { isCrashDetected: false },
+  'watch-drop': { isCrashDetected: true },
+  'watch-repeat': { isCrashDetected: true },
+};
+
+it.each(Object.entries(clusterFaults))(
+  'all views agree during the fault %s',
+  async (name, { target, change, affects }) => {
+    const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]]);
+    const api = await serveApi(cloud);
+    const pages = await startTestWebServer(cloud, (await cloud.start()).view, loopbackAuthenticator);
+    onTestFinished(() => pages.close());
+    cloud.world.faults.inject(`${name}:${target}`);
+    if (change !== undefined) await cloud.apply('OpenStackControlPlane', 'cloud', { ...spec, ...change });
+    for (const ms of [5_000, 90_000]) {
+      await cloud.clock.advance(ms);
+      const healths = await expectAgreement(cloud, cloud.clock, api, pages.url);
+      if (ms === 90_000) expect(healths.get(affects)).toMatch(/^(?!done)\w+$/);
+    }
+  },
+);
+
+// API faults exist only in the HTTP server of the sandbox, so these cases run in real time.
+it.each(Object.entries(apiFaults))('all views agree during the fault %s', async (name, { isCrashDetected }) => {
+  const ready = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]]);
+  const offsetMs = ready.clock.now() - systemClock.now();
+  const clock: Clock = { ...systemClock, now: () => systemClock.now() + offsetMs };
+  const world = startSimulatedCluster({ clock, random: ready.random });
+  world.restore(ready.world.snapshot());
+  ready.world.stop();
+  const cloud = { ...ready, world, admin: world.client() };
+  const api = await serveApi(cloud);
+  const client = new HttpKubeClient(
+    {
+      server: api,
+      namespace: undefined,
+      proxy: undefined,
+      credentials: new KubeCredentials(() => Promise.resolve({ authorization: undefined, tls: {} }), clock),
+    },
+    { clock, userAgent: 'openstack-operator/test', timeoutMs: 2_000 },
+  );
+  const operator = await cloud.start({ client, clock });
+  const pages = await startTestWebServer(cloud, operator.view, loopbackAuthenticator);
+  onTestFinished(() => {
+    operator.kill();
+    return pages.close();
+  });
+  world.faults.inject(name.startsWith('api-') && name !== 'api-410' ? `${name}:0.2` : name);
+  world.faults.inject('pod-crash:cloud-keystone-api');
+  // The views are read one after the other while the cluster changes, so retry until one reading is consistent.
+  await expect
+    .poll(async () => (await expectAgreement(cloud, clock, api, pages.url)).get(keystone) !== 'done', {
+      timeout: 120_000,
+      interval: 500,
+    })
+    .toBe(isCrashDetected);
+});
+
+async function serveApi({ world }: TestCluster): Promise<string> {
+  const server = await startSandboxHttpServer({ world });
+  onTestFinished(() => server.close());
+  return server.url;
+}
+
+/** Compares all views of the ten resources of the control plane. Returns the health of each, keyed by `Kind/name`. */
+async function expectAgreement(
+  cloud: TestCluster,
+  clock: Clock,
+  api: string,
+  ui: string,
+): Promise<Map<string, string>> {
+  const overview = await (await fetch(ui)).text();
+  let cliOutput = '';
+  await runCli(
+    ['status', '-o', 'wide'],
+    createTestCli({ client: cloud.admin, clock }, (text) => void (cliOutput += text)),
+  );
+  const healths = new Map<string, string>();
+  for (const { kind, cells } of await readPrinterColumns(api)) {
+    const id = `${kind}/${cells['Name']}`;
+    const path = `/resources/${kind}/default/${cells['Name']}`;
+    const page = await (await fetch(`${ui}${path}/yaml`)).text();
+    const [, health = '', badge = ''] = /id="health"\s*>\s*<span class="pill (\w+)"(.*?)<\/span/s.exec(page) ?? [];
+    const label = visibleText(`<${badge}`);
+    healths.set(id, health);
+
+    const onOverview =
+      kind === 'OpenStackControlPlane'
+        ? /class="chips badges".*?<span class="pill (\w+)"\s*><svg/s
+        : new RegExp(`class="chip (\\w+)"\\s+href="${path}"`);
+    expect(onOverview.exec(overview)?.[1], `${id} on the overview`).toBe(health);
+
+    const state = visibleText(/id="state"[^>]*>(.*?)<\/span/s.exec(page)?.[1] ?? '');
+    const cliLine = cliOutput.split('\n').find((line) => line.includes(` ${id} `) && line.indexOf(id) === 2);
+    expect(cliLine?.replaceAll(/ +/g, ' '), `${id} in the CLI`).toContain(
+      `${healthGlyphs[health as ResourceHealth]} ${id} ${state}`,
+    );
+
+    const message = visibleText(/id="message"[^>]*>(.*?)<\/p>/s.exec(page)?.[1] ?? '');
+    const isPlanned = ['Upgrading', 'Progressing'].includes(cells['State'] ?? '');
+    expect(state.split(' ')[0], `${id} STATE`).toBe(cells['State']);
+    expect(health === 'done', `${id} READY`).toBe(cells['Ready'] === 'True' && !isPlanned);
+    if (isPlanned) expect([health, label], `${id} planned change`).toEqual(['active', cells['State']]);
+    if (cells['State'] === 'Degraded')
+      expect(['failed', 'waiting', 'actionRequired'], `${id} Degraded`).toContain(health);
+    expect(/i-unplug/.test(page), `${id} AVAILABLE`).toBe(
+      cells['Available'] === 'False' && cells['State'] === 'Degraded',
+    );
+    if (cells['Waiting-For']) expect(message, `${id} WAITING-FOR`).toBe(cells['Waiting-For']);
+  }
+  expect(healths.size).toBe(10);
+  return healths;
+}
+
+/** Requests the tables that `kubectl get` prints. The API server fills them from the printer columns of the CRDs. */
+async function readPrinterColumns(api: string) {
+  const tables = kinds.map(async ({ type: { group, version, plural, kind } }) => {
+    const response = await fetch(`${api}/apis/${group}/${version}/namespaces/default/${plural}`, {
+      headers: { Accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' },
+    });
+    const { columnDefinitions, rows } = (await response.json()) as {
+      columnDefinitions: { name: string }[];
+      rows: { cells: (string | null)[] }[];
+    };
+    return rows.map(({ cells }) => ({
+      kind,
+      cells: Object.fromEntries(columnDefinitions.map(({ name }, index) => [name, cells[index]])),
+    }));
+  });
+  return (await Promise.all(tables)).flat();
+}
