@@ -3,7 +3,7 @@ import type { StoredResource } from '../machines/engine/status/stored-status.ts'
 import { allowedUpgradeTargets, defaultRelease } from '../machines/openstack/releases.ts';
 
 /** The fields of an OpenStackControlPlane that the scenarios read. */
-export type ControlPlane = StoredResource<{ release: string; tls: { enabled?: boolean } }, { release: string }>;
+export type ControlPlane = StoredResource<{ tls: { enabled?: boolean } }>;
 
 interface Scenario {
   readonly id: string;
@@ -42,7 +42,7 @@ export function listFaultScenarios({ metadata: { name } }: ControlPlane): FaultS
       title: 'Exhaust database memory',
       icon: 'database',
       description: 'MariaDB is OOM-killed after each start. One root cause takes down the whole control plane.',
-      fault: `pod-oom:${name}-mariadb`,
+      fault: `pod-oom:${name}-mariadb-server`,
     },
     {
       id: 'fail-migration',

@@ -35,7 +35,7 @@ const keystone = 'Keystone/cloud-keystone';
 const clusterFaults: Readonly<Record<Exclude<FaultName, ApiFault>, ClusterFaultCase>> = {
   'image-missing': { target: 'cloud-keystone-api', change: scaleKeystone, affects: keystone },
   'pod-crash': { target: 'cloud-keystone-api', affects: keystone },
-  'pod-oom': { target: 'cloud-mariadb', affects: 'MariaDB/cloud-mariadb' },
+  'pod-oom': { target: 'cloud-mariadb-server', affects: 'MariaDB/cloud-mariadb' },
   'pod-not-ready': { target: 'cloud-placement-api', affects: 'Placement/cloud-placement' },
   'pod-evicted': { target: 'cloud-glance-api', affects: 'Glance/cloud-glance' },
   'job-fail': { target: 'cloud-keystone-db-sync', change: upgrade, affects: keystone },
@@ -92,7 +92,7 @@ it.each(Object.entries(apiFaults))('all views agree during the fault %s', async 
       server: api,
       namespace: undefined,
       proxy: undefined,
-      credentials: new KubeCredentials(() => Promise.resolve({ authorization: undefined, tls: {} }), clock),
+      credentials: new KubeCredentials(() => Promise.resolve({ headers: {}, tls: {} }), clock),
     },
     { clock, userAgent: 'openstack-operator/test', timeoutMs: 2_000 },
   );

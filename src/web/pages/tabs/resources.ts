@@ -53,7 +53,7 @@ export function renderResourcesTab({ context, authorizer, cr, summary, children 
     ${hidden.length > 0 && html`<p class="callout">${renderIcon('lock')} These kinds are hidden because you do not have permission to list them in namespace ${namespace}: ${hidden.join(', ')}.</p>`}
     ${
       rows.length === 0
-        ? renderEmptyState('inbox', 'No objects to show', 'Objects appear here when the operator creates them.')
+        ? renderEmptyState('inbox', 'No objects to show', 'This resource does not own any object that you may list.')
         : renderHtmlTable(['Name', 'Kind', 'Status', 'Message', 'Created'], rows, {
             id: 'objects',
             filter: true,
