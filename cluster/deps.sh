@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|capture|go]...
+# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|capture|physical-network|go]...
 # Installs the missing Debian packages for the given targets. Defaults to cluster.
 . "$(dirname "$0")/env.sh"
 
@@ -10,6 +10,7 @@ list_packages() {
     node) echo openssl curl jq iproute2 runc containerd containernetworking-plugins iptables conntrack;;
     images) echo mmdebstrap debian-archive-keyring gcc libc6-dev python3 jq util-linux;;
     capture) echo tcpdump;;
+    physical-network) echo ethtool iputils-ping;;
     go) echo golang-go;;
     release) echo skopeo jq;;
     python) echo python3-venv util-linux;;

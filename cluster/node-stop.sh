@@ -12,6 +12,7 @@ mkdir -p "$dir/run"
 if [ "$mode" != --cleanup ]; then "$here/node-join.sh" --power-off {2..9}; fi
 ip link delete "$lan" 2>/dev/null || true
 ip netns delete oso-external 2>/dev/null || true   # created by gateway.sh
+ip netns delete oso-outside 2>/dev/null || true   # created by physical-network.sh
 rm -rf /etc/netns/oso-external
 stop_daemons 15 cert-manager gateway policies kubelet kube-proxy coredns
 # Remove the firewall rules from policies.sh. Otherwise, they would block new Pods that reuse the same IP addresses.

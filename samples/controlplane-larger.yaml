@@ -68,13 +68,16 @@ spec:
       - { file: placement.conf, section: placement, key: randomize_allocation_candidates, value: 'true' }
   neutron:
     replicas: 3
-    externalBridge: br-ex
+    tunnelMTU: 9000
+    dnsServers: [192.0.2.53]
+    providerNetworks:
+      - { name: physnet1 }
+      - { name: datacenter, mtu: 9000, vlanRanges: [{ start: 100, end: 199 }] }
     resources: *api
     nodeSelector: *linux
     tolerations: *controlPlane
     extraConfig:
-      - { file: neutron.conf, section: DEFAULT, key: global_physnet_mtu, value: '9000' }
-      - { file: ml2_conf.ini, section: ml2, key: path_mtu, value: '9000' }
+      - { file: neutron.conf, section: quotas, key: quota_floatingip, value: '20' }
   nova:
     replicas: 3
     virtType: fake

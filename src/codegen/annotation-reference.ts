@@ -128,6 +128,10 @@ const labels: Readonly<Record<keyof typeof Label, Entry>> = {
   instance: { on: managedObjects, description: 'Name of the owning custom resource.' },
   component: { on: managedObjects, description: 'Component of the service that the object belongs to, such as `api`.' },
   managedBy: { on: managedObjects, description: `Always \`${MANAGED_BY}\`.` },
+  nodeGroup: {
+    on: 'Pods of nova-compute and ovn-controller',
+    description: 'Name of the node group whose settings the Pod uses.',
+  },
   migration: { on: 'Pods of migration Jobs', description: 'Internal. Marks a Pod that migrates a database.' },
   notBackedUp: {
     on: 'Managed objects that hold no data',

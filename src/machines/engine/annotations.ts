@@ -101,6 +101,8 @@ export const Label = {
   instance: 'app.kubernetes.io/instance',
   component: 'app.kubernetes.io/component',
   managedBy: 'app.kubernetes.io/managed-by',
+  /** On the Pod of a node agent: the name of its node group. */
+  nodeGroup: `${API_GROUP}/node-group`,
   /** Marks the Pods of database migration Jobs. */
   migration: `${API_GROUP}/migration`,
   /**

@@ -53,6 +53,8 @@ export interface CachedSecret extends KubeObject, Pick<Secret, 'type' | 'immutab
 export interface CachedPod extends KubeObject {
   /** The value of `spec.nodeName`. */
   nodeName?: string;
+  /** For a DaemonSet Pod that is not scheduled yet: the node that it is meant for. */
+  targetNodeName?: string;
   /**
    * The cached fields of the Pod's status. In each container status, `image` comes from the Pod spec, not from the
    * container runtime.

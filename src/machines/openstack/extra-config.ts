@@ -19,6 +19,20 @@ export function extraConfigField<const F extends string>(
   restricted: readonly RestrictedOptions[],
   extraRules: readonly ExtraConfigRule[] = [],
 ) {
+  return extraConfigList(files, 64, restricted, extraRules)
+    .default([])
+    .describe(
+      'Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.',
+    );
+}
+
+/** Returns the schema of a list of configuration options, without a default or a description. */
+export function extraConfigList<const F extends string>(
+  files: readonly [F, ...F[]],
+  maxEntries: number,
+  restricted: readonly RestrictedOptions[],
+  extraRules: readonly ExtraConfigRule[] = [],
+) {
   return (
     z
       .array(
@@ -52,13 +66,9 @@ export function extraConfigField<const F extends string>(
           })
           .meta({ 'x-kubernetes-validations': [...validationRulesFor(restricted), ...extraRules] }),
       )
-      .max(64)
+      .max(maxEntries)
       // Make the API server reject two entries for the same option, because one of them would be silently ignored.
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['file', 'section', 'key'] })
-      .default([])
-      .describe(
-        'Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.',
-      )
   );
 }
 

@@ -1,7 +1,13 @@
 import type { V1Container, V1EnvVar, V1PodSpec, V1Probe, V1Toleration, V1Volume } from '@kubernetes/client-node';
 import type { FileTemplates } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
-import { minimalResourceRequests, containerResourcesFor, type ResourceRequests } from '../resources/pod-spec.ts';
+import {
+  minimalResourceRequests,
+  containerResourcesFor,
+  type PodScheduling,
+  type ResourceRequests,
+} from '../resources/pod-spec.ts';
+import { defaultNodePriorityClass } from './node-rollout.ts';
 
 /**
  * A container that starts through the `kolla_start` entry point of its image, which copies files into place, sets
@@ -25,11 +31,15 @@ export interface KollaContainer {
   readonly readiness?: V1Probe;
   readonly liveness?: V1Probe;
   readonly requests?: Partial<ResourceRequests>;
+  /** The requests and limits from the spec. They override `requests`. */
+  readonly scheduling?: Pick<PodScheduling, 'resources'>;
 }
 
 /** A key of the `-config` Secret that Kolla copies to `dest`. Only `owner` can read the file. */
 export interface KollaFile {
   readonly key: string;
+  /** Another key to mount in place of `key`. Pods with different files can then share one `config.json`. */
+  readonly substituteKey?: string;
   readonly dest: string;
   readonly owner: string;
 }
@@ -56,8 +66,14 @@ export interface KollaInitContainer {
   readonly privileged?: true;
 }
 
+/** A shell script that runs as root next to the other containers. It is ready once its startup probe has passed. */
+export interface KollaSidecar extends KollaInitContainer {
+  readonly startup: V1Probe;
+}
+
 export interface KollaPodOptions {
   readonly containers: readonly KollaContainer[];
+  readonly sidecars?: readonly KollaSidecar[];
   readonly initContainers?: readonly KollaInitContainer[];
   readonly nodeSelector: Readonly<Record<string, string>>;
   readonly tolerations?: readonly object[] | undefined;
@@ -70,9 +86,10 @@ export interface KollaPodOptions {
  * Secret.
  */
 export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOptions): V1PodSpec {
-  const { containers, initContainers = [], hostNamespaces = 'network' } = pod;
+  const { containers, initContainers = [], sidecars = [], hostNamespaces = 'network' } = pod;
+  const { nodePriorityClassName = defaultNodePriorityClass } = scope.cr.spec as { nodePriorityClassName?: string };
   const volumes = new Map<string, V1Volume>();
-  for (const { mounts } of [...containers, ...initContainers]) {
+  for (const { mounts } of [...containers, ...initContainers, ...sidecars]) {
     for (const mount of mounts) volumes.set(volumeName(mount), volumeFor(mount));
   }
   for (const container of containers) volumes.set(configName(container), configVolume(scope, container));
@@ -87,11 +104,15 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
     securityContext: { seccompProfile: { type: 'RuntimeDefault' } },
     ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
     nodeSelector: pod.nodeSelector,
+    priorityClassName: nodePriorityClassName,
     ...(pod.tolerations === undefined ? {} : { tolerations: pod.tolerations as V1Toleration[] }),
     ...(initContainers.length === 0
       ? {}
       : { initContainers: initContainers.map((initContainer) => buildInitContainer(scope, initContainer)) }),
-    containers: containers.map((container) => buildContainer(scope, container)),
+    containers: [
+      ...containers.map((container) => buildContainer(scope, container)),
+      ...sidecars.map((sidecar) => ({ ...buildInitContainer(scope, sidecar), startupProbe: sidecar.startup })),
+    ],
     volumes: [...volumes.values()],
   };
 }
@@ -182,7 +203,7 @@ function configName({ name }: KollaContainer): string {
 function configVolume<Spec>(scope: RenderContext<Spec>, container: KollaContainer): V1Volume {
   const items = [
     { key: `${container.name}.json`, path: 'config.json' },
-    ...(container.files ?? []).map(({ key }) => ({ key, path: key })),
+    ...(container.files ?? []).map(({ key, substituteKey = key }) => ({ key: substituteKey, path: key })),
   ];
   return {
     name: configName(container),

@@ -1,11 +1,12 @@
 import { asWorkload } from '../../kube/object.ts';
-import type { ManagedResource } from '../engine/managed-resource.ts';
+import { expandInstances, type ManagedResource } from '../engine/managed-resource.ts';
 import type { ConditionInput } from '../engine/kind.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { MAX_LISTED_NODES, type NodesStatus } from '../engine/status/nodes.ts';
 import { describeUnreachableNodes } from '../resources/daemon-set-rollout.ts';
 import { getDaemonSetPods, nodeNamesOf } from '../resources/daemon-set.ts';
 import { isPodReady } from '../resources/pods.ts';
+import { findNodeGroupOverlap } from './node-groups.ts';
 
 /**
  * Options for a status condition that reports whether any node is ready. It is separate from `Ready`, because the
@@ -31,7 +32,7 @@ export interface UnusableNodes {
 }
 
 /**
- * Counts the nodes of a DaemonSet, or the replicas of another workload. An unreachable or `unusable` node counts toward
+ * Counts the nodes of the DaemonSets of all node groups, or the replicas of another workload. An unreachable or `unusable` node counts toward
  * `total` but not toward `ready`. All counts are zero if the workload does not exist.
  */
 export function countReadyNodes<Spec>(
@@ -39,13 +40,24 @@ export function countReadyNodes<Spec>(
   workload: ManagedResource<Spec>,
   unusable: readonly string[] = [],
 ): NodesStatus {
+  const counts = expandInstances([workload], scope).map((instance) => countNodesOf(scope, instance, unusable));
+  const sum = (field: 'ready' | 'total'): number => counts.reduce((total, count) => total + count[field], 0);
+  const unreachable = counts.flatMap((count) => count.unreachable ?? []).sort();
+  return { ready: sum('ready'), total: sum('total'), ...(unreachable.length === 0 ? {} : { unreachable }) };
+}
+
+function countNodesOf<Spec>(
+  scope: RenderContext<Spec>,
+  workload: ManagedResource<Spec>,
+  unusable: readonly string[],
+): NodesStatus {
   const ref = { namespace: scope.namespace, name: workload.name(scope) };
   const live = asWorkload(scope.lookup.get(workload.type, ref));
   if (live === undefined) return { ready: 0, total: 0 };
   if (live.kind !== 'DaemonSet') return { ready: live.status?.readyReplicas ?? 0, total: live.spec?.replicas ?? 0 };
   const { reachable, unreachableNodes, total } = getDaemonSetPods(scope, workload.id, live);
   const ready = nodeNamesOf(reachable.filter(isPodReady)).filter((node) => !unusable.includes(node)).length;
-  return { ready, total, ...(unreachableNodes.length === 0 ? {} : { unreachable: [...unreachableNodes] }) };
+  return { ready, total, unreachable: [...unreachableNodes] };
 }
 
 /** Converts a node count to the value of `status.nodes` by truncating the list of unreachable nodes. */
@@ -69,7 +81,7 @@ export function nodeAvailabilityCondition<Spec>(
       ...(unreachable === undefined
         ? []
         : [{ reason: 'NodeUnreachable', message: describeUnreachableNodes(unreachable) }]),
-      ...(unusable === undefined ? [] : [unusable]),
+      ...[unusable, findNodeGroupOverlap(scope, workload.id)].filter((problem) => problem !== undefined),
     ];
     const summary = [`${ready} of ${total} ${pluralNoun} ready`, ...problems.map(({ message }) => message)].join('; ');
     const [problem] = problems;

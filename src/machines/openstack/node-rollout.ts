@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { celValidations } from './spec-fields.ts';
+import { celValidations, objectNameField } from './spec-fields.ts';
 
 const maxUnavailablePattern = /^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$/;
 const message = 'maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%';
@@ -23,3 +23,12 @@ export const nodeRolloutField = z
   })
   .optional()
   .describe('Rolling update settings for the DaemonSets that run on compute and network nodes.');
+
+/** The default priority keeps the kubelet from evicting node agents when instances use most of a node's memory. */
+export const defaultNodePriorityClass = 'system-node-critical';
+
+export const nodePriorityClassField = objectNameField('a PriorityClass')
+  .optional()
+  .describe(
+    `Name of the PriorityClass for the DaemonSet Pods on compute and network nodes. Defaults to ${defaultNodePriorityClass}.`,
+  );

@@ -5,6 +5,7 @@ import type { RenderContext } from '../engine/render-context.ts';
 import type { IniSections } from '../engine/secret-template.ts';
 import { staleOvsdbClientProbe } from './ovn-liveness-probes.ts';
 import { transportSecretName } from '../tls/transport-certificate.ts';
+import { patternStringField } from '../resources/field-validation.ts';
 import type { ContainerMount } from '../resources/pod-spec.ts';
 
 /** The spec of a kind that connects to OVN. */
@@ -12,6 +13,13 @@ export interface OvnClientSpec {
   /** The name of the OVNNetwork resource. */
   readonly ovnRef?: string | undefined;
 }
+
+/** The name of a provider network. Neutron and the bridge mappings of OVN use the same name. */
+export const providerNetworkNameField = patternStringField(
+  32,
+  /^[A-Za-z][-A-Za-z0-9_]*$/,
+  'the name of a provider network must start with a letter and contain only letters, digits, hyphens and underscores, such as physnet1',
+);
 
 /** The name and database addresses of an OVNNetwork, as clients read them from its status. */
 export interface OvnConnectionInfo {

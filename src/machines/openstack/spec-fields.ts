@@ -50,7 +50,7 @@ const resourceAmounts = z
   })
   .optional();
 
-const labelValue = patternStringField(
+export const labelValue = patternStringField(
   63,
   /^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$/,
   'a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit',
@@ -61,7 +61,7 @@ const labelValue = patternStringField(
 const labelKeyPattern =
   /^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
 const labelKeyMessage = 'each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk';
-const labelKey = patternStringField(253, labelKeyPattern, labelKeyMessage);
+export const labelKey = patternStringField(253, labelKeyPattern, labelKeyMessage);
 
 export const imageField = patternStringField(
   255,
@@ -167,7 +167,7 @@ export const schedulingFields = {
   priorityClassName: objectNameField('a PriorityClass')
     .optional()
     .describe(
-      'Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.',
+      'Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.',
     ),
   topologyKey: labelKey
     .optional()

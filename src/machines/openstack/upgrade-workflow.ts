@@ -8,6 +8,7 @@ import type { ReconcilePlan } from '../engine/kind.ts';
 import { expandInstances, type ManagedResource, type Observation } from '../engine/managed-resource.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../engine/workflow.ts';
+import { wrapWithInstances } from '../resources/for-each.ts';
 import { workloadImage } from '../resources/rollout.ts';
 import { getLiveWorkload, isRolledOut, runsNewerImage, runsOtherImage } from './workload-images.ts';
 
@@ -110,9 +111,7 @@ export function withUpgradeWorkflow<Spec, DependencyName extends string>(
   const workflow = buildWorkflow(options, branches);
   const gate = (resource: ManagedResource<Spec>): ManagedResource<Spec> => {
     if (options.stages.some(({ workloads }) => workloads?.includes(resource.id))) {
-      const { id, instances } = resource;
-      const gateOne = (workload: ManagedResource<Spec>) => gateWorkload(id, workload, workflow, branches, options);
-      return { ...gateOne(resource), ...(instances && { instances: (scope) => instances(scope).map(gateOne) }) };
+      return wrapWithInstances(resource, (workload) => gateWorkload(resource.id, workload, workflow, branches, options));
     }
     const stage = options.stages.find(({ job }) => job?.id === resource.id);
     return stage === undefined ? resource : gateJob(resource, workflow, options.stages, stage);

@@ -7,7 +7,7 @@ import { isSameImage } from '../../kube/difference.ts';
 import { Builtin, type WithPodTemplate } from '../../kube/object.ts';
 import type { ManagedResource } from '../engine/managed-resource.ts';
 import type { RenderContext } from '../engine/render-context.ts';
-import { listComponentPods } from '../resources/pods.ts';
+import { listWorkloadPods } from '../resources/pods.ts';
 import { workloadImage } from '../resources/rollout.ts';
 import { isOlderVersion } from './downgrade-guard.ts';
 import { versionInImageTag } from './releases.ts';
@@ -56,7 +56,7 @@ function listOtherImages<Spec>(scope: RenderContext<Spec>, workload: ManagedReso
   const completed = scope.checkpoint.completed[workload.id];
   const { name, image: template } = live.spec?.template?.spec?.containers?.[0] ?? {};
   if (completed === desired && template === desired) return [];
-  const podImages = (completed === desired ? [] : listComponentPods(scope, workload.id)).map(
+  const podImages = (completed === desired ? [] : listWorkloadPods(scope, workload.id, live)).map(
     ({ status }) => status?.containerStatuses?.find((container) => container.name === name)?.image,
   );
   const otherVersions = [template, ...podImages]

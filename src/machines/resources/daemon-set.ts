@@ -8,7 +8,7 @@ import {
   onDeleteDaemonSetStatus,
   type DaemonSetPods,
 } from './daemon-set-rollout.ts';
-import { isPodReady, isNodeUnreachable, findUnreadyPod, listComponentPods, findPodFailure } from './pods.ts';
+import { isPodReady, isNodeUnreachable, findUnreadyPod, listWorkloadPods, findPodFailure } from './pods.ts';
 import { workloadResource, type WorkloadOptions } from './workload.ts';
 
 /** The fields of a custom resource that apply to all of its DaemonSets. */
@@ -17,7 +17,7 @@ interface DaemonSpec {
   readonly networkPolicy?: object | undefined;
 }
 
-interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
+export interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
   /** Set if the Pods never connect to the control plane, so that a NetworkPolicy cannot affect them. */
   readonly isNodeLocal?: true;
   /** With `OnDelete`, outdated Pods run until a user deletes them. Defaults to `RollingUpdate`. */
@@ -52,17 +52,21 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
     ...resource,
     observe: (scope) => withNodeDiagnosis(scope, options, resource.observe(scope)),
     watches: (scope) =>
-      suspectNodes(listComponentPods(scope, options.id)).map((name) => ({ type: Builtin.Node, ref: { name } })),
+      suspectNodes(listOwnPods(scope, options)).map((name) => ({ type: Builtin.Node, ref: { name } })),
   };
 }
 
-/** Returns the Pods of a component, split by the state of their nodes. `live` is their DaemonSet, if it exists. */
+function listOwnPods<Spec>(scope: RenderContext<Spec>, { id, podLabels = {} }: DaemonSetOptions<Spec>) {
+  return listWorkloadPods(scope, id, { spec: { selector: { matchLabels: podLabels } } });
+}
+
+/** Returns the Pods of the DaemonSet with this resource ID, split by the state of their nodes. */
 export function getDaemonSetPods<Spec>(
   scope: RenderContext<Spec>,
-  component: string,
+  id: string,
   live: DaemonSet | undefined,
 ): DaemonSetPods {
-  const pods = listComponentPods(scope, component);
+  const pods = listWorkloadPods(scope, id, live);
   const unreachable = pods.filter((pod) => isPodNodeDown(scope, pod));
   const reachable = pods.filter((pod) => !unreachable.includes(pod));
   const { desiredNumberScheduled = 0 } = live?.status ?? {};
@@ -149,7 +153,7 @@ function withNodeDiagnosis<Spec>(
 ): Observation {
   if (observation.health !== 'progressing') return observation;
   if (observation.reason === 'PodStuckTerminating') return { ...observation, reason: 'NodePodStuckTerminating' };
-  const pods = listComponentPods(scope, options.id).filter((pod) => !isPodNodeDown(scope, pod));
+  const pods = listOwnPods(scope, options).filter((pod) => !isPodNodeDown(scope, pod));
   const hasPolicies = (scope.cr.spec as DaemonSpec).networkPolicy !== undefined && options.isNodeLocal !== true;
   const isBinding = pods.some((pod) => pod.nodeName === undefined && findPodFailure([pod]) === undefined);
   return {

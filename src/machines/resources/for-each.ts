@@ -38,6 +38,15 @@ export function resourcePerName<Spec>(options: {
   };
 }
 
+/** Applies a wrapper to a managed resource and to each of its instances. */
+export function wrapWithInstances<Spec>(
+  resource: ManagedResource<Spec>,
+  wrap: (resource: ManagedResource<Spec>) => ManagedResource<Spec>,
+): ManagedResource<Spec> {
+  const { instances } = resource;
+  return { ...wrap(resource), ...(instances && { instances: (scope) => instances(scope).map(wrap) }) };
+}
+
 /**
  * Returns a resource that switches between two layouts. It manages `clustered` if the spec enables clustering, and
  * `single` if not.

@@ -48,6 +48,17 @@ export function listComponentPods<Spec>(scope: RenderContext<Spec>, component: s
   });
 }
 
+/** Returns the cached Pods of one workload. The DaemonSets of several node groups share a component label. */
+export function listWorkloadPods<Spec>(
+  scope: RenderContext<Spec>,
+  id: string,
+  live: { readonly spec?: { readonly selector?: { readonly matchLabels?: Readonly<Record<string, string>> } } } | undefined,
+): readonly CachedPod[] {
+  const { [Label.component]: component = id, [Label.nodeGroup]: group } = live?.spec?.selector?.matchLabels ?? {};
+  const pods = listComponentPods(scope, component);
+  return group === undefined ? pods : pods.filter(({ metadata }) => metadata.labels?.[Label.nodeGroup] === group);
+}
+
 /**
  * Returns the first failure of the newest failing Pod. Terminating Pods are skipped. Pods in the `Failed` phase, such
  * as evicted ones, are checked last.

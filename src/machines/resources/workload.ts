@@ -45,6 +45,8 @@ export interface WorkloadOptions<Spec> {
   readonly pod: (scope: RenderContext<Spec>) => V1PodSpec;
   /** The digest of the configuration that the Pods read at startup. A new digest restarts them. */
   readonly config?: (scope: RenderContext<Spec>) => string | undefined;
+  /** Labels that extend or override the standard labels of the Pods and of the selector. */
+  readonly podLabels?: Readonly<Record<string, string>>;
   /** Set if the custom resource stays available while this workload is down. */
   readonly isAuxiliary?: true;
 }
@@ -166,7 +168,8 @@ function buildWorkloadManifest<Spec>(
   spec: object,
 ): KubeObject {
   const live = scope.lookup.get(self.type, { namespace: scope.namespace, name: self.name(scope) });
-  const labels = { ...selectorLabels(scope, options.id), [Label.managedBy]: MANAGED_BY };
+  const matchLabels = { ...selectorLabels(scope, options.id), ...options.podLabels };
+  const labels = { ...matchLabels, [Label.managedBy]: MANAGED_BY };
   const { podDigest, equivalentDigest } = getConfigDigests(scope, options, live);
   const pod = options.pod(scope);
   const annotations = {
@@ -179,7 +182,7 @@ function buildWorkloadManifest<Spec>(
   };
   return {
     ...buildManagedObject(scope, self, options.id, configDigestMetadata(equivalentDigest).annotations),
-    spec: { ...spec, selector: { matchLabels: selectorLabels(scope, options.id) }, template },
+    spec: { ...spec, selector: { matchLabels }, template },
   };
 }
 

@@ -250,7 +250,7 @@ function trimPod(pod: KubeObject & Pick<Pod, 'spec' | 'status'>): CachedPod {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: metadata as unknown as KubeObject['metadata'],
-    ...(spec?.nodeName === undefined ? {} : { nodeName: truncateName(spec.nodeName) }),
+    ...podPlacement(spec),
     status: {
       ...(status.phase === undefined ? {} : { phase: status.phase }),
       ...(status.reason === undefined ? {} : { reason: status.reason }),
@@ -266,6 +266,14 @@ function trimPod(pod: KubeObject & Pick<Pod, 'spec' | 'status'>): CachedPod {
   };
   if (JSON.stringify(view).length <= maxPodBytes) return view;
   return { ...view, status: { phase: truncateName(status.phase ?? 'Unknown') } };
+}
+
+/** Returns the node of a Pod. The DaemonSet controller names the node in an affinity term until the Pod is bound. */
+function podPlacement(spec: Pod['spec']): Pick<CachedPod, 'nodeName' | 'targetNodeName'> {
+  if (spec?.nodeName !== undefined) return { nodeName: truncateName(spec.nodeName) };
+  const required = spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  const target = required?.nodeSelectorTerms[0]?.matchFields?.[0]?.values?.[0];
+  return target === undefined ? {} : { targetNodeName: truncateName(target) };
 }
 
 /**

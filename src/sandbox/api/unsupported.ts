@@ -26,8 +26,6 @@ export function rejectUnsupportedFeatures(type: ResourceType, object: KubeObject
       break;
     case 'DaemonSet.apps':
       rejectUnlessEqual(recordAt(spec, 'updateStrategy', 'rollingUpdate'), 'maxSurge', 0);
-      if (recordAt(spec, 'template', 'spec')['affinity'] !== undefined)
-        throw notEmulatedError('affinity in a DaemonSet Pod template');
       break;
     case 'Node.':
       for (const { effect } of recordsAt(spec, 'taints')) {
@@ -97,7 +95,7 @@ function rejectUnsupportedPodFeatures(spec: JsonObject): void {
   for (const kind of ['nodeAffinity', 'podAffinity', 'podAntiAffinity'] as const) {
     const required = recordAt(spec, 'affinity', kind)['requiredDuringSchedulingIgnoredDuringExecution'];
     const isSupported = {
-      nodeAffinity: hasOnlyNodeNameTerms,
+      nodeAffinity: hasOnlySupportedNodeTerms,
       podAntiAffinity: hasOnlyLabelTerms,
       podAffinity: () => false,
     }[kind];
@@ -122,10 +120,12 @@ function hasOnlyLabelTerms(required: unknown): boolean {
   );
 }
 
-/** Returns true if every node affinity term selects nodes by name, as the DaemonSet controller does. */
-function hasOnlyNodeNameTerms(required: unknown): boolean {
+/** Returns true if every node affinity term selects nodes either by label values or by name. */
+function hasOnlySupportedNodeTerms(required: unknown): boolean {
   return recordsAt(required, 'nodeSelectorTerms').every((term) => {
     const fields = recordsAt(term, 'matchFields');
+    if (fields.length === 0)
+      return recordsAt(term, 'matchExpressions').every(({ operator }) => operator === 'In' || operator === 'NotIn');
     const [field] = fields;
     const hasSingleField = Object.keys(term).length === 1 && fields.length === 1;
     return hasSingleField && field?.['key'] === 'metadata.name' && field['operator'] === 'In';

@@ -70,7 +70,7 @@ function computePlacements(api: SandboxApi, daemonSet: KubeObject, pods: readonl
 /** Returns the node that a Pod is bound to, or the node that its affinity targets. */
 function nodeNameOf(pod: KubeObject): string {
   const spec = recordAt(pod, 'spec');
-  return String(spec['nodeName'] ?? requiredNodeNames(spec)?.[0] ?? '');
+  return String(spec['nodeName'] ?? requiredNodeNames(spec)[0] ?? '');
 }
 
 function syncNodePods(api: SandboxApi, daemonSet: KubeObject, { node, pods, shouldRun }: DaemonSetPlacement): void {

@@ -3,6 +3,7 @@ import type { SandboxApi } from '../api/api.ts';
 import { formatTimestamp } from '../api/deletion.ts';
 import { SimulatedController, enqueueObject, objectRefFromKey } from '../controllers/controller.ts';
 import { isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';
+import { matchesLabelSelector } from '../store/selector.ts';
 
 /** The definition of a node in the simulated cluster. */
 export interface SimulatedNode {
@@ -60,19 +61,26 @@ export function isBlockedByCordon(node: KubeObject, tolerations: readonly JsonOb
   );
 }
 
-/** Returns true if the node matches the Pod's node selector and its node name affinity. */
+/** Returns true if the node matches the Pod's node selector and its required node affinity. */
 export function matchesNodeSelection(podSpec: JsonObject, node: KubeObject): boolean {
   const selector = Object.entries(recordAt(podSpec, 'nodeSelector'));
   if (!selector.every(([key, value]) => node.metadata.labels?.[key] === value)) return false;
-  const nodeNames = requiredNodeNames(podSpec);
-  return nodeNames === undefined || nodeNames.includes(node.metadata.name);
+  const terms = requiredNodeTerms(podSpec);
+  return (
+    terms.length === 0 ||
+    requiredNodeNames(podSpec).includes(node.metadata.name) ||
+    terms.some((term) => recordsAt(term, 'matchExpressions').length > 0 && matchesLabelSelector(node, term))
+  );
 }
 
-/** Returns the node names in the Pod's required node affinity, or undefined if it has no such affinity. */
-export function requiredNodeNames(podSpec: JsonObject): readonly unknown[] | undefined {
-  const required = recordAt(podSpec, 'affinity', 'nodeAffinity')['requiredDuringSchedulingIgnoredDuringExecution'];
-  if (required === undefined) return undefined;
-  return recordsAt(required, 'nodeSelectorTerms')
+function requiredNodeTerms(podSpec: JsonObject): readonly JsonObject[] {
+  const required = recordAt(podSpec, 'affinity', 'nodeAffinity', 'requiredDuringSchedulingIgnoredDuringExecution');
+  return recordsAt(required, 'nodeSelectorTerms');
+}
+
+/** Returns the node names in the Pod's required node affinity. */
+export function requiredNodeNames(podSpec: JsonObject): readonly unknown[] {
+  return requiredNodeTerms(podSpec)
     .flatMap((term) => recordsAt(term, 'matchFields'))
     .flatMap(({ values }) => (Array.isArray(values) ? (values as unknown[]) : []));
 }

@@ -35,8 +35,8 @@ export const verifyCommand: CommandDefinition<Flags> = {
   name: 'verify',
   summary: 'Run an end-to-end smoke test of the cloud',
   description:
-    'Run a Job that authenticates as the admin user, uploads an image, creates a network and boots an instance. The ' +
-    'Job then deletes everything that it created, even if you interrupt this command.\n\n' +
+    'Run a Job that authenticates as the admin user, uploads an image, creates a network and boots an instance. If ' +
+    'an external network exists, it also checks that a router gets a gateway. The Job then deletes everything that it created, even if you interrupt this command.\n\n' +
     'Requires permission to list the custom resources, to get Deployments, to create and list Jobs and to read Pods and their logs.',
   arguments: [
     new Argument(
@@ -74,6 +74,7 @@ const catalogTypeByStep: Readonly<Record<string, string>> = {
   token: 'identity',
   image: 'image',
   network: 'network',
+  gateway: 'network',
   server: 'compute',
 };
 

@@ -45,6 +45,27 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     commands: ['kubectl get nodes'],
     docsPage: 'operate/node-maintenance.md',
   },
+  NodeGroupOverlap: {
+    requiresUserAction: true,
+    description:
+      'The selectors of two node groups match the same node. The node keeps the settings of the group that reached it first, and the Pod of the other group stays Pending. Change a selector in `spec.nodeGroups`, or change the labels of the node.',
+    commands: ['kubectl get nodes --show-labels', editSpecCommand],
+    docsPage: 'configure/node-groups.md',
+  },
+  NodeNetworkInvalid: {
+    requiresUserAction: true,
+    description:
+      'A node cannot use the uplink interface or the tunnel interface of its node group. The condition message names the node and the cause. The node keeps its previous network settings. Correct `spec.nodeGroups` or the interface. The node retries at least every five minutes.',
+    commands: [editSpecCommand],
+    docsPage: 'configure/provider-networks.md',
+  },
+  NoGatewayNodes: {
+    requiresUserAction: true,
+    description:
+      'No node is an OVN gateway chassis, so routers and floating IPs carry no external traffic. Add a node group with the role `gateway` and a network mapping, and check that its selector matches a network node.',
+    commands: ['kubectl get nodes --show-labels', editSpecCommand],
+    docsPage: 'configure/provider-networks.md',
+  },
   NetworkLabelMissing: {
     requiresUserAction: true,
     description:

@@ -12,6 +12,7 @@ import { needsPlainHttpPorts } from './backend-tls.ts';
 import { defineApiCARollover, type ApiCARollover } from './ca-rollover.ts';
 import { currentComponentRelease, type ControlPlaneComponent } from './component-resource.ts';
 import { defineHaRollout, haRolloutOrder, type HaRollout } from './ha-rollout.ts';
+import { nodeGroupSpecFields } from './node-groups.ts';
 import type { PublicApi } from './public-endpoints-spec.ts';
 import { publicEndpointSpecFields } from './public-endpoints.ts';
 import { sortCallersFirst } from './service-order.ts';
@@ -152,6 +153,7 @@ export function defineComponents(
           ...Object.fromEntries(referencedIds.map((other) => [`${other}Ref`, managedResourceName(scope, other)])),
           ...releaseFields(scope, services, upgrade, component),
           ...configured,
+          ...nodeGroupSpecFields(scope.cr.spec.nodeGroups, section, configured),
           ...haRollout.specOverrides(scope, kind.type.kind, configured),
           ...(isOpenStackService(kind) && serviceFields(scope, kind)),
         };

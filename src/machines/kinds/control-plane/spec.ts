@@ -10,6 +10,7 @@ import { celValidations } from '../../resources/field-validation.ts';
 import { networkPolicyField } from '../../resources/network-policy.ts';
 import { keystone } from '../keystone/index.ts';
 import { haReplicasOf } from './ha-rollout.ts';
+import { controlPlaneNodeGroupsField } from './node-groups.ts';
 import { publicEndpointsSchema } from './public-endpoints-spec.ts';
 import { controlPlaneTlsField } from './service-tls.ts';
 
@@ -78,6 +79,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
     .strictObject({ public: publicEndpointsSchema(services).optional() })
     .optional()
     .describe('Settings that expose the OpenStack APIs outside the cluster.'),
+  nodeGroups: controlPlaneNodeGroupsField,
   tls: controlPlaneTlsField,
   networkPolicy: networkPolicyField.describe(
     'If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, any Pod in the cluster can connect.',
@@ -89,7 +91,15 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
  * Spec fields that the control plane sets on every component that supports them. Users cannot set them in a component's
  * section of the control plane spec.
  */
-const inheritedFields = ['publicEndpoint', 'consoleEndpoint', 'networkPolicy', 'leastPrivilege', 'availability', 'tls'];
+const inheritedFields = [
+  'publicEndpoint',
+  'consoleEndpoint',
+  'networkPolicy',
+  'leastPrivilege',
+  'availability',
+  'tls',
+  'nodeGroups',
+];
 
 /**
  * Returns the schema of a component's section in the control plane spec. It starts from the component's own spec

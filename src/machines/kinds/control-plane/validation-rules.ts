@@ -1,4 +1,5 @@
 import type { CelValidationRule } from '../../engine/kind.ts';
+import { nodeGroupValidationRules } from './node-groups.ts';
 
 /** Returns a CEL expression that is true if the field is absent or meets the condition. */
 const absentOr = (field: string, condition: string): string => `(!has(${field}) || ${field} ${condition})`;
@@ -47,4 +48,5 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
     message:
       'ovnNetwork and neutron.ovnRef must not both be set, because Neutron uses only one OVN deployment. Remove one of them',
   },
+  ...nodeGroupValidationRules,
 ];

@@ -42,6 +42,14 @@ function glanceStatusCommand(release: string): readonly string[] {
   return [kollaVenvBinary('python3'), '-c', glanceStatusScript];
 }
 
+const syncDatabaseScript = asset(import.meta.url, 'scripts/sync_database.py');
+
+/** Extends the command `glance-manage … db_sync` to load the metadata definitions. Other commands stay unchanged. */
+function withMetadataDefinitions(command: readonly string[]): readonly string[] {
+  if (command.at(-1) !== 'db_sync') return command;
+  return [kollaVenvBinary('python3'), '-c', syncDatabaseScript, ...command.slice(1, -1)];
+}
+
 /** The Glance kind. Glance is the OpenStack Image service, which stores the disk images that instances boot from. */
 export const glance = defineOpenStackService({
   kind: 'Glance',
@@ -81,6 +89,7 @@ export const glance = defineOpenStackService({
     phases: { expand: ['glance-manage', 'db', 'expand'], contract: ['glance-manage', 'db', 'contract'] },
     statusCommand: (scope) => glanceStatusCommand(desiredRelease(scope)),
     rollback: 'supported',
+    container: (_, { command }) => ({ command: withMetadataDefinitions(command) }),
   },
   config: {
     '/etc/glance/glance-api.conf': (scope) => ({

@@ -68,6 +68,7 @@ type Spec = ServiceSpec<typeof fields>;
 
 const bootstrapScript = withKeystoneClient(asset(import.meta.url, 'scripts/bootstrap.py'));
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const filterLogScript = asset(import.meta.url, 'scripts/filter_log.py');
 
 /**
  * The Keystone kind. Keystone is the OpenStack Identity service, which authenticates the callers of all other services
@@ -106,7 +107,7 @@ export const keystone = defineOpenStackService({
     livenessPath: '/healthcheck',
     // Keystone requests more CPU than the other services, because all of them call it.
     haCpuRequest: '300m',
-    preload: loadPolicyScript,
+    preload: loadPolicyScript + filterLogScript,
     container: withKeyMounts,
   },
   database: {

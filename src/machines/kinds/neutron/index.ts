@@ -10,7 +10,7 @@ import { keystoneAuthOptions } from '../../openstack/identity.ts';
 import { imageTagRequiredRules } from '../../openstack/images.ts';
 import { nodeAgentsStep } from '../../openstack/node-agent.ts';
 import { countReadyNodes, toNodesStatus } from '../../openstack/node-availability.ts';
-import { nodeRolloutField } from '../../openstack/node-rollout.ts';
+import { nodePriorityClassField, nodeRolloutField } from '../../openstack/node-rollout.ts';
 import { cacheConfigSection } from '../../openstack/oslo-config.ts';
 import {
   getOvnConnectionInfo,
@@ -22,16 +22,12 @@ import {
 import { dependencyRefField, hostNameField } from '../../openstack/spec-fields.ts';
 import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../openstack/timeouts.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { celValidations, patternStringField } from '../../resources/field-validation.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
 import { metadataProxySecret, neutronApiPort } from './client.ts';
 import { metadataAgentConfigFiles, metadataAgentDaemonSet } from './metadata-agent.ts';
+import { dnsServersOption, ml2Options, networkDefaults, networkFields, providerNetworkSections } from './networks.ts';
 import { ovnDatabaseSyncJob, resyncOvnOnDataAccepted } from './ovn-sync.ts';
 import { neutronRestrictedOptions } from './restricted-options.ts';
-
-const bridgeNamePattern = /^[a-z]([-a-z0-9]*[a-z0-9])?$/;
-const bridgeNameMessage =
-  'externalBridge must start with a lowercase letter, contain only a-z, 0-9 and hyphens, and have at most 15 characters, such as br-ex';
 
 const fields = {
   ovnRef: dependencyRefField('OVNNetwork', 'ovn'),
@@ -39,24 +35,7 @@ const fields = {
     .enum(['ovn', 'ovs'])
     .default('ovn')
     .describe('Neutron ML2 mechanism driver. Only ovn is supported. Defaults to ovn.'),
-  externalBridge: patternStringField(15, bridgeNamePattern, bridgeNameMessage)
-    .meta(
-      celValidations(
-        { rule: `self.matches(r'${bridgeNamePattern.source}')`, message: bridgeNameMessage },
-        {
-          // Require the prefix `br-`, and reject the `br-` names that OVN and Docker use. The prefix rules out node
-          // interface names such as cni0 or docker0. A bridge with such a name could prevent the node from creating its
-          // own interface.
-          rule: `!self.matches(r'${bridgeNamePattern.source}') || self.matches('^br-') && !self.matches('^br-(int|tun|[0-9a-f]{12})$')`,
-          message:
-            'externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, so that the bridge name cannot conflict with a network interface on the node. Use a name such as br-ex',
-        },
-      ),
-    )
-    .default('br-ex')
-    .describe(
-      'Name of the Open vSwitch bridge that connects the nodes to the provider network physnet1. Must start with br-. Defaults to br-ex.',
-    ),
+  ...networkFields,
   tunnelType: z
     .enum(['geneve', 'vxlan', 'gre'])
     .default('geneve')
@@ -75,6 +54,7 @@ const fields = {
       'Protocol with which the Neutron metadata agent calls the Nova metadata API. Defaults to https if spec.tls.mode of this Neutron resource is Preferred or Required, and to http otherwise. Set this field if Nova and Neutron have different TLS settings.',
     ),
   nodeRollout: nodeRolloutField,
+  nodePriorityClassName: nodePriorityClassField,
 };
 
 type Spec = ServiceSpec<typeof fields>;
@@ -219,7 +199,7 @@ function neutronSections(scope: RenderContext<Spec>): IniSections {
   return {
     DEFAULT: {
       core_plugin: 'ml2',
-      service_plugins: 'ovn-router',
+      ...networkDefaults(scope.cr.spec),
       state_path: '/tmp',
       // Disable the RPC workers, because no Neutron agent uses RPC with the OVN driver.
       rpc_workers: 0,
@@ -242,15 +222,15 @@ function ml2Sections(scope: RenderContext<Spec>): IniSections {
       type_drivers: `flat,vlan,${tunnelType}`,
       tenant_network_types: tunnelType,
       mechanism_drivers: 'ovn',
-      extension_drivers: 'port_security',
+      ...ml2Options(scope.cr.spec),
     },
-    ml2_type_flat: { flat_networks: 'physnet1' },
-    ml2_type_vlan: { network_vlan_ranges: 'physnet1' },
+    ...providerNetworkSections(scope.cr.spec),
     // Raise `max_header_size`, because OVN's Geneve header is larger than Neutron's default.
     ml2_type_geneve: { vni_ranges: '1:65536', max_header_size: 38 },
     ovn: {
       ...ovnConfigSection(getOvnConnectionInfo(scope), 'nb', 'sb'),
       ovn_metadata_enabled: true,
+      dns_servers: dnsServersOption(scope.cr.spec),
       ...clusterClientTimeouts(scope, 'network'),
     },
   };

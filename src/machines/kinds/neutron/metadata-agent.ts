@@ -1,4 +1,3 @@
-import { asset } from '../../engine/asset.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
@@ -25,7 +24,6 @@ import { metadataProxySecret } from './client.ts';
 /** The fields of the Neutron spec that the metadata agent depends on. */
 export interface MetadataAgentSpec extends ImageSpec, TlsSpec {
   readonly tolerations?: readonly object[] | undefined;
-  readonly externalBridge: string;
   readonly novaMetadataHost: string;
   readonly novaMetadataProtocol?: 'http' | 'https' | undefined;
 }
@@ -73,8 +71,7 @@ export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: 
 
 /**
  * Returns the DaemonSet of the Neutron metadata agent, which serves the requests that instances send to
- * 169.254.169.254. It runs on the nodes of the OVNNetwork that Neutron uses. An init container first maps the external
- * bridge to the provider network physnet1.
+ * 169.254.169.254. It runs on the nodes of the OVNNetwork that Neutron uses.
  */
 export function metadataAgentDaemonSet<Spec extends MetadataAgentSpec>(options: {
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
@@ -90,23 +87,12 @@ export function metadataAgentDaemonSet<Spec extends MetadataAgentSpec>(options: 
         kollaPodSpec(scope, {
           nodeSelector: networkNodeSelector(scope),
           tolerations: scope.cr.spec.tolerations,
-          initContainers: [
-            {
-              name: 'external-bridge',
-              image: agentImage(scope),
-              script: externalBridgeScript,
-              env: { BRIDGE: scope.cr.spec.externalBridge },
-              mounts: [openVSwitchRunMount],
-            },
-          ],
           containers: [agentContainer(scope)],
         }),
     }),
     { displayName: 'The Neutron metadata agent', nodeSelector: networkNodeSelector },
   );
 }
-
-const externalBridgeScript = asset(import.meta.url, 'scripts/map_external_bridge.sh');
 
 function networkNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
   return nodeRoleLabel('network', scope.namespace, scope.dependency('network').name);

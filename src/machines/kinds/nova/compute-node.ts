@@ -1,7 +1,6 @@
-import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
 import { configSourceDigest } from '../../openstack/config-secret.ts';
 import { caFilesByMountPath } from '../../tls/server-tls.ts';
@@ -16,18 +15,17 @@ import {
 import type { ImageSpec } from '../../openstack/releases.ts';
 import { nodesWithReadyPods, listComponentPods } from '../../resources/pods.ts';
 import { opensslErrorWorkaround } from './openssl-workaround.ts';
-import { getDaemonSetPods, daemonSetResource, isPodNodeDown } from '../../resources/daemon-set.ts';
+import { isPodNodeDown } from '../../resources/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import { openVSwitchRunMount } from '../ovn/node-agents.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
+import { getNodeGroup, defaultGroupName, nodeGroupDaemonSets } from '../../openstack/node-groups.ts';
+import { computeConfigKey, computeNodeId, type ComputeGroupsSpec } from './node-groups.ts';
 
 /** The fields of the Nova spec that the compute nodes depend on. */
-export interface ComputeNodeSpec extends ImageSpec, VncConsoleSpec {
+export interface ComputeNodeSpec extends ImageSpec, VncConsoleSpec, ComputeGroupsSpec {
   readonly tolerations?: readonly object[] | undefined;
 }
-
-const computeNodeId = 'compute-node';
-const daemonSetSuffix = 'compute';
 
 /** Returns the `nova.conf` sections for a compute host that runs instances with libvirt. */
 export function libvirtConfigSections(virtType: string): IniSections {
@@ -50,19 +48,27 @@ export function computeNodeConfigFiles<Spec extends ComputeNodeSpec>(scope: Rend
   };
 }
 
-/** Returns the DaemonSet that runs libvirt and nova-compute on each node that is labeled for this Nova. */
+/** Returns the DaemonSets, one per node group, that run nova-compute on the nodes that are labeled for this Nova. */
 export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
   /** Returns the message queue ports. The readiness probe checks that nova-compute is connected to the first one. */
   readonly ports: (scope: RenderContext<Spec>) => readonly number[];
 }): ManagedResource<Spec> {
-  return privilegedNodeAgent(
-    daemonSetResource<Spec>({
-      id: computeNodeId,
-      suffix: daemonSetSuffix,
+  return nodeGroupDaemonSets<Spec>({
+    id: computeNodeId,
+    suffix: 'compute',
+    isEnabled: (spec, group) => getNodeGroup(spec, group).enabled !== false,
+    wrap: (resource) =>
+      privilegedNodeAgent(resource, { displayName: 'nova-compute with libvirt', nodeSelector: computeNodeSelector }),
+    daemonSet: (group) => ({
       image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-libvirt'),
       config: (scope) =>
-        configSourceDigest(scope, options.files, 'nova-compute.conf', ...Object.keys(computeNodeConfigFiles(scope))),
+        configSourceDigest(
+          scope,
+          options.files,
+          computeConfigKey(group),
+          ...Object.keys(computeNodeConfigFiles(scope)),
+        ),
       pod: (scope) =>
         kollaPodSpec(scope, {
           nodeSelector: computeNodeSelector(scope),
@@ -77,11 +83,10 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
               mounts: [{ path: novaStateMount.path }],
             },
           ],
-          containers: computeContainers(scope, options.ports(scope)),
+          containers: computeContainers(scope, options.ports(scope), group),
         }),
     }),
-    { displayName: 'nova-compute with libvirt', nodeSelector: computeNodeSelector },
-  );
+  });
 }
 
 /** Returns the reachable nodes whose compute Pod is ready. Nova uses the node name as the host name. */
@@ -96,19 +101,6 @@ export function listNodesWithComputePod<Spec>(scope: RenderContext<Spec>): strin
   );
 }
 
-/**
- * Returns true if the cache has a compute Pod for every node that the DaemonSet selects. Each Pod must be ready or on
- * an unreachable node. The check is needed because the Pod cache can lag behind the DaemonSet's status.
- */
-export function hasComputePodOnEveryNode<Spec>(scope: RenderContext<Spec>): boolean {
-  const liveDaemonSet = scope.lookup.get(Builtin.DaemonSet, {
-    namespace: scope.namespace,
-    name: managedResourceName(scope, daemonSetSuffix),
-  });
-  const { total, unreachableNodes } = getDaemonSetPods(scope, computeNodeId, liveDaemonSet);
-  return liveDaemonSet !== undefined && total === listReadyComputeHosts(scope).length + unreachableNodes.length;
-}
-
 function computeNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
   return nodeRoleLabel('compute', scope.namespace, scope.name);
 }
@@ -116,10 +108,11 @@ function computeNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, s
 function computeContainers<Spec extends ComputeNodeSpec>(
   scope: RenderContext<Spec>,
   ports: readonly number[] = [],
+  group = defaultGroupName,
 ): KollaContainer[] {
   return [
     libvirtContainer(relatedServiceImage(scope, 'nova-api', 'nova-libvirt'), qemuVncTlsConfig(scope).kollaFileMappings),
-    novaComputeContainer(scope, ports),
+    novaComputeContainer(scope, ports, group),
   ];
 }
 
@@ -164,7 +157,11 @@ function libvirtContainer(image: string, extraFiles: readonly KollaFile[]): Koll
   };
 }
 
-function novaComputeContainer(scope: RenderContext<ComputeNodeSpec>, [port]: readonly number[]): KollaContainer {
+function novaComputeContainer(
+  scope: RenderContext<ComputeNodeSpec>,
+  [port]: readonly number[],
+  group: string,
+): KollaContainer {
   const caPaths = caFilesByMountPath(scope, 'messaging', 'apis');
   const sslWorkaround = opensslErrorWorkaround(scope, 'nova');
   return {
@@ -172,7 +169,7 @@ function novaComputeContainer(scope: RenderContext<ComputeNodeSpec>, [port]: rea
     image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
     command: ['nova-compute', '--config-file', '/etc/nova/nova.conf'],
     files: [
-      { key: 'nova-compute.conf', dest: '/etc/nova/nova.conf', owner: 'nova' },
+      { key: 'nova-compute.conf', substituteKey: computeConfigKey(group), dest: '/etc/nova/nova.conf', owner: 'nova' },
       ...Object.entries(caPaths).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
       ...sslWorkaround.files,
     ],
@@ -184,6 +181,7 @@ function novaComputeContainer(scope: RenderContext<ComputeNodeSpec>, [port]: rea
       ...computeVncEnv(scope.cr.spec),
       ...sslWorkaround.env,
     },
+    scheduling: getNodeGroup(scope.cr.spec, group),
     privileged: true,
     mounts: sharedMounts,
     ...(port === undefined

@@ -6,6 +6,7 @@ import { dependencyApiRef, type ApiEndpointSpec } from '../../openstack/api.ts';
 import { getServiceDatabase } from '../../openstack/database.ts';
 import { getKeystoneRegion, keystoneAuthOptions, keystoneAuthtokenSection } from '../../openstack/identity.ts';
 import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from '../../openstack/messaging.ts';
+import { defaultGroupName, getNodeGroup } from '../../openstack/node-groups.ts';
 import {
   cacheConfigSection,
   commonOsloSections,
@@ -22,6 +23,7 @@ import { computeNodeConfigFiles, libvirtConfigSections, type ComputeNodeSpec } f
 import { computeVncConfigSection, proxyVncConfigSection } from './consoles.ts';
 import { fakeChassisCertificateFiles } from './fake-chassis.ts';
 import { deregisterComputeHostsScript } from './host-jobs.ts';
+import { computeConfigKey } from './node-groups.ts';
 import { opensslErrorWorkaroundFiles } from './openssl-workaround.ts';
 
 /** The fields of the Nova spec that the configuration files depend on. */
@@ -72,15 +74,26 @@ function pinnedNeutronEndpoint<Spec extends NovaConfigSpec>(scope: RenderContext
 /**
  * Returns options that give Nova an unreachable URL for Cinder, Cyborg and Manila. The operator does not deploy these
  * services. They control which host devices an instance gets, so Nova must ignore their catalog entries. The Cinder URL
- * needs a path, because Nova reads the API version from it.
+ * needs an API version, which Nova parses. Its path explains the error that users see when they request a volume.
  */
 function disabledServiceSections(): IniSections {
   const unreachableUrl = 'http://127.0.0.1:9';
   return {
-    cinder: { endpoint_template: `${unreachableUrl}/v3` },
+    cinder: { endpoint_template: `${unreachableUrl}/cinder-is-not-deployed/v3` },
     cyborg: { endpoint_override: unreachableUrl },
     manila: { endpoint_override: unreachableUrl },
   };
+}
+
+/** Returns one `nova.conf` for each node group. The options of a group override `spec.extraConfig`. */
+function computeConfigFiles(spec: NovaConfigSpec, sections: IniSections): FileTemplates {
+  const groups = [getNodeGroup(spec, defaultGroupName), ...(spec.nodeGroups ?? [])];
+  return Object.fromEntries(
+    groups.map(({ name, extraConfig = [] }) => [
+      computeConfigKey(name),
+      renderOsloConfig('nova.conf', [...spec.extraConfig, ...extraConfig], sections),
+    ]),
+  );
 }
 
 /** Returns the files that Nova's services and `nova-manage` Jobs read from the `-config` Secret. */
@@ -137,7 +150,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
       ...sharedSections,
     }),
     // nova-compute gets a separate configuration file, because compute nodes must not receive database credentials.
-    'nova-compute.conf': renderOsloConfig('nova.conf', extra, {
+    ...computeConfigFiles(scope.cr.spec, {
       DEFAULT: {
         ...defaultSection,
         transport_url: messagingTransportUrl(scope, novaBrokerAccess, 'compute'),

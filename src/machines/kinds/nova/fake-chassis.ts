@@ -12,6 +12,7 @@ import {
   type OvnConnectionInfo,
   type OvnClientSpec,
 } from '../../openstack/ovn-client.ts';
+import type { NetworksSpec } from '../neutron/networks.ts';
 
 /**
  * The file that `fake_chassis.py` creates after it has registered the chassis in OVN. It is in `/dev/shm`, which is
@@ -52,6 +53,13 @@ export function fakeChassisCertificateFiles<Spec>(scope: RenderContext<Spec>): F
   return network === undefined ? {} : ovnClientCertificateFiles(network);
 }
 
+/** Maps every provider network to a bridge that does not exist. Neutron binds a flat or VLAN port only with a mapping. */
+function fakeBridgeMappings<Spec>(scope: RenderContext<Spec>): string {
+  const neutron: ResolvedDependency<Partial<NetworksSpec>> = scope.dependency('network');
+  const { providerNetworks = [] } = neutron.object?.spec ?? {};
+  return providerNetworks.map(({ name }) => `${name}:br-${name}`).join(',');
+}
+
 /** Adds a sidecar container that registers a fake-driver compute host as an OVN chassis. */
 export function withFakeChassisSidecar<Spec>(
   scope: RenderContext<Spec>,
@@ -65,7 +73,11 @@ export function withFakeChassisSidecar<Spec>(
     ...baseContainer,
     name: 'chassis',
     command: [kollaVenvBinary('python3'), '-c', fakeChassisScript, ...certificatePaths.map(([path]) => path)],
-    env: { SOUTHBOUND: `${network.name}-sb-db.${scope.namespace}.svc:6642`, READY_FILE: registeredMarkerPath },
+    env: {
+      SOUTHBOUND: `${network.name}-sb-db.${scope.namespace}.svc:6642`,
+      READY_FILE: registeredMarkerPath,
+      BRIDGE_MAPPINGS: fakeBridgeMappings(scope),
+    },
     readiness: { exec: { command: ['test', '-e', registeredMarkerPath] }, periodSeconds: 5 },
     mounts: certificatePaths.map(([at, file]) => ({ path: at, secret: managedResourceName(scope, 'config'), file })),
     requests: minimalResourceRequests,

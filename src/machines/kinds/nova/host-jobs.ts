@@ -41,7 +41,9 @@ interface ComputeHostJobOptions<Spec> {
  * Returns two Jobs: `-discover-hosts` maps new compute hosts to the cell, and `-deregister-hosts` deregisters permanently
  * removed hosts.
  */
-export function computeHostJobs<Spec>(options: ComputeHostJobOptions<Spec>): readonly ManagedResource<Spec>[] {
+export function computeHostJobs<Spec>(
+  options: ComputeHostJobOptions<Spec>,
+): readonly [discovery: ManagedResource<Spec>, deregistration: ManagedResource<Spec>] {
   const discoveryJob = optionalResource(
     jobResource<Spec>({
       id: 'discover-hosts',

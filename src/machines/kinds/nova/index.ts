@@ -15,6 +15,7 @@ import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../..
 import { desiredRelease } from '../../openstack/releases.ts';
 import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from '../../openstack/service-container.ts';
 import { uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
+import { wrapWithInstances } from '../../resources/for-each.ts';
 import { jobResource } from '../../resources/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
@@ -25,12 +26,7 @@ import { statefulSetResource } from '../../resources/stateful-set.ts';
 import { perReplicaVolumes } from '../../resources/volume.ts';
 import { deploymentResource } from '../../resources/workload.ts';
 import { novaBrokerAccess } from './broker-access.ts';
-import {
-  computeNodeDaemonSet,
-  hasComputePodOnEveryNode,
-  listNodesWithComputePod,
-  listReadyComputeHosts,
-} from './compute-node.ts';
+import { computeNodeDaemonSet, listNodesWithComputePod, listReadyComputeHosts } from './compute-node.ts';
 import {
   cell0DatabaseName,
   novaApiPorts,
@@ -43,6 +39,7 @@ import { consoleCertificate, consoleProxyContainer, consoleProxyService, noVncPr
 import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis.ts';
 import { computeHostJobs } from './host-jobs.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
+import { availabilityZonesJob } from './node-groups.ts';
 import { opensslErrorWorkaround } from './openssl-workaround.ts';
 import { novaRestrictedOptions } from './restricted-options.ts';
 import { novaFields, novaStatusFields, novaValidationRules } from './spec.ts';
@@ -127,7 +124,9 @@ const activeComputes: ManagedResource<Spec> = {
 
 const computeWorkloads = [
   optionalResource(fakeComputes, (scope) => skipForOtherDriver(scope, true)),
-  optionalResource(libvirtComputes, (scope) => skipForOtherDriver(scope, false)),
+  wrapWithInstances(libvirtComputes, (daemonSet) =>
+    optionalResource(daemonSet, (scope) => skipForOtherDriver(scope, false)),
+  ),
 ];
 
 const rpcServers = [rpcServerDeployment('conductor'), rpcServerDeployment('scheduler')];
@@ -248,14 +247,7 @@ export const nova = defineServiceKind({
           replicas: fakeComputeReplicas,
           storage: () => ({ size: '1Gi' }),
         }),
-        ...computeHostJobs<Spec>({
-          computes: activeComputes,
-          desiredHosts: desiredComputeHosts,
-          presentHosts: presentComputeHosts,
-          isComplete: areAllComputesReady,
-          buildContainer: novaManageContainer,
-          apiUrl: url,
-        }),
+        ...hostJobs(url),
         computeVersionCheckJob<Spec>(upgradeOptions),
         ...credentialRotation.revokeJobs,
       ],
@@ -284,6 +276,20 @@ const computesAvailableCondition = nodeAvailabilityCondition<Spec>({
   workload: (scope) => (usesFakeDriver(scope) ? fakeComputes : libvirtComputes),
   unusable: findComputesWithoutNetwork,
 });
+
+/** Returns the Jobs that map hosts to the cell, deregister them, and put them into availability zones. */
+function hostJobs(apiUrl: (scope: RenderContext<Spec>) => string): ManagedResource<Spec>[] {
+  const shared = { isComplete: areAllComputesReady, apiUrl };
+  const [discovery, deregistration] = computeHostJobs<Spec>({
+    ...shared,
+    computes: activeComputes,
+    desiredHosts: desiredComputeHosts,
+    presentHosts: presentComputeHosts,
+    buildContainer: novaManageContainer,
+  });
+  const container = (scope: RenderContext<Spec>) => ({ image: image(scope), user: serviceUid });
+  return [discovery, deregistration, availabilityZonesJob<Spec>({ ...shared, after: discovery, container })];
+}
 
 function computeStatus(scope: RenderContext<Spec>) {
   const count = countReadyNodes(
@@ -331,8 +337,12 @@ function presentComputeHosts(scope: RenderContext<Spec>): string[] {
 }
 
 function areAllComputesReady(scope: RenderContext<Spec>): boolean {
-  const { health, reason } = activeComputes.observe(scope);
-  return health === 'ready' && reason === 'Available' && (usesFakeDriver(scope) || hasComputePodOnEveryNode(scope));
+  const { health, reason, action } = activeComputes.observe(scope);
+  if (health !== 'ready' || reason !== 'Available') return false;
+  if (usesFakeDriver(scope)) return true;
+  // Count the Pods too, because the Pod cache can lag behind the status of the DaemonSets.
+  const { ready, total, unreachable = [] } = countReadyNodes(scope, libvirtComputes);
+  return action === undefined && ready + unreachable.length === total;
 }
 
 function serviceMounts(scope: RenderContext<Spec>): ContainerMount[] {

@@ -1,7 +1,12 @@
 import type { RestrictedOptions } from '../../openstack/forbidden-options.ts';
 
-/** The options of Nova that `extraConfig` must not set, or that need special validation. */
-export const novaRestrictedOptions: RestrictedOptions = {
+const multiValued = 'alias pci_alias reserved_huge_pages forward_bridge_interface';
+
+/**
+ * The options that the `extraConfig` of a node group must not set, or that need special validation. A group can set
+ * `device_spec`, because its options reach only privileged Pods, which the operator's administrator must have allowed.
+ */
+export const nodeGroupRestrictedOptions: RestrictedOptions = {
   credential: 'host_password metadata_proxy_shared_secret',
   destination: `
     api_servers cloud_connector_url connection_uri endpoint_template host_ip injected_network_template
@@ -11,10 +16,17 @@ export const novaRestrictedOptions: RestrictedOptions = {
     available_filters images_rbd_ceph_conf mkisofs_cmd quobyte_client_cfg rbd_ceph_conf virt_mkfs weight_classes
     remote_debug/host remote_debug/port hbaapi_lib_path rootwrap_config pybasedir`,
   node: `
-    cpu_power_management cpu_power_management_strategy device_spec images_volume_group inject_partition
+    cpu_power_management cpu_power_management_strategy images_volume_group inject_partition
     passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path`,
   wiring: `
     compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port
     osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type DEFAULT/host tempdir state_path`,
-  multiValued: 'alias pci_alias reserved_huge_pages forward_bridge_interface',
+  multiValued: `${multiValued} device_spec`,
+};
+
+/** The options that `spec.extraConfig` must not set, or that need special validation. */
+export const novaRestrictedOptions: RestrictedOptions = {
+  ...nodeGroupRestrictedOptions,
+  node: `${nodeGroupRestrictedOptions.node} device_spec`,
+  multiValued,
 };

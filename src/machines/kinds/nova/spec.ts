@@ -3,10 +3,11 @@ import type { CelValidationRule } from '../../engine/kind.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
 import { imageTagRequiredRules } from '../../openstack/images.ts';
 import { messagingSpecFields } from '../../openstack/messaging.ts';
-import { nodeRolloutField } from '../../openstack/node-rollout.ts';
+import { nodePriorityClassField, nodeRolloutField } from '../../openstack/node-rollout.ts';
 import { dependencyRefField } from '../../openstack/spec-fields.ts';
 import { patternStringField } from '../../resources/field-validation.ts';
 import { consoleEndpointField } from './consoles.ts';
+import { novaNodeGroupsField } from './node-groups.ts';
 
 /** The spec fields of Nova, apart from those that all services have. */
 export const novaFields = {
@@ -41,7 +42,9 @@ export const novaFields = {
     .describe(
       'Storage backend for the ephemeral disks of instances. The only supported value is local (the default), which stores the disks on the compute node.',
     ),
+  nodeGroups: novaNodeGroupsField,
   nodeRollout: nodeRolloutField,
+  nodePriorityClassName: nodePriorityClassField,
   consoleEndpoint: consoleEndpointField,
 };
 
@@ -77,6 +80,10 @@ export const novaValidationRules: readonly CelValidationRule[] = [
     message:
       'nodeRollout must not be set when virtType is fake, because nodeRollout applies to DaemonSets, and simulated compute hosts do not run as a DaemonSet',
   },
+  ...['nodeGroups', 'nodePriorityClassName'].map((field) => ({
+    rule: `self.virtType != 'fake' || !has(self.${field})`,
+    message: `${field} must not be set when virtType is fake, because simulated compute hosts are not nodes`,
+  })),
   {
     rule: "self.ephemeralStorage == 'local'",
     message: 'ephemeralStorage must be local, because ceph is not supported yet',

@@ -16,6 +16,7 @@ import { singleReplicaVolume } from '../../resources/volume.ts';
 import { nodeAvailabilityCondition, countReadyNodes, toNodesStatus } from '../../openstack/node-availability.ts';
 import { nodeAgentsStep } from '../../openstack/node-agent.ts';
 import { ovnNodeAgentResources } from './node-agents.ts';
+import { findMisconfiguredNodes, gatewayConditions } from './node-network.ts';
 import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './spec.ts';
 import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
@@ -107,6 +108,7 @@ const chassisAvailableCondition = nodeAvailabilityCondition<Spec>({
   pluralNoun: 'OVN chassis',
   impact: 'Instance networking is unavailable',
   workload: ovnController,
+  unusable: findMisconfiguredNodes,
 });
 
 /** The certificate that the databases and all of their clients share. */
@@ -231,7 +233,7 @@ export const ovnNetwork = defineKind(
     },
     steps: upgrade.steps,
     workflows: [upgrade.workflow, certificate.caRollover],
-    conditions: (scope) => [chassisAvailableCondition(scope)],
+    conditions: (scope) => [chassisAvailableCondition(scope), ...gatewayConditions(scope)],
     status: (scope) => ({
       northboundDBEndpoint: `ssl:${managedResourceName(scope, northboundDb.id)}.${scope.namespace}.svc:${northboundDb.port}`,
       southboundDBEndpoint: `ssl:${managedResourceName(scope, southboundDb.id)}.${scope.namespace}.svc:${southboundDb.port}`,

@@ -16,13 +16,15 @@ import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.t
 import { relatedServiceImage } from '../../openstack/images.ts';
 import { ovnTlsArgs } from '../../openstack/ovn-client.ts';
 import { asset } from '../../engine/asset.ts';
+import { getNodeGroup, nodeGroupDaemonSets } from '../../openstack/node-groups.ts';
+import { nodeNetworkSidecar, ovnControllerId, withNodeNetworkDiagnosis, type NodeNetworkSpec } from './node-network.ts';
 
 const checkNoOtherOvsScript = asset(import.meta.url, 'scripts/check_no_other_ovs.sh');
 const detectDatapathScript = asset(import.meta.url, 'scripts/detect_datapath.sh');
 const setExternalIdsScript = asset(import.meta.url, 'scripts/set_external_ids.sh');
 
 /** The fields of the OVNNetwork spec that the node agents depend on. */
-export interface OvnNodeAgentSpec extends ImageSpec {
+export interface OvnNodeAgentSpec extends ImageSpec, NodeNetworkSpec {
   readonly tolerations?: readonly object[] | undefined;
   readonly openVSwitchUpdateStrategy: 'RollingUpdate' | 'OnDelete';
 }
@@ -38,8 +40,8 @@ const kernelModules: HostMount = { path: '/lib/modules', readOnly: true };
 const controlSocketPath = (daemon: string): string => `/run/openvswitch/${daemon}.ctl`;
 
 /**
- * Returns the node-level resources of an OVNNetwork: the config Secret, the Open vSwitch DaemonSet and the
- * ovn-controller DaemonSet.
+ * Returns the node-level resources of an OVNNetwork: the config Secret, the Open vSwitch DaemonSet and one
+ * ovn-controller DaemonSet per node group. Open vSwitch has no groups, so that changing a group never restarts it.
  */
 export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
   /** The name of the image that `spec.image` refers to. The other image names are derived from it. */
@@ -96,9 +98,14 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
       }),
       { displayName: 'Open vSwitch', nodeSelector: networkNodeSelector },
     ),
-    privilegedNodeAgent(
-      daemonSetResource<Spec>({
-        id: 'controller',
+    nodeGroupDaemonSets<Spec>({
+      id: ovnControllerId,
+      wrap: (resource, group) =>
+        privilegedNodeAgent(withNodeNetworkDiagnosis(resource, group), {
+          displayName: 'ovn-controller',
+          nodeSelector: networkNodeSelector,
+        }),
+      daemonSet: (group) => ({
         image: (scope) => image(scope, 'ovn-controller'),
         config: configSourceFor(controllerContainers),
         blockedBy,
@@ -113,17 +120,24 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
                 script: setExternalIdsScript,
                 env: {
                   NODE: { fieldPath: 'spec.nodeName' },
-                  HOST_IP: { fieldPath: 'status.hostIP' },
                   SOUTHBOUND: southbound(scope) ?? '',
                 },
                 mounts: [openVSwitchRunMount],
               },
             ],
-            containers: controllerContainers(scope),
+            containers: controllerContainers(scope).map((container) => ({
+              ...container,
+              scheduling: getNodeGroup(scope.cr.spec, group),
+            })),
+            sidecars: [
+              nodeNetworkSidecar(getNodeGroup(scope.cr.spec, group), {
+                image: image(scope, 'ovn-controller'),
+                mounts: [openVSwitchRunMount],
+              }),
+            ],
           }),
       }),
-      { displayName: 'ovn-controller', nodeSelector: networkNodeSelector },
-    ),
+    }),
   ];
 }
 

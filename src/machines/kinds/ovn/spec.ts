@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
-import { nodeRolloutField } from '../../openstack/node-rollout.ts';
+import { nodePriorityClassField, nodeRolloutField } from '../../openstack/node-rollout.ts';
 import {
   deletionPolicyField,
   imageField,
@@ -14,6 +14,7 @@ import {
 } from '../../openstack/spec-fields.ts';
 import { networkPolicyField } from '../../resources/network-policy.ts';
 import { imageTagRequiredRules } from '../../openstack/images.ts';
+import { ovnNodeGroupsField } from './node-network.ts';
 
 const databaseReplicasField = (databaseName: string) =>
   z
@@ -46,7 +47,9 @@ export const ovnNetworkSpecSchema = z.strictObject({
       'Whether to run the OVN databases as Raft clusters. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.',
     ),
   spread: spreadField,
+  nodeGroups: ovnNodeGroupsField,
   nodeRollout: nodeRolloutField,
+  nodePriorityClassName: nodePriorityClassField,
   openVSwitchUpdateStrategy: z
     .enum(['RollingUpdate', 'OnDelete'])
     .default('RollingUpdate')

@@ -121,6 +121,32 @@ def check_network() -> str:
     return f"Created a port with the address {created['port'].fixed_ips[0]['ip_address']}"
 
 
+def find_external_networks() -> list[Any]:
+    """Returns the external networks that are connected to a physical network and can give a router an address."""
+    networks = cloud.network.networks(is_router_external=True)
+    return [network for network in networks if network.provider_physical_network and network.subnet_ids]
+
+
+def check_gateway(network: Any) -> str:
+    """Checks the gateway port, because Neutron reports a router as ACTIVE even if no node carries its traffic."""
+    router = cloud.network.create_router(name=name, external_gateway_info={"network_id": network.id})
+    deadline = time.monotonic() + 60
+    while time.monotonic() < deadline:
+        for port in cloud.network.ports(device_id=router.id, device_owner="network:router_gateway"):
+            if port.status == "ACTIVE" and port.binding_host_id:
+                return f"A router on the external network {network.name} has its gateway on {port.binding_host_id}"
+        time.sleep(1)
+    raise CheckError(
+        f"A router on the external network {network.name} got no gateway within 60 s. A ready node needs the role "
+        f"gateway and a network mapping for {network.provider_physical_network} in spec.nodeGroups"
+    )
+
+
+def check_gateways() -> str:
+    by_physical_network = {network.provider_physical_network: network for network in find_external_networks()}
+    return "; ".join(map(check_gateway, by_physical_network.values())) or "Skipped, because no external network exists"
+
+
 def describe_down_services() -> str:
     """Names the Nova services that are required to boot an instance and are down. Returns "" if all are up."""
     up = {service.binary for service in cloud.compute.services() if service.state == "up"}
@@ -177,6 +203,7 @@ def clean_up() -> str:
         ("compute", lambda: cloud.compute.servers(all_projects=True), delete_server),
         ("compute", lambda: cloud.compute.flavors(is_public=None), lambda flavor: cloud.compute.delete_flavor(flavor)),
         ("image", lambda: cloud.image.images(), lambda image: cloud.image.delete_image(image)),
+        ("network", lambda: cloud.network.routers(), lambda router: cloud.network.delete_router(router)),
         ("network", lambda: cloud.network.ports(), lambda port: cloud.network.delete_port(port)),
         ("network", lambda: cloud.network.networks(), lambda network: cloud.network.delete_network(network)),
         ("volumev3", lambda: cloud.block_storage.volumes(), lambda volume: cloud.block_storage.delete_volume(volume)),
@@ -204,6 +231,8 @@ try:
     if passed["token"]:
         run_step("image", check_image, "image")
         run_step("network", check_network, "network")
+        if passed["network"]:
+            run_step("gateway", check_gateways, "network")
         if passed["image"]:
             run_step("server", check_server, "compute")
         if list_service_types() & {"block-storage", "volumev3"}:

@@ -3,7 +3,8 @@
 Usage: fake_chassis.py [KEY_FILE CERTIFICATE_FILE CA_FILE]
 
 Neutron binds ports only on hosts that OVN has registered. This script inserts a chassis into the southbound database at
-$SOUTHBOUND (host:port), sends heartbeats and creates $READY_FILE. Without arguments, it connects without TLS.
+$SOUTHBOUND (host:port), sends heartbeats and creates $READY_FILE. Without arguments, it connects without TLS. The
+chassis announces $BRIDGE_MAPPINGS, so that Neutron also binds ports of provider networks.
 """
 
 import json
@@ -49,7 +50,8 @@ def transact(*operations: Any) -> Any:
 
 def register() -> None:
     encap = {"type": "geneve", "ip": socket.gethostbyname(name), "chassis_name": name}
-    chassis = {"name": name, "hostname": name, "encaps": ["named-uuid", "encap"]}
+    other_config = ["map", [["ovn-bridge-mappings", os.environ.get("BRIDGE_MAPPINGS", "")]]]
+    chassis = {"name": name, "hostname": name, "encaps": ["named-uuid", "encap"], "other_config": other_config}
     transact(
         *delete_chassis,
         {"op": "insert", "table": "Encap", "row": encap, "uuid-name": "encap"},

@@ -1,0 +1,124 @@
+/** Groups of compute nodes, and the Job that puts their hosts into availability zones. */
+
+import { z } from 'zod';
+import { asset } from '../../engine/asset.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { extraConfigList } from '../../openstack/extra-config.ts';
+import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
+import { keystoneDependencyUrl } from '../../openstack/identity.ts';
+import { withKeystoneClient } from '../../openstack/keystone-client-script.ts';
+import {
+  availabilityZoneField,
+  getNodeGroup,
+  nameForGroup,
+  nodeGroupOf,
+  nodeGroupsField,
+  type NodeGroupsSpec,
+} from '../../openstack/node-groups.ts';
+import { configFileMounts, kollaVenvBinary } from '../../openstack/service-container.ts';
+import { schedulingFields } from '../../openstack/spec-fields.ts';
+import { jobResource } from '../../resources/job.ts';
+import type { ContainerOptions } from '../../resources/pod-spec.ts';
+import { listComponentPods } from '../../resources/pods.ts';
+import { apiCABundleEnv } from '../../tls/api-tls.ts';
+import { nodeGroupRestrictedOptions } from './restricted-options.ts';
+
+/** The component name of the nova-compute Pods on real hypervisors. */
+export const computeNodeId = 'compute-node';
+
+export const computeExtraConfigField = extraConfigList(['nova.conf'], 16, [
+  nodeGroupRestrictedOptions,
+  castellanRestrictedOptions,
+])
+  .optional()
+  .describe(
+    "Options for nova-compute on the nodes of this group. They override Nova's extraConfig and have the same restrictions, except that device_spec is allowed for PCI passthrough.",
+  );
+
+const groupFields = {
+  enabled: z.boolean().optional().describe('Whether the nodes run nova-compute. Defaults to true.'),
+  availabilityZone: availabilityZoneField.describe(
+    'Nova availability zone of the nodes. Nova refuses to change the zone of a host that has instances. Defaults to the zone nova.',
+  ),
+  resources: schedulingFields.resources.describe(
+    'CPU and memory requests and limits of nova-compute. They do not apply to instances.',
+  ),
+  extraConfig: computeExtraConfigField,
+};
+
+export const novaNodeGroupsField = nodeGroupsField(groupFields).describe(
+  'Settings for groups of compute nodes. Must not be set if virtType is fake.',
+);
+
+export type ComputeGroupsSpec = NodeGroupsSpec<z.output<z.ZodObject<typeof groupFields>>>;
+
+/** Returns the key of a group's `nova.conf` in the `-config` Secret. */
+export function computeConfigKey(group: string): string {
+  return `${nameForGroup('nova-compute', group)}.conf`;
+}
+
+const zonesJobId = 'availability-zones';
+const assignZonesScript = withKeystoneClient(asset(import.meta.url, 'scripts/assign_zones.py'));
+
+/** Returns `HOST=ZONE` for each compute host, separated by spaces. The zone is empty if the group sets none. */
+function zonesByHost(scope: RenderContext<ComputeGroupsSpec>): string {
+  const entries = listComponentPods(scope, computeNodeId).flatMap((pod) => {
+    const { availabilityZone = '' } = getNodeGroup(scope.cr.spec, nodeGroupOf(pod));
+    return pod.nodeName === undefined ? [] : [`${pod.nodeName}=${availabilityZone}`];
+  });
+  return [...new Set(entries)].sort().join(' ');
+}
+
+/** Returns the Job `-availability-zones`, which runs when a host joins the cloud or its zone changes. */
+export function availabilityZonesJob<Spec extends ComputeGroupsSpec>(options: {
+  /** The Job that maps the hosts to the cell. Nova adds only mapped hosts to an aggregate. */
+  readonly after: ManagedResource<Spec>;
+  /** Returns true if every compute Pod is ready. During a rollout, the list of hosts is incomplete. */
+  readonly isComplete: (scope: RenderContext<Spec>) => boolean;
+  readonly container: (scope: RenderContext<Spec>) => Pick<ContainerOptions, 'image' | 'user'>;
+  readonly apiUrl: (scope: RenderContext<Spec>) => string;
+}): ManagedResource<Spec> {
+  const job = jobResource<Spec>({
+    id: zonesJobId,
+    after: options.after,
+    inputs: (scope) => ({
+      cell: scope.checkpoint.jobOutputs['cell-setup'] ?? '',
+      zones: scope.digest(zonesByHost(scope)),
+    }),
+    container: (scope) => ({
+      ...options.container(scope),
+      name: zonesJobId,
+      command: [kollaVenvBinary('python3'), '-c', assignZonesScript],
+      env: {
+        AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
+        NOVA_URL: options.apiUrl(scope),
+        ZONES: zonesByHost(scope),
+        ...apiCABundleEnv(scope),
+      },
+      mounts: [
+        ...configFileMounts(scope, {}),
+        {
+          path: '/etc/nova/service-password',
+          secret: managedResourceName(scope, 'service-password'),
+          file: 'password',
+        },
+      ],
+    }),
+  });
+  return {
+    ...job,
+    observe: (scope) => {
+      const usesZones = scope.cr.spec.nodeGroups?.some(({ availabilityZone }) => availabilityZone !== undefined);
+      const hasRun = zonesJobId in scope.checkpoint.jobs;
+      if ((usesZones === true || hasRun) && options.isComplete(scope)) return job.observe(scope);
+      return {
+        health: 'ready',
+        completed: true,
+        ...unneeded,
+        message: 'No compute host needs an availability zone at the moment',
+        involvedObject: { kind: job.type.kind, name: job.name(scope) },
+      };
+    },
+  };
+}

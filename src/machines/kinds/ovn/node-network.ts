@@ -1,0 +1,207 @@
+/** The connection of OVN to the physical network: gateway chassis, provider bridges and the tunnel interface. */
+
+import { z } from 'zod';
+import { asset } from '../../engine/asset.ts';
+import type { ConditionInput } from '../../engine/kind.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
+import type { KollaSidecar } from '../../openstack/kolla-pod.ts';
+import type { UnusableNodes } from '../../openstack/node-availability.ts';
+import {
+  availabilityZoneField,
+  getNodeGroup,
+  nodeGroupOf,
+  nodeGroupsField,
+  type NodeGroupsSpec,
+} from '../../openstack/node-groups.ts';
+import { providerNetworkNameField } from '../../openstack/ovn-client.ts';
+import { celValidations, patternStringField, schedulingFields } from '../../openstack/spec-fields.ts';
+import { formatNodeList } from '../../resources/daemon-set-rollout.ts';
+import { isPodNodeDown, nodeNamesOf } from '../../resources/daemon-set.ts';
+import { isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods.ts';
+
+const interfaceNameField = patternStringField(
+  15,
+  /^[A-Za-z0-9][-A-Za-z0-9_.]*$/,
+  'an interface name must contain only letters, digits, hyphens, underscores and dots, such as eth1 or bond0.100',
+);
+
+const bridgePattern = /^br-[a-z0-9]([-a-z0-9]*[a-z0-9])?$/;
+const bridgeMessage = 'bridge must start with br- and contain only a-z, 0-9 and hyphens, such as br-ex';
+
+const networkMappingSchema = z.strictObject({
+  providerNetwork: providerNetworkNameField.describe(
+    'Name of the provider network, as listed in providerNetworks of Neutron.',
+  ),
+  // The prefix rules out the names of node interfaces, such as cni0. The second rule covers OVN, the operator and Docker.
+  bridge: patternStringField(15, bridgePattern, bridgeMessage)
+    .meta(
+      celValidations(
+        { rule: `self.matches(r'${bridgePattern.source}')`, message: bridgeMessage },
+        {
+          rule: "!self.matches('^br-(int|tun|[0-9a-f]{12})$')",
+          message:
+            'bridge must not be br-int, br-tun or br- followed by 12 hexadecimal digits, because other software on the node uses these names. Use a name such as br-ex',
+        },
+      ),
+    )
+    .describe('Name of the Open vSwitch bridge that the operator creates, such as br-ex. Must start with br-.'),
+  interface: interfaceNameField.describe(
+    'Network interface that connects the bridge to the physical network. The operator refuses an interface that has an IP address or a route, so that the node cannot lose its connection.',
+  ),
+});
+
+/** The fields of a node group that configure OVN. The control plane has the same fields. */
+export const nodeNetworkFields = {
+  networkMappings: z
+    .array(networkMappingSchema)
+    .max(8)
+    .meta({
+      'x-kubernetes-list-type': 'map',
+      'x-kubernetes-list-map-keys': ['providerNetwork'],
+      ...celValidations({
+        rule: 'self.all(a, self.exists_one(b, a.bridge == b.bridge || a.interface == b.interface))',
+        message: 'each network mapping must have its own bridge and its own interface',
+      }),
+    })
+    .optional()
+    .describe(
+      'Provider networks that the nodes are connected to. Gateway nodes need a mapping for each external network. Compute nodes need one only if instances attach directly to the provider network.',
+    ),
+  tunnelInterface: interfaceNameField
+    .optional()
+    .describe(
+      'Network interface whose IP address is the endpoint of the Geneve tunnels between nodes. Defaults to the primary IP address of the node.',
+    ),
+};
+
+/** Returns the CEL rule for a group in which `isGateway`, a CEL expression, is true. */
+export const gatewayNeedsMappingRule = (isGateway: string) => ({
+  rule: `!(${isGateway}) || has(self.networkMappings) && size(self.networkMappings) > 0`,
+  message: 'networkMappings must not be empty in a group of gateway nodes, because a gateway needs an external network',
+});
+
+const groupFields = {
+  gateway: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether the nodes are gateway chassis, which carry the external traffic of routers and floating IPs. Defaults to false.',
+    ),
+  ...nodeNetworkFields,
+  availabilityZone: availabilityZoneField.describe(
+    'Neutron availability zone of the nodes. A router with an availability zone hint uses only the gateways in that zone.',
+  ),
+  resources: schedulingFields.resources.describe('CPU and memory requests and limits of ovn-controller.'),
+};
+
+export const ovnNodeGroupsField = nodeGroupsField(
+  groupFields,
+  gatewayNeedsMappingRule('has(self.gateway) && self.gateway'),
+).describe('Settings for groups of network nodes. By default, no node is a gateway or has a provider network.');
+
+type OvnNodeGroup = z.output<z.ZodObject<typeof groupFields>>;
+export type NodeNetworkSpec = NodeGroupsSpec<OvnNodeGroup>;
+
+/** The component name of the ovn-controller Pods. */
+export const ovnControllerId = 'controller';
+
+const sidecarName = 'node-network';
+const configureScript = asset(import.meta.url, 'scripts/configure_node_network.sh');
+/** The exit code with which the script rejects the settings (`EX_CONFIG` in sysexits.h). */
+const rejectedExitCode = 78;
+
+/**
+ * Returns the container that applies a group's network settings to a node. It is not an init container, because
+ * ovn-controller must keep running with the previous settings if the new ones are wrong.
+ */
+export function nodeNetworkSidecar(
+  { gateway, networkMappings = [], tunnelInterface = '', availabilityZone }: Partial<OvnNodeGroup>,
+  container: Pick<KollaSidecar, 'image' | 'mounts'>,
+): KollaSidecar {
+  const readyFile = '/dev/shm/node-network-ready';
+  const cmsOptions = [
+    ...(gateway === true ? ['enable-chassis-as-gw'] : []),
+    ...(availabilityZone === undefined ? [] : [`availability-zones=${availabilityZone}`]),
+  ];
+  return {
+    ...container,
+    name: sidecarName,
+    script: configureScript,
+    env: {
+      HOST_IP: { fieldPath: 'status.hostIP' },
+      TUNNEL_INTERFACE: tunnelInterface,
+      MAPPINGS: networkMappings.map((each) => `${each.providerNetwork}:${each.bridge}:${each.interface}`).join(' '),
+      CMS_OPTIONS: cmsOptions.join(','),
+      READY_FILE: readyFile,
+    },
+    // The script changes the state and the addresses of the node's interfaces.
+    privileged: true,
+    startup: {
+      exec: { command: ['test', '-e', readyFile] },
+      periodSeconds: 2,
+      failureThreshold: 300,
+      timeoutSeconds: 5,
+    },
+  };
+}
+
+function rejectionOf({ status }: CachedPod): string | undefined {
+  const { ready, state, lastState } = status?.containerStatuses?.find(({ name }) => name === sidecarName) ?? {};
+  const exit = state?.terminated ?? lastState?.terminated;
+  return ready !== true && exit?.exitCode === rejectedExitCode ? exit.message?.trim() : undefined;
+}
+
+/** Returns the nodes that have rejected their network settings. If `group` is given, only its nodes count. */
+export function findMisconfiguredNodes<Spec>(scope: RenderContext<Spec>, group?: string): UnusableNodes | undefined {
+  const pods = listComponentPods(scope, ovnControllerId)
+    .filter((pod) => rejectionOf(pod) !== undefined && !isPodTerminating(pod) && !isPodNodeDown(scope, pod))
+    .filter((pod) => group === undefined || nodeGroupOf(pod) === group);
+  const nodes = nodeNamesOf(pods);
+  const first = pods.find(({ nodeName }) => nodeName === nodes[0]);
+  if (first === undefined) return undefined;
+  const others = nodes.length === 1 ? '' : `. The settings also failed on ${formatNodeList(nodes.slice(1))}`;
+  const message = `Node/${nodes[0]} cannot apply the network settings of the node group '${nodeGroupOf(first)}', because ${rejectionOf(first)}${others}`;
+  return { nodes, reason: 'NodeNetworkInvalid', message };
+}
+
+/** Makes the ovn-controller DaemonSet of a group report rejected network settings instead of a crashing container. */
+export function withNodeNetworkDiagnosis<Spec>(resource: ManagedResource<Spec>, group: string): ManagedResource<Spec> {
+  return {
+    ...resource,
+    observe: (scope) => {
+      const observation = resource.observe(scope);
+      const isSettled = observation.health === 'progressing' && observation.action === undefined;
+      const problem = isSettled ? findMisconfiguredNodes(scope, group) : undefined;
+      if (problem === undefined) return observation;
+      return { ...observation, reason: problem.reason, message: problem.message, warning: true, stalled: true };
+    },
+  };
+}
+
+/**
+ * A standby gateway takes over only while it has a working tunnel to another chassis, so failover needs a third node.
+ * Source: `ha_chassis_group_is_active` in OVN's `controller/ha-chassis.c`.
+ */
+const minChassisForFailover = 3;
+
+/** Returns the condition `GatewayAvailable`. There is none until a node runs ovn-controller. */
+export function gatewayConditions(scope: RenderContext<NodeNetworkSpec>): ConditionInput[] {
+  const pods = listComponentPods(scope, ovnControllerId);
+  if (pods.length === 0) return [];
+  const type = 'GatewayAvailable';
+  const gateways = pods.filter((pod) => getNodeGroup(scope.cr.spec, nodeGroupOf(pod)).gateway === true);
+  const total = nodeNamesOf(gateways).length;
+  const impact = 'Routers and floating IPs carry no external traffic';
+  if (total === 0) {
+    const message = `${impact}, because no node is a gateway. Add a group of gateway nodes to spec.nodeGroups`;
+    return [{ type, status: 'False', reason: 'NoGatewayNodes', message }];
+  }
+  const ready = nodeNamesOf(gateways.filter(isPodReady)).length;
+  const summary = `${ready} of ${total} gateway nodes ready`;
+  if (ready === 0)
+    return [{ type, status: 'False', reason: 'NotReady', message: `${summary}. ${impact} if this persists` }];
+  const canFailOver = ready > 1 && nodeNamesOf(pods.filter(isPodReady)).length >= minChassisForFailover;
+  const caveat = `; failover requires 2 ready gateway nodes and ${minChassisForFailover} ready network nodes in total`;
+  return [{ type, status: 'True', reason: 'Available', message: canFailOver ? summary : summary + caveat }];
+}

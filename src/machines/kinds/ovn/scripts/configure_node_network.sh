@@ -1,0 +1,140 @@
+#!/bin/sh -e
+# Connects Open vSwitch to the network interfaces of the node, and then sleeps.
+#
+# Environment:
+#   HOST_IP           The address of the node.
+#   TUNNEL_INTERFACE  The interface for Geneve tunnels. If empty, tunnels use HOST_IP.
+#   MAPPINGS          Entries of the form PROVIDER_NETWORK:BRIDGE:INTERFACE, separated by spaces.
+#   CMS_OPTIONS       The value of ovn-cms-options, from which Neutron reads the gateway role and the availability zone.
+#   READY_FILE        The file to create on success.
+#
+# All checks run before the first change. If one fails, the script exits with code 78 and the node keeps its settings.
+
+vsctl() { ovs-vsctl --db=unix:/run/openvswitch/db.sock --retry --timeout=120 "$@"; }
+reject() {
+  echo "$1" | tee "${TERMINATION_LOG:-/dev/termination-log}"
+  exit 78
+}
+link_exists() { ip link show dev "$1" >/dev/null 2>&1; }
+# Prints the addresses of an interface with their prefix lengths, IPv4 first.
+addresses_of() { ip -o address show dev "$1" scope global | awk '{ print $4 }'; }
+routes_of() { { ip -4 route show table all dev "$1"; ip -6 route show table all dev "$1"; } | grep -v -e fe80:: -e ff00:: || true; }
+has_gateway_route() { { ip -4 route show table all; ip -6 route show table all; } | grep -E '^default|via ' | grep -qF " dev $1 "; }
+bridge_of() { vsctl port-to-br "$1" 2>/dev/null || true; }
+# Prints the names of the bridges or ports that this script has created for provider networks.
+list_managed() { vsctl --bare --columns=name find "$1" external_ids:openstack-operator=provider; }
+
+require_link() {
+  link_exists "$2" && return
+  names=$(ip -o link show | awk -F '[:@] *' '$2 !~ /^(lo$|ovs-|br-|tap|veth|cali|lxc|genev_)/ { print $2 }' | head -n 12 | xargs)
+  reject "the $1 $2 does not exist. The node has these interfaces: $names"
+}
+
+# Open vSwitch takes over all traffic of a port, so an interface that the node itself uses must never become one.
+require_unused() {
+  master=$(ip -o link show dev "$1" | sed -n 's/.* master \([^ ]*\) .*/\1/p')
+  [ -z "$master" ] || reject "the interface $1 belongs to $master. Specify an interface that is not part of a bond or bridge"
+  [ -z "$(bridge_of "$1")" ] || reject "the interface $1 is already a port of the bridge $(bridge_of "$1")"
+  ! vsctl br-exists "$1" || reject "the interface $1 is an Open vSwitch bridge. Specify a network interface of the node"
+  ! has_gateway_route "$1" || reject "the node has routes through the interface $1 and could lose its connection. Specify a dedicated interface"
+}
+
+check_mapping() {
+  require_link "uplink interface" "$2"
+  if link_exists "$1" && ! vsctl br-exists "$1"; then
+    # The userspace datapath leaves a tap device behind if the database of the node is lost.
+    ip -d link show dev "$1" | grep -qwE 'tun|openvswitch' || reject "the bridge name $1 is already used by another interface"
+  fi
+  if list_managed Port | grep -qxF "$2"; then return; fi
+  address=$(addresses_of "$2" | head -n 1)
+  [ -z "$address" ] || reject "the uplink interface $2 has the address $address, which would become unreachable. Specify an interface without addresses"
+  require_unused "$2"
+  [ -z "$(routes_of "$2")" ] || reject "the node has routes through the uplink interface $2. Specify a dedicated interface"
+}
+
+# Sets tunnel_ip.
+check_tunnel() {
+  tunnel_ip=$HOST_IP
+  [ -n "$TUNNEL_INTERFACE" ] || return 0
+  require_link "tunnel interface" "$TUNNEL_INTERFACE"
+  holder=$TUNNEL_INTERFACE
+  if [ "$(bridge_of "$holder")" = br-tun ]; then
+    [ -n "$(addresses_of "$holder")" ] || holder=br-tun
+  elif [ "$datapath" = netdev ]; then
+    ! addresses_of "$holder" | cut -d / -f 1 | grep -qxF "$HOST_IP" ||
+      reject "the tunnel interface $holder has the address of the node. Specify a dedicated interface, or load the openvswitch kernel module"
+    require_unused "$holder"
+  fi
+  tunnel_ip=$(addresses_of "$holder" | head -n 1 | cut -d / -f 1)
+  [ -n "$tunnel_ip" ] || reject "the tunnel interface $TUNNEL_INTERFACE has no IP address"
+}
+
+move_addresses() {
+  for address in $(addresses_of "$1"); do
+    ip address replace "$address" dev "$2"
+    ip address delete "$address" dev "$1"
+  done
+}
+
+# The userspace datapath can only send tunnel packets through a bridge that has the tunnel address.
+# See https://docs.openvswitch.org/en/latest/howto/userspace-tunneling/.
+configure_tunnel_bridge() {
+  wanted=
+  [ "$datapath" != netdev ] || wanted=$TUNNEL_INTERFACE
+  for port in $(vsctl list-ports br-tun 2>/dev/null); do
+    [ "$port" != "$wanted" ] || continue
+    if link_exists "$port"; then move_addresses br-tun "$port"; fi
+    vsctl del-br br-tun
+  done
+  if [ -n "$wanted" ]; then
+    mac=$(ip -o link show dev "$wanted" | sed 's/.*link\/ether \([^ ]*\).*/\1/')
+    vsctl --may-exist add-br br-tun -- set Bridge br-tun datapath_type=netdev other_config:hwaddr="\"$mac\"" \
+      -- --may-exist add-port br-tun "$wanted"
+    ip link set dev br-tun up
+    move_addresses "$wanted" br-tun
+  elif [ "$datapath" = netdev ]; then
+    echo "Tunnels to other nodes carry no traffic, because the userspace datapath requires a dedicated tunnelInterface."
+  fi
+}
+
+remove_stale_mappings() {
+  for port in $(list_managed Port); do
+    case "$MAPPINGS " in *":$(bridge_of "$port"):$port "*) ;; *) vsctl del-port "$port" ;; esac
+  done
+  for bridge in $(list_managed Bridge); do
+    case $MAPPINGS in *":$bridge:"*) ;; *) vsctl del-br "$bridge" ;; esac
+  done
+}
+
+add_mapping() {
+  vsctl --may-exist add-br "$1" -- set Bridge "$1" datapath_type="$datapath" external_ids:openstack-operator=provider \
+    -- --may-exist add-port "$1" "$2" -- set Port "$2" external_ids:openstack-operator=provider
+  ip link set dev "$2" up
+  error=$(vsctl get Interface "$2" error)
+  [ "$error" = '[]' ] || reject "Open vSwitch cannot use the uplink interface $2: $error"
+}
+
+# Calls the function $1 with the bridge and the interface of each mapping.
+for_each_mapping() {
+  for mapping in $MAPPINGS; do
+    "$1" "$(echo "$mapping" | cut -d : -f 2)" "${mapping##*:}"
+  done
+}
+
+rm -f "$READY_FILE"
+datapath=$(cat /run/openvswitch/datapath)
+check_tunnel
+for_each_mapping check_mapping
+
+configure_tunnel_bridge
+remove_stale_mappings
+for_each_mapping add_mapping
+bridge_mappings=$(for mapping in $MAPPINGS; do echo "${mapping%:*}"; done | paste -s -d ,)
+vsctl set Open_vSwitch . external_ids:ovn-encap-ip="\"$tunnel_ip\"" \
+  external_ids:ovn-bridge-mappings="\"$bridge_mappings\"" external_ids:ovn-cms-options="\"$CMS_OPTIONS\""
+echo "Tunnel address: $tunnel_ip. Provider networks: ${MAPPINGS:-none}. Options: ${CMS_OPTIONS:-none}."
+
+touch "$READY_FILE"
+trap 'exit 0' TERM
+sleep infinity &
+wait

@@ -1,0 +1,279 @@
+/**
+ * A cloud with real instances on several nodes, shared by the data plane tests. The host runs the control plane. The
+ * network namespace `oso-outside` is the world outside the cloud (see `cluster/physical-network.sh`).
+ */
+import { execFile, execFileSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { toolCacheDir } from '../../support/tools.ts';
+import { allowPrivilegedPods, installOperator, readSecretData, waitForCondition } from '../support/cluster.ts';
+import { applyObject, getObject, kubectl, waitFor } from '../support/kubectl.ts';
+import { runOpenStackScript } from '../support/openstack.ts';
+
+export const namespace = 'dataplane';
+export const cloudName = 'cloud';
+export const controlPlane = `openstackcontrolplane/${cloudName}`;
+
+/** These nodes run instances and are gateways. */
+export const computeNodes = ['node2', 'node3'] as const;
+/** This node only runs OVN. Gateway failover needs a third chassis. */
+export const networkOnlyNode = 'node4';
+export const outsideAddress = '203.0.113.1';
+export const dnsServer = '203.0.113.53';
+
+const numberOf = (node: string): string => node.replace('node', '');
+
+export const nodeGroups = [
+  { name: 'default', roles: [], tunnelInterface: 'tunnel0' },
+  {
+    name: 'edge',
+    selector: { key: 'kubernetes.io/hostname', values: computeNodes },
+    roles: ['compute', 'gateway'],
+    availabilityZone: 'zone-a',
+    tunnelInterface: 'tunnel0',
+    networkMappings: [
+      { providerNetwork: 'physnet1', bridge: 'br-ex', interface: 'uplink0' },
+      { providerNetwork: 'datacenter', bridge: 'br-vlan', interface: 'trunk0' },
+    ],
+  },
+] as const;
+
+const spec = {
+  ovnNetwork: {},
+  nova: { virtType: 'qemu' },
+  neutron: { providerNetworks: [{ name: 'physnet1' }, { name: 'datacenter', mtu: 1400 }], dnsServers: [dnsServer] },
+  nodeGroups,
+};
+
+/** Deploys the cloud with an image, a flavor, and a tenant network behind a router. Reuses everything that exists. */
+export async function ensureCloud(): Promise<void> {
+  if ((await getObject(namespace, 'node', networkOnlyNode)) === undefined) {
+    runClusterScript('images/build.sh', '--guest');
+    runClusterScript('images/load.sh');
+    // Discard the instances and the bridges of earlier runs. The nodes then also get a fresh copy of the images.
+    for (const node of [...computeNodes, networkOnlyNode])
+      rmSync(join(toolCacheDir, `node-${numberOf(node)}`), { recursive: true, force: true });
+  }
+  powerOn(...computeNodes, networkOnlyNode);
+  if ((await getObject(namespace, 'namespace', namespace)) === undefined) await deployControlPlane();
+  await waitForCondition(namespace, controlPlane, 'Ready', 540);
+  const { routers } = await api<{ routers: unknown[] }>('network', 'GET', '/routers?name=router');
+  if (routers.length === 0) await createSharedResources();
+}
+
+/** Starts nodes that are not running, and connects them to the physical network. */
+export function powerOn(...nodes: readonly string[]): void {
+  for (const script of ['node-join.sh', 'physical-network.sh']) runClusterScript(script, ...nodes.map(numberOf));
+}
+
+function runClusterScript(script: string, ...args: string[]): void {
+  execFileSync('bash', [`cluster/${script}`, ...args], { stdio: ['ignore', 'ignore', 'inherit'] });
+}
+
+async function deployControlPlane(): Promise<void> {
+  const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
+  await applyObject({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace, labels } });
+  const nodes = [...computeNodes, networkOnlyNode];
+  // Keep the control plane on the host, so that the tests can disconnect the other nodes.
+  await kubectl(['taint', 'node', ...nodes, '--overwrite', 'dataplane:PreferNoSchedule']);
+  await kubectl(['label', 'node', ...nodes, '--overwrite', `openstack.k8s.io/network=${namespace}.${cloudName}-ovn`]);
+  await kubectl([
+    'label',
+    'node',
+    ...computeNodes,
+    '--overwrite',
+    `openstack.k8s.io/compute=${namespace}.${cloudName}-nova`,
+  ]);
+  // A cluster that already has the CRDs has an operator, which may be a process on the host.
+  if ((await getObject(namespace, 'crd', 'novas.openstack.k8s.io')) === undefined) {
+    await installOperator();
+    await allowPrivilegedPods(namespace);
+  }
+  const metadata = { name: cloudName, namespace };
+  await applyObject({ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OpenStackControlPlane', metadata, spec });
+}
+
+async function createSharedResources(): Promise<void> {
+  await openstack(
+    `cd /usr/share/guest; head -c 8388608 /dev/zero >/tmp/disk
+     kernel=$(openstack image create --public --disk-format aki --container-format aki --file vmlinuz kernel -f value -c id)
+     ramdisk=$(openstack image create --public --disk-format ari --container-format ari --file initrd ramdisk -f value -c id)
+     openstack image create --public --disk-format raw --container-format bare --file /tmp/disk guest \\
+       --property kernel_id=$kernel --property ramdisk_id=$ramdisk --property os_command_line='console=ttyS0 panic=1'`,
+  );
+  await api('compute', 'POST', '/flavors', { flavor: { id: 'tiny', name: 'tiny', ram: 128, disk: 0, vcpus: 1 } });
+  const external = await createNetwork(
+    {
+      name: 'public',
+      'router:external': true,
+      'provider:network_type': 'flat',
+      'provider:physical_network': 'physnet1',
+    },
+    {
+      cidr: '203.0.113.0/24',
+      gateway_ip: outsideAddress,
+      enable_dhcp: false,
+      allocation_pools: [{ start: '203.0.113.100', end: '203.0.113.250' }],
+    },
+  );
+  const tenant = await createNetwork({ name: 'private' }, { cidr: '10.1.0.0/24' });
+  await allowAllIngress((await create('security_group', { name: 'open' })).id);
+  const router = await create('router', { name: 'router', external_gateway_info: { network_id: external.id } });
+  await api('network', 'PUT', `/routers/${router.id}/add_router_interface`, { subnet_id: tenant.subnetId });
+}
+
+/** Runs a script with the `openstack` CLI in the image that has the guest's boot files. Returns its output. */
+export async function openstack(script: string): Promise<string> {
+  const image = 'quay.io/openstack.kolla/nova-libvirt:2026.1-ubuntu-noble';
+  const { ok, text } = await runOpenStackScript(namespace, script, { keystone: `${cloudName}-keystone`, image });
+  if (!ok) throw new Error(`the script failed: ${text}`);
+  return text.trim();
+}
+
+const endpoints = {
+  identity: ['keystone-api', '5000/v3'],
+  image: ['glance-api', '9292/v2'],
+  network: ['neutron-server', '9696/v2.0'],
+  compute: ['nova-api', '8774/v2.1'],
+} as const;
+
+const serviceAddresses = new Map<string, string>();
+let adminToken: Promise<string> | undefined;
+
+async function send(service: keyof typeof endpoints, method: string, path: string, body?: object, token = '') {
+  const [name, portAndPath] = endpoints[service];
+  const getAddress = ['get', '-n', namespace, `service/${cloudName}-${name}`, '-o', 'jsonpath={.spec.clusterIP}'];
+  serviceAddresses.set(name, serviceAddresses.get(name) ?? (await kubectl(getAddress)));
+  const response = await fetch(`http://${serviceAddresses.get(name)}:${portAndPath}${path}`, {
+    method,
+    headers: { 'Content-Type': 'application/json', 'X-Auth-Token': token, 'OpenStack-API-Version': 'compute 2.96' },
+    ...(body && { body: JSON.stringify(body) }),
+  });
+  if (!response.ok) throw new Error(`${method} ${path}: HTTP ${response.status} ${await response.text()}`);
+  return response;
+}
+
+async function issueToken(): Promise<string> {
+  const { password } = await readSecretData(namespace, `${cloudName}-keystone-admin-password`);
+  const admin = { name: 'admin', domain: { id: 'default' } };
+  const identity = { methods: ['password'], password: { user: { ...admin, password } } };
+  const response = await send('identity', 'POST', '/auth/tokens', { auth: { identity, scope: { project: admin } } });
+  return response.headers.get('X-Subject-Token') ?? '';
+}
+
+/** Calls an OpenStack API as the admin user, which is much faster than the CLI. Throws on an error status. */
+export async function api<Result = unknown>(
+  service: keyof typeof endpoints,
+  method: 'GET' | 'POST' | 'PUT' | 'DELETE',
+  path: string,
+  body?: object,
+): Promise<Result> {
+  const text = await (await send(service, method, path, body, await (adminToken ??= issueToken()))).text();
+  return (text === '' ? undefined : JSON.parse(text)) as Result;
+}
+
+const collectionOf = (type: string): string => `/${type.replaceAll('_', '-')}s`;
+
+/** Creates a Neutron resource, such as a `port`. */
+export async function create<Fields = object>(type: string, fields: object): Promise<Fields & { id: string }> {
+  const result = await api<Record<string, Fields & { id: string }>>('network', 'POST', collectionOf(type), {
+    [type]: fields,
+  });
+  return result[type]!;
+}
+
+/** Returns the first Neutron resource that matches a query, such as `name=public`. Throws if there is none. */
+export async function find<Fields = object>(type: string, query: string): Promise<Fields & { id: string }> {
+  const result = await api<Record<string, (Fields & { id: string })[]>>(
+    'network',
+    'GET',
+    `${collectionOf(type)}?${query}`,
+  );
+  const found = result[`${type}s`]?.[0];
+  if (found === undefined) throw new Error(`no ${type} matches ${query}`);
+  return found;
+}
+
+export async function createNetwork(network: object, subnet: object): Promise<{ id: string; subnetId: string }> {
+  const { id } = await create('network', network);
+  return { id, subnetId: (await create('subnet', { network_id: id, ip_version: 4, ...subnet })).id };
+}
+
+export function allowAllIngress(securityGroupId: string): Promise<{ id: string }> {
+  return create('security_group_rule', { security_group_id: securityGroupId, direction: 'ingress' });
+}
+
+export interface Instance {
+  readonly id: string;
+  readonly portId: string;
+  /** The fixed IP address. */
+  readonly address: string;
+}
+
+/** Boots an instance on a node, and waits until the guest has started its servers. */
+export async function bootInstance(
+  name: string,
+  { host, network = 'private', securityGroup = 'open' }: { host: string; network?: string; securityGroup?: string },
+): Promise<Instance> {
+  const { images } = await api<{ images: { id: string }[] }>('image', 'GET', '/images?name=guest');
+  const networks = [{ uuid: (await find('network', `name=${network}`)).id }];
+  const server = {
+    name,
+    host,
+    networks,
+    imageRef: images[0]?.id,
+    flavorRef: 'tiny',
+    security_groups: [{ name: securityGroup }],
+  };
+  const { id } = (await api<{ server: { id: string } }>('compute', 'POST', '/servers', { server })).server;
+  const isReady = async (): Promise<boolean> => {
+    const { status, fault } = (
+      await api<{ server: { status: string; fault?: object } }>('compute', 'GET', `/servers/${id}`)
+    ).server;
+    if (status === 'ERROR') throw new Error(`instance ${name} failed: ${JSON.stringify(fault)}`);
+    return status === 'ACTIVE' && (await consoleLog(id)).includes('GUEST ready');
+  };
+  await waitFor(`instance ${name} to boot`, 180, isReady, 3000);
+  const port = await find<{ fixed_ips: { ip_address: string }[] }>('port', `device_id=${id}`);
+  return { id, portId: port.id, address: port.fixed_ips[0]?.ip_address ?? '' };
+}
+
+export async function consoleLog(id: string): Promise<string> {
+  return (await api<{ output: string }>('compute', 'POST', `/servers/${id}/action`, { 'os-getConsoleOutput': {} }))
+    .output;
+}
+
+/** Gives an instance a floating IP address and returns it. */
+export async function addFloatingIP({ portId }: Instance): Promise<string> {
+  const fields = { floating_network_id: (await find('network', 'name=public')).id, port_id: portId };
+  return (await create<{ floating_ip_address: string }>('floatingip', fields)).floating_ip_address;
+}
+
+/** Deletes an instance and its floating IP addresses, and waits until it no longer exists. */
+export async function deleteInstance({ id, portId }: Instance): Promise<void> {
+  const { floatingips } = await api<{ floatingips: { id: string }[] }>(
+    'network',
+    'GET',
+    `/floatingips?port_id=${portId}`,
+  );
+  for (const floatingIP of floatingips) await api('network', 'DELETE', `/floatingips/${floatingIP.id}`);
+  await api('compute', 'DELETE', `/servers/${id}`);
+  const isDeleted = async () =>
+    (await api<{ servers: unknown[] }>('compute', 'GET', `/servers?uuid=${id}`)).servers.length === 0;
+  await waitFor(`instance ${id} to be deleted`, 60, isDeleted, 1000);
+}
+
+/** The arguments of `ip` that run a command outside the cloud. */
+export const outsideCommand = ['netns', 'exec', 'oso-outside'];
+
+/** Runs a Bash script outside the cloud and returns its output. Rejects if the script fails. */
+export async function outside(script: string, ...args: string[]): Promise<string> {
+  return (await promisify(execFile)('ip', [...outsideCommand, 'bash', '-ec', script, 'bash', ...args])).stdout;
+}
+
+/** Runs a shell command in a guest that is reachable from outside, and returns its output and error output. */
+export function guestExec(address: string, command: string): Promise<string> {
+  const connect = 'exec 3<>"/dev/tcp/$0/7000"; echo "{ $1; } 2>&1; exit" >&3; cat <&3';
+  return outside('timeout 60 bash -ec "$@"', connect, address, command);
+}
