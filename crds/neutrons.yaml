@@ -201,7 +201,7 @@ spec:
                         minimum: 0
                         maximum: 86400
                 priorityClassName:
-                  description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                  description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                   type: string
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -487,17 +487,81 @@ spec:
                   enum:
                     - ovn
                     - ovs
-                externalBridge:
-                  default: br-ex
-                  description: Name of the Open vSwitch bridge that connects the nodes to the provider network physnet1. Must start with br-. Defaults to br-ex.
+                providerNetworks:
+                  default:
+                    - name: physnet1
+                  description: Physical networks on which administrators can create flat and VLAN networks. To connect nodes to them, set networkMappings in a node group. Defaults to one network named physnet1.
+                  maxItems: 8
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 32
+                        pattern: ^[A-Za-z][-A-Za-z0-9_]*$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[A-Za-z][-A-Za-z0-9_]*$')
+                            message: the name of a provider network must start with a letter and contain only letters, digits, hyphens and underscores, such as physnet1
+                        description: Name of the physical network, as in `openstack network create --provider-physical-network NAME`.
+                      mtu:
+                        description: MTU of the physical network in bytes. Must not exceed the MTU of the uplink interfaces. Defaults to 1500.
+                        type: integer
+                        minimum: 1280
+                        maximum: 9216
+                      vlanRanges:
+                        description: VLAN IDs from which Neutron selects one if an administrator creates a VLAN network without --provider-segment. An explicit VLAN ID can be outside these ranges.
+                        maxItems: 8
+                        type: array
+                        items:
+                          type: object
+                          x-kubernetes-validations:
+                            - rule: self.start <= self.end
+                              message: start must not be greater than end
+                          properties:
+                            start:
+                              type: integer
+                              minimum: 1
+                              maximum: 4094
+                              description: First VLAN ID of the range.
+                            end:
+                              type: integer
+                              minimum: 1
+                              maximum: 4094
+                              description: Last VLAN ID of the range.
+                          required:
+                            - start
+                            - end
+                    required:
+                      - name
+                tunnelMTU:
+                  default: 1500
+                  description: MTU in bytes of the network that carries the tunnels between nodes. New tenant networks get an MTU that is 58 bytes smaller. Defaults to 1500.
+                  type: integer
+                  minimum: 1358
+                  maximum: 9216
+                dnsServers:
+                  description: IP addresses of the DNS resolvers that DHCP announces to instances if their subnet specifies none. By default, DHCP announces no resolver.
+                  maxItems: 4
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 45
+                    x-kubernetes-validations:
+                      - rule: isIP(self)
+                        message: each DNS server must be an IPv4 or IPv6 address, such as 192.0.2.53
+                dnsDomain:
+                  default: openstack.internal
+                  description: Domain of the internal DNS names of ports. Instances on the same network can resolve each other as NAME.DOMAIN. Defaults to openstack.internal.
                   type: string
-                  maxLength: 15
-                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                  maxLength: 128
+                  pattern: ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?(\.[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)+$
                   x-kubernetes-validations:
-                    - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
-                      message: externalBridge must start with a lowercase letter, contain only a-z, 0-9 and hyphens, and have at most 15 characters, such as br-ex
-                    - rule: "!self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$') || self.matches('^br-') && !self.matches('^br-(int|tun|[0-9a-f]{12})$')"
-                      message: externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, so that the bridge name cannot conflict with a network interface on the node. Use a name such as br-ex
+                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?(\.[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)+$')
+                      message: dnsDomain must be a lowercase domain name without a trailing dot, such as cloud.example.org
                 tunnelType:
                   default: geneve
                   description: Encapsulation protocol for tenant network traffic between nodes. Only geneve is supported. Defaults to geneve.
@@ -532,6 +596,14 @@ spec:
                           message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
                       maxLength: 4
                       x-kubernetes-int-or-string: true
+                nodePriorityClassName:
+                  description: Name of the PriorityClass for the DaemonSet Pods on compute and network nodes. Defaults to system-node-critical.
+                  type: string
+                  maxLength: 63
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                      message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 extraConfig:
                   default: []
                   description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
@@ -622,7 +694,10 @@ spec:
                 messageQueue: {}
                 ovnRef: ovn
                 mechanism: ovn
-                externalBridge: br-ex
+                providerNetworks:
+                  - name: physnet1
+                tunnelMTU: 1500
+                dnsDomain: openstack.internal
                 tunnelType: geneve
                 novaMetadataHost: nova-metadata
                 extraConfig: []

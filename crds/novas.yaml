@@ -205,7 +205,7 @@ spec:
                         minimum: 0
                         maximum: 86400
                 priorityClassName:
-                  description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                  description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                   type: string
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -531,6 +531,189 @@ spec:
                   enum:
                     - local
                     - ceph
+                nodeGroups:
+                  description: Settings for groups of compute nodes. Must not be set if virtType is fake.
+                  maxItems: 16
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                  items:
+                    type: object
+                    x-kubernetes-validations:
+                      - rule: has(self.selector) != (self.name == 'default')
+                        message: selector must be set for every node group except the group named default, which contains all remaining nodes
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 20
+                        pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                            message: the name of a node group must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as rack-1
+                        description: Name of the node group. The group named default contains the nodes that no other group selects.
+                      selector:
+                        description: Selects the nodes of the group by one label. A node must match at most one group. Required unless the name of the group is default.
+                        type: object
+                        properties:
+                          key:
+                            type: string
+                            maxLength: 253
+                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                                message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                            description: Key of a node label, such as topology.kubernetes.io/zone or kubernetes.io/hostname.
+                          values:
+                            minItems: 1
+                            maxItems: 128
+                            type: array
+                            description: The label values that select a node.
+                            items:
+                              type: string
+                              maxLength: 63
+                              pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                                  message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                        required:
+                          - key
+                          - values
+                      enabled:
+                        description: Whether the nodes run nova-compute. Defaults to true.
+                        type: boolean
+                      availabilityZone:
+                        description: Nova availability zone of the nodes. Nova refuses to change the zone of a host that has instances. Defaults to the zone nova.
+                        type: string
+                        maxLength: 63
+                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
+                            message: availabilityZone must contain only letters, digits, hyphens, underscores and dots, such as zone-a
+                      resources:
+                        x-kubernetes-validations:
+                          - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                            message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
+                          - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                            message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
+                        description: CPU and memory requests and limits of nova-compute. They do not apply to instances.
+                        type: object
+                        properties:
+                          requests:
+                            description: CPU and memory that Kubernetes reserves for each container.
+                            type: object
+                            properties:
+                              cpu:
+                                description: Amount of CPU in cores, such as "500m" or 2.
+                                x-kubernetes-validations:
+                                  - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                    message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                                maxLength: 32
+                                x-kubernetes-int-or-string: true
+                              memory:
+                                description: Amount of memory, such as 512Mi or 2Gi.
+                                x-kubernetes-validations:
+                                  - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                    message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                                maxLength: 32
+                                x-kubernetes-int-or-string: true
+                          limits:
+                            description: Maximum CPU and memory that each container can use.
+                            type: object
+                            properties:
+                              cpu:
+                                description: Amount of CPU in cores, such as "500m" or 2.
+                                x-kubernetes-validations:
+                                  - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                    message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                                maxLength: 32
+                                x-kubernetes-int-or-string: true
+                              memory:
+                                description: Amount of memory, such as 512Mi or 2Gi.
+                                x-kubernetes-validations:
+                                  - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                    message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                                maxLength: 32
+                                x-kubernetes-int-or-string: true
+                      extraConfig:
+                        description: Options for nova-compute on the nodes of this group. They override Nova's extraConfig and have the same restrictions, except that device_spec is allowed for PCI passthrough.
+                        maxItems: 16
+                        type: array
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys:
+                          - file
+                          - section
+                          - key
+                        items:
+                          type: object
+                          x-kubernetes-validations:
+                            - rule: has(self.value) != has(self.values)
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set either the value field or the values field (a list), but not both'"
+                            - rule: "!has(self.values) || ' alias pci_alias reserved_huge_pages forward_bridge_interface device_spec '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url host_password metadata_proxy_shared_secret approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it is a credential that every reader of this resource could see. Remove the option, and use a spec field that references a Secret'"
+                            - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri api_servers cloud_connector_url connection_uri endpoint_template host_ip injected_network_template live_migration_uri vendordata_dynamic_targets vendordata_jsonfile_path ovsdb_connection auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web)$'))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required disable_deep_image_inspection server_listen vmdk_allowed_types auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                            - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user available_filters images_rbd_ceph_conf mkisofs_cmd quobyte_client_cfg rbd_ceph_conf virt_mkfs weight_classes hbaapi_lib_path rootwrap_config pybasedir api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(remote_debug/host|remote_debug/port|key_manager/backend)$'))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            - rule: "!(' cpu_power_management cpu_power_management_strategy images_volume_group inject_partition passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path '.contains(' ' + self.key + ' '))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes'"
+                            - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            - rule: "!self.key.matches('[A-Z]')"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                          properties:
+                            file:
+                              type: string
+                              enum:
+                                - nova.conf
+                              description: Name of the configuration file in which to set the option.
+                            section:
+                              type: string
+                              maxLength: 64
+                              pattern: ^[A-Za-z][\w.:-]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
+                                  message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
+                              description: Section of the configuration file, without brackets, such as DEFAULT.
+                            key:
+                              type: string
+                              maxLength: 64
+                              pattern: ^[A-Za-z][\w.]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[A-Za-z][\w.]*$')
+                                  message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
+                              description: Name of the configuration option, such as debug.
+                            value:
+                              description: Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.
+                              type: string
+                              maxLength: 1024
+                              pattern: ^[^\r\n\x00]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                  message: each value must be a single line without NUL characters
+                            values:
+                              description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
+                              maxItems: 16
+                              type: array
+                              items:
+                                type: string
+                                maxLength: 1024
+                                pattern: ^[^\r\n\x00]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[^\r\n\x00]*$')
+                                    message: each value must be a single line without NUL characters
+                          required:
+                            - file
+                            - section
+                            - key
+                    required:
+                      - name
                 nodeRollout:
                   description: Rolling update settings for the DaemonSets that run on compute and network nodes.
                   type: object
@@ -542,6 +725,14 @@ spec:
                           message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
                       maxLength: 4
                       x-kubernetes-int-or-string: true
+                nodePriorityClassName:
+                  description: Name of the PriorityClass for the DaemonSet Pods on compute and network nodes. Defaults to system-node-critical.
+                  type: string
+                  maxLength: 63
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                      message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 consoleEndpoint:
                   description: External URL of the noVNC console proxy. You must provide a proxy or load balancer that forwards this URL to the Service NAME-novncproxy, where NAME is the name of the Nova resource. If omitted, instances have no VNC console.
                   type: string
@@ -575,7 +766,7 @@ spec:
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
                       - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user available_filters images_rbd_ceph_conf mkisofs_cmd quobyte_client_cfg rbd_ceph_conf virt_mkfs weight_classes hbaapi_lib_path rootwrap_config pybasedir api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(remote_debug/host|remote_debug/port|key_manager/backend)$'))"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
-                      - rule: "!(' cpu_power_management cpu_power_management_strategy device_spec images_volume_group inject_partition passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path '.contains(' ' + self.key + ' '))"
+                      - rule: "!(' cpu_power_management cpu_power_management_strategy images_volume_group inject_partition passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path device_spec '.contains(' ' + self.key + ' '))"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes'"
                       - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
@@ -658,6 +849,10 @@ spec:
                   message: computeReplicas must not be set unless virtType is fake. Remove computeReplicas. With a real hypervisor, nova-compute runs on each node that has the label openstack.k8s.io/compute=NAMESPACE.NOVA_NAME
                 - rule: self.virtType != 'fake' || !has(self.nodeRollout)
                   message: nodeRollout must not be set when virtType is fake, because nodeRollout applies to DaemonSets, and simulated compute hosts do not run as a DaemonSet
+                - rule: self.virtType != 'fake' || !has(self.nodeGroups)
+                  message: nodeGroups must not be set when virtType is fake, because simulated compute hosts are not nodes
+                - rule: self.virtType != 'fake' || !has(self.nodePriorityClassName)
+                  message: nodePriorityClassName must not be set when virtType is fake, because simulated compute hosts are not nodes
                 - rule: self.ephemeralStorage == 'local'
                   message: ephemeralStorage must be local, because ceph is not supported yet
                 - rule: "!has(self.image) || !self.image.matches('(^|/)nova-api(:[^/@]*)?@')"

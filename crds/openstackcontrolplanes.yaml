@@ -296,6 +296,302 @@ spec:
                                   message: the name of a class must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                           required:
                             - type
+                nodeGroups:
+                  description: Roles and settings for groups of nodes. A group applies only to nodes that have the label openstack.k8s.io/network or openstack.k8s.io/compute. By default, all nodes have the role compute and no provider network.
+                  maxItems: 16
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                  items:
+                    type: object
+                    x-kubernetes-validations:
+                      - rule: has(self.selector) != (self.name == 'default')
+                        message: selector must be set for every node group except the group named default, which contains all remaining nodes
+                      - rule: "!('gateway' in self.roles) || has(self.networkMappings) && size(self.networkMappings) > 0"
+                        message: networkMappings must not be empty in a group of gateway nodes, because a gateway needs an external network
+                      - rule: "'compute' in self.roles || !has(self.extraConfig) && !(has(self.resources) && has(self.resources.novaCompute))"
+                        message: extraConfig and resources.novaCompute must not be set unless the node group has the role compute
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 20
+                        pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                            message: the name of a node group must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as rack-1
+                        description: Name of the node group. The group named default contains the nodes that no other group selects.
+                      selector:
+                        description: Selects the nodes of the group by one label. A node must match at most one group. Required unless the name of the group is default.
+                        type: object
+                        properties:
+                          key:
+                            type: string
+                            maxLength: 253
+                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                                message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                            description: Key of a node label, such as topology.kubernetes.io/zone or kubernetes.io/hostname.
+                          values:
+                            minItems: 1
+                            maxItems: 128
+                            type: array
+                            description: The label values that select a node.
+                            items:
+                              type: string
+                              maxLength: 63
+                              pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                                  message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                        required:
+                          - key
+                          - values
+                      roles:
+                        default:
+                          - compute
+                        description: Roles of the nodes. Nodes with the role compute run instances, and also need the label openstack.k8s.io/compute. Nodes with the role gateway carry the external traffic of routers and floating IPs. Defaults to [compute].
+                        maxItems: 2
+                        type: array
+                        x-kubernetes-list-type: set
+                        items:
+                          type: string
+                          enum:
+                            - compute
+                            - gateway
+                      networkMappings:
+                        description: Provider networks that the nodes are connected to. Gateway nodes need a mapping for each external network. Compute nodes need one only if instances attach directly to the provider network.
+                        maxItems: 8
+                        type: array
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys:
+                          - providerNetwork
+                        x-kubernetes-validations:
+                          - rule: self.all(a, self.exists_one(b, a.bridge == b.bridge || a.interface == b.interface))
+                            message: each network mapping must have its own bridge and its own interface
+                        items:
+                          type: object
+                          properties:
+                            providerNetwork:
+                              type: string
+                              maxLength: 32
+                              pattern: ^[A-Za-z][-A-Za-z0-9_]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[A-Za-z][-A-Za-z0-9_]*$')
+                                  message: the name of a provider network must start with a letter and contain only letters, digits, hyphens and underscores, such as physnet1
+                              description: Name of the provider network, as listed in providerNetworks of Neutron.
+                            bridge:
+                              type: string
+                              maxLength: 15
+                              pattern: ^br-[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^br-[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                                  message: bridge must start with br- and contain only a-z, 0-9 and hyphens, such as br-ex
+                                - rule: "!self.matches('^br-(int|tun|[0-9a-f]{12})$')"
+                                  message: bridge must not be br-int, br-tun or br- followed by 12 hexadecimal digits, because other software on the node uses these names. Use a name such as br-ex
+                              description: Name of the Open vSwitch bridge that the operator creates, such as br-ex. Must start with br-.
+                            interface:
+                              type: string
+                              maxLength: 15
+                              pattern: ^[A-Za-z0-9][-A-Za-z0-9_.]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[A-Za-z0-9][-A-Za-z0-9_.]*$')
+                                  message: an interface name must contain only letters, digits, hyphens, underscores and dots, such as eth1 or bond0.100
+                              description: Network interface that connects the bridge to the physical network. The operator refuses an interface that has an IP address or a route, so that the node cannot lose its connection.
+                          required:
+                            - providerNetwork
+                            - bridge
+                            - interface
+                      tunnelInterface:
+                        description: Network interface whose IP address is the endpoint of the Geneve tunnels between nodes. Defaults to the primary IP address of the node.
+                        type: string
+                        maxLength: 15
+                        pattern: ^[A-Za-z0-9][-A-Za-z0-9_.]*$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[A-Za-z0-9][-A-Za-z0-9_.]*$')
+                            message: an interface name must contain only letters, digits, hyphens, underscores and dots, such as eth1 or bond0.100
+                      availabilityZone:
+                        description: Availability zone of the nodes in Nova and Neutron. Nova refuses to change the zone of a host that has instances.
+                        type: string
+                        maxLength: 63
+                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
+                            message: availabilityZone must contain only letters, digits, hyphens, underscores and dots, such as zone-a
+                      resources:
+                        description: CPU and memory requests and limits of the node agents.
+                        type: object
+                        properties:
+                          novaCompute:
+                            x-kubernetes-validations:
+                              - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                                message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
+                              - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                                message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
+                            description: Resources of nova-compute. They do not apply to instances.
+                            type: object
+                            properties:
+                              requests:
+                                description: CPU and memory that Kubernetes reserves for each container.
+                                type: object
+                                properties:
+                                  cpu:
+                                    description: Amount of CPU in cores, such as "500m" or 2.
+                                    x-kubernetes-validations:
+                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                        message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                                    maxLength: 32
+                                    x-kubernetes-int-or-string: true
+                                  memory:
+                                    description: Amount of memory, such as 512Mi or 2Gi.
+                                    x-kubernetes-validations:
+                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                        message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                                    maxLength: 32
+                                    x-kubernetes-int-or-string: true
+                              limits:
+                                description: Maximum CPU and memory that each container can use.
+                                type: object
+                                properties:
+                                  cpu:
+                                    description: Amount of CPU in cores, such as "500m" or 2.
+                                    x-kubernetes-validations:
+                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                        message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                                    maxLength: 32
+                                    x-kubernetes-int-or-string: true
+                                  memory:
+                                    description: Amount of memory, such as 512Mi or 2Gi.
+                                    x-kubernetes-validations:
+                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                        message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                                    maxLength: 32
+                                    x-kubernetes-int-or-string: true
+                          ovnController:
+                            x-kubernetes-validations:
+                              - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                                message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
+                              - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                                message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
+                            description: Resources of ovn-controller.
+                            type: object
+                            properties:
+                              requests:
+                                description: CPU and memory that Kubernetes reserves for each container.
+                                type: object
+                                properties:
+                                  cpu:
+                                    description: Amount of CPU in cores, such as "500m" or 2.
+                                    x-kubernetes-validations:
+                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                        message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                                    maxLength: 32
+                                    x-kubernetes-int-or-string: true
+                                  memory:
+                                    description: Amount of memory, such as 512Mi or 2Gi.
+                                    x-kubernetes-validations:
+                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                        message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                                    maxLength: 32
+                                    x-kubernetes-int-or-string: true
+                              limits:
+                                description: Maximum CPU and memory that each container can use.
+                                type: object
+                                properties:
+                                  cpu:
+                                    description: Amount of CPU in cores, such as "500m" or 2.
+                                    x-kubernetes-validations:
+                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                        message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                                    maxLength: 32
+                                    x-kubernetes-int-or-string: true
+                                  memory:
+                                    description: Amount of memory, such as 512Mi or 2Gi.
+                                    x-kubernetes-validations:
+                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                        message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                                    maxLength: 32
+                                    x-kubernetes-int-or-string: true
+                      extraConfig:
+                        description: Options for nova-compute on the nodes of this group. They override Nova's extraConfig and have the same restrictions, except that device_spec is allowed for PCI passthrough.
+                        maxItems: 16
+                        type: array
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys:
+                          - file
+                          - section
+                          - key
+                        items:
+                          type: object
+                          x-kubernetes-validations:
+                            - rule: has(self.value) != has(self.values)
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set either the value field or the values field (a list), but not both'"
+                            - rule: "!has(self.values) || ' alias pci_alias reserved_huge_pages forward_bridge_interface device_spec '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url host_password metadata_proxy_shared_secret approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it is a credential that every reader of this resource could see. Remove the option, and use a spec field that references a Secret'"
+                            - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri api_servers cloud_connector_url connection_uri endpoint_template host_ip injected_network_template live_migration_uri vendordata_dynamic_targets vendordata_jsonfile_path ovsdb_connection auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web)$'))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required disable_deep_image_inspection server_listen vmdk_allowed_types auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                            - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user available_filters images_rbd_ceph_conf mkisofs_cmd quobyte_client_cfg rbd_ceph_conf virt_mkfs weight_classes hbaapi_lib_path rootwrap_config pybasedir api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(remote_debug/host|remote_debug/port|key_manager/backend)$'))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            - rule: "!(' cpu_power_management cpu_power_management_strategy images_volume_group inject_partition passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path '.contains(' ' + self.key + ' '))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes'"
+                            - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            - rule: "!self.key.matches('[A-Z]')"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                          properties:
+                            file:
+                              type: string
+                              enum:
+                                - nova.conf
+                              description: Name of the configuration file in which to set the option.
+                            section:
+                              type: string
+                              maxLength: 64
+                              pattern: ^[A-Za-z][\w.:-]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
+                                  message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
+                              description: Section of the configuration file, without brackets, such as DEFAULT.
+                            key:
+                              type: string
+                              maxLength: 64
+                              pattern: ^[A-Za-z][\w.]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[A-Za-z][\w.]*$')
+                                  message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
+                              description: Name of the configuration option, such as debug.
+                            value:
+                              description: Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.
+                              type: string
+                              maxLength: 1024
+                              pattern: ^[^\r\n\x00]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                  message: each value must be a single line without NUL characters
+                            values:
+                              description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
+                              maxItems: 16
+                              type: array
+                              items:
+                                type: string
+                                maxLength: 1024
+                                pattern: ^[^\r\n\x00]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[^\r\n\x00]*$')
+                                    message: each value must be a single line without NUL characters
+                          required:
+                            - file
+                            - section
+                            - key
+                    required:
+                      - name
                 tls:
                   description: TLS configuration of all OpenStack APIs. The operator generates a CA unless issuerRef or caSecretName is set. You can change these settings on a running control plane.
                   default: {}
@@ -591,7 +887,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -793,7 +1089,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -984,7 +1280,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1148,7 +1444,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1220,6 +1516,14 @@ spec:
                               message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
                           maxLength: 4
                           x-kubernetes-int-or-string: true
+                    nodePriorityClassName:
+                      description: Name of the PriorityClass for the DaemonSet Pods on compute and network nodes. Defaults to system-node-critical.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     openVSwitchUpdateStrategy:
                       default: RollingUpdate
                       description: Update strategy of the Open vSwitch Pods. Restarting one of these Pods interrupts the network traffic of the instances on its node. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.
@@ -1385,7 +1689,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1658,7 +1962,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1928,7 +2232,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2042,7 +2346,10 @@ spec:
                   default:
                     database: {}
                     messageQueue: {}
-                    externalBridge: br-ex
+                    providerNetworks:
+                      - name: physnet1
+                    tunnelMTU: 1500
+                    dnsDomain: openstack.internal
                     tunnelType: geneve
                     extraConfig: []
                   x-kubernetes-validations:
@@ -2184,7 +2491,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2231,17 +2538,81 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                    externalBridge:
-                      default: br-ex
-                      description: Name of the Open vSwitch bridge that connects the nodes to the provider network physnet1. Must start with br-. Defaults to br-ex.
+                    providerNetworks:
+                      default:
+                        - name: physnet1
+                      description: Physical networks on which administrators can create flat and VLAN networks. To connect nodes to them, set networkMappings in a node group. Defaults to one network named physnet1.
+                      maxItems: 8
+                      type: array
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - name
+                      items:
+                        type: object
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 32
+                            pattern: ^[A-Za-z][-A-Za-z0-9_]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][-A-Za-z0-9_]*$')
+                                message: the name of a provider network must start with a letter and contain only letters, digits, hyphens and underscores, such as physnet1
+                            description: Name of the physical network, as in `openstack network create --provider-physical-network NAME`.
+                          mtu:
+                            description: MTU of the physical network in bytes. Must not exceed the MTU of the uplink interfaces. Defaults to 1500.
+                            type: integer
+                            minimum: 1280
+                            maximum: 9216
+                          vlanRanges:
+                            description: VLAN IDs from which Neutron selects one if an administrator creates a VLAN network without --provider-segment. An explicit VLAN ID can be outside these ranges.
+                            maxItems: 8
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-validations:
+                                - rule: self.start <= self.end
+                                  message: start must not be greater than end
+                              properties:
+                                start:
+                                  type: integer
+                                  minimum: 1
+                                  maximum: 4094
+                                  description: First VLAN ID of the range.
+                                end:
+                                  type: integer
+                                  minimum: 1
+                                  maximum: 4094
+                                  description: Last VLAN ID of the range.
+                              required:
+                                - start
+                                - end
+                        required:
+                          - name
+                    tunnelMTU:
+                      default: 1500
+                      description: MTU in bytes of the network that carries the tunnels between nodes. New tenant networks get an MTU that is 58 bytes smaller. Defaults to 1500.
+                      type: integer
+                      minimum: 1358
+                      maximum: 9216
+                    dnsServers:
+                      description: IP addresses of the DNS resolvers that DHCP announces to instances if their subnet specifies none. By default, DHCP announces no resolver.
+                      maxItems: 4
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 45
+                        x-kubernetes-validations:
+                          - rule: isIP(self)
+                            message: each DNS server must be an IPv4 or IPv6 address, such as 192.0.2.53
+                    dnsDomain:
+                      default: openstack.internal
+                      description: Domain of the internal DNS names of ports. Instances on the same network can resolve each other as NAME.DOMAIN. Defaults to openstack.internal.
                       type: string
-                      maxLength: 15
-                      pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                      maxLength: 128
+                      pattern: ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?(\.[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)+$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
-                          message: externalBridge must start with a lowercase letter, contain only a-z, 0-9 and hyphens, and have at most 15 characters, such as br-ex
-                        - rule: "!self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$') || self.matches('^br-') && !self.matches('^br-(int|tun|[0-9a-f]{12})$')"
-                          message: externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, so that the bridge name cannot conflict with a network interface on the node. Use a name such as br-ex
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?(\.[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)+$')
+                          message: dnsDomain must be a lowercase domain name without a trailing dot, such as cloud.example.org
                     tunnelType:
                       default: geneve
                       description: Encapsulation protocol for tenant network traffic between nodes. Only geneve is supported. Defaults to geneve.
@@ -2261,6 +2632,14 @@ spec:
                               message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
                           maxLength: 4
                           x-kubernetes-int-or-string: true
+                    nodePriorityClassName:
+                      description: Name of the PriorityClass for the DaemonSet Pods on compute and network nodes. Defaults to system-node-critical.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
@@ -2366,6 +2745,8 @@ spec:
                       message: computeReplicas must not be set unless virtType is fake. Remove computeReplicas. With a real hypervisor, nova-compute runs on each node that has the label openstack.k8s.io/compute=NAMESPACE.NOVA_NAME
                     - rule: self.virtType != 'fake' || !has(self.nodeRollout)
                       message: nodeRollout must not be set when virtType is fake, because nodeRollout applies to DaemonSets, and simulated compute hosts do not run as a DaemonSet
+                    - rule: self.virtType != 'fake' || !has(self.nodePriorityClassName)
+                      message: nodePriorityClassName must not be set when virtType is fake, because simulated compute hosts are not nodes
                     - rule: "!has(self.image) || !self.image.matches('(^|/)nova-api(:[^/@]*)?@')"
                       message: image must use a tag instead of a digest, because the operator reuses the tag of the nova-api image to pull the other images of this service
                   description: Settings for the Nova custom resource that the control plane creates. Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.
@@ -2500,7 +2881,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2580,6 +2961,14 @@ spec:
                               message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
                           maxLength: 4
                           x-kubernetes-int-or-string: true
+                    nodePriorityClassName:
+                      description: Name of the PriorityClass for the DaemonSet Pods on compute and network nodes. Defaults to system-node-critical.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
@@ -2605,7 +2994,7 @@ spec:
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user available_filters images_rbd_ceph_conf mkisofs_cmd quobyte_client_cfg rbd_ceph_conf virt_mkfs weight_classes hbaapi_lib_path rootwrap_config pybasedir api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(remote_debug/host|remote_debug/port|key_manager/backend)$'))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
-                          - rule: "!(' cpu_power_management cpu_power_management_strategy device_spec images_volume_group inject_partition passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path '.contains(' ' + self.key + ' '))"
+                          - rule: "!(' cpu_power_management cpu_power_management_strategy images_volume_group inject_partition passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path device_spec '.contains(' ' + self.key + ' '))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
@@ -2794,7 +3183,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2931,6 +3320,12 @@ spec:
                   message: ovnNetwork or neutron.ovnRef must be set. Set ovnNetwork to {} to deploy OVN, or set neutron.ovnRef to the name of an existing OVNNetwork
                 - rule: "!has(self.ovnNetwork) || !has(self.neutron.ovnRef)"
                   message: ovnNetwork and neutron.ovnRef must not both be set, because Neutron uses only one OVN deployment. Remove one of them
+                - rule: "!has(self.nodeGroups) || self.nodeGroups.all(group, !has(group.networkMappings) || group.networkMappings.all(mapping, self.neutron.providerNetworks.exists(network, network.name == mapping.providerNetwork)))"
+                  message: each providerNetwork in nodeGroups must be listed in neutron.providerNetworks
+                - rule: "!has(self.nodeGroups) || self.nova.virtType != 'fake' || self.nodeGroups.all(group, !('compute' in group.roles))"
+                  message: nodeGroups must not have the role compute when nova.virtType is fake, because simulated compute hosts are not nodes. Set roles to [gateway]
+                - rule: "!has(self.nodeGroups) || has(self.ovnNetwork) || self.nodeGroups.all(group, !has(group.networkMappings) && !has(group.tunnelInterface) && !(has(group.resources) && has(group.resources.ovnController)))"
+                  message: nodeGroups must not have network settings when neutron.ovnRef is set. Specify them in spec.nodeGroups of that OVNNetwork
                 - rule: "!has(self.barbican) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'barbican' in self.endpoints.public.hosts)"
                   message: the barbican API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add barbican to endpoints.public.hosts
             status:

@@ -191,7 +191,7 @@ spec:
                         minimum: 0
                         maximum: 86400
                 priorityClassName:
-                  description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
+                  description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                   type: string
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -255,6 +255,165 @@ spec:
                   enum:
                     - Required
                     - Preferred
+                nodeGroups:
+                  description: Settings for groups of network nodes. By default, no node is a gateway or has a provider network.
+                  maxItems: 16
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                  items:
+                    type: object
+                    x-kubernetes-validations:
+                      - rule: has(self.selector) != (self.name == 'default')
+                        message: selector must be set for every node group except the group named default, which contains all remaining nodes
+                      - rule: "!(has(self.gateway) && self.gateway) || has(self.networkMappings) && size(self.networkMappings) > 0"
+                        message: networkMappings must not be empty in a group of gateway nodes, because a gateway needs an external network
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 20
+                        pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                            message: the name of a node group must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as rack-1
+                        description: Name of the node group. The group named default contains the nodes that no other group selects.
+                      selector:
+                        description: Selects the nodes of the group by one label. A node must match at most one group. Required unless the name of the group is default.
+                        type: object
+                        properties:
+                          key:
+                            type: string
+                            maxLength: 253
+                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                                message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                            description: Key of a node label, such as topology.kubernetes.io/zone or kubernetes.io/hostname.
+                          values:
+                            minItems: 1
+                            maxItems: 128
+                            type: array
+                            description: The label values that select a node.
+                            items:
+                              type: string
+                              maxLength: 63
+                              pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                                  message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                        required:
+                          - key
+                          - values
+                      gateway:
+                        description: Whether the nodes are gateway chassis, which carry the external traffic of routers and floating IPs. Defaults to false.
+                        type: boolean
+                      networkMappings:
+                        description: Provider networks that the nodes are connected to. Gateway nodes need a mapping for each external network. Compute nodes need one only if instances attach directly to the provider network.
+                        maxItems: 8
+                        type: array
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys:
+                          - providerNetwork
+                        x-kubernetes-validations:
+                          - rule: self.all(a, self.exists_one(b, a.bridge == b.bridge || a.interface == b.interface))
+                            message: each network mapping must have its own bridge and its own interface
+                        items:
+                          type: object
+                          properties:
+                            providerNetwork:
+                              type: string
+                              maxLength: 32
+                              pattern: ^[A-Za-z][-A-Za-z0-9_]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[A-Za-z][-A-Za-z0-9_]*$')
+                                  message: the name of a provider network must start with a letter and contain only letters, digits, hyphens and underscores, such as physnet1
+                              description: Name of the provider network, as listed in providerNetworks of Neutron.
+                            bridge:
+                              type: string
+                              maxLength: 15
+                              pattern: ^br-[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^br-[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                                  message: bridge must start with br- and contain only a-z, 0-9 and hyphens, such as br-ex
+                                - rule: "!self.matches('^br-(int|tun|[0-9a-f]{12})$')"
+                                  message: bridge must not be br-int, br-tun or br- followed by 12 hexadecimal digits, because other software on the node uses these names. Use a name such as br-ex
+                              description: Name of the Open vSwitch bridge that the operator creates, such as br-ex. Must start with br-.
+                            interface:
+                              type: string
+                              maxLength: 15
+                              pattern: ^[A-Za-z0-9][-A-Za-z0-9_.]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[A-Za-z0-9][-A-Za-z0-9_.]*$')
+                                  message: an interface name must contain only letters, digits, hyphens, underscores and dots, such as eth1 or bond0.100
+                              description: Network interface that connects the bridge to the physical network. The operator refuses an interface that has an IP address or a route, so that the node cannot lose its connection.
+                          required:
+                            - providerNetwork
+                            - bridge
+                            - interface
+                      tunnelInterface:
+                        description: Network interface whose IP address is the endpoint of the Geneve tunnels between nodes. Defaults to the primary IP address of the node.
+                        type: string
+                        maxLength: 15
+                        pattern: ^[A-Za-z0-9][-A-Za-z0-9_.]*$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[A-Za-z0-9][-A-Za-z0-9_.]*$')
+                            message: an interface name must contain only letters, digits, hyphens, underscores and dots, such as eth1 or bond0.100
+                      availabilityZone:
+                        description: Neutron availability zone of the nodes. A router with an availability zone hint uses only the gateways in that zone.
+                        type: string
+                        maxLength: 63
+                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
+                            message: availabilityZone must contain only letters, digits, hyphens, underscores and dots, such as zone-a
+                      resources:
+                        x-kubernetes-validations:
+                          - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                            message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
+                          - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                            message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
+                        description: CPU and memory requests and limits of ovn-controller.
+                        type: object
+                        properties:
+                          requests:
+                            description: CPU and memory that Kubernetes reserves for each container.
+                            type: object
+                            properties:
+                              cpu:
+                                description: Amount of CPU in cores, such as "500m" or 2.
+                                x-kubernetes-validations:
+                                  - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                    message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                                maxLength: 32
+                                x-kubernetes-int-or-string: true
+                              memory:
+                                description: Amount of memory, such as 512Mi or 2Gi.
+                                x-kubernetes-validations:
+                                  - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                    message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                                maxLength: 32
+                                x-kubernetes-int-or-string: true
+                          limits:
+                            description: Maximum CPU and memory that each container can use.
+                            type: object
+                            properties:
+                              cpu:
+                                description: Amount of CPU in cores, such as "500m" or 2.
+                                x-kubernetes-validations:
+                                  - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                    message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                                maxLength: 32
+                                x-kubernetes-int-or-string: true
+                              memory:
+                                description: Amount of memory, such as 512Mi or 2Gi.
+                                x-kubernetes-validations:
+                                  - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                    message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                                maxLength: 32
+                                x-kubernetes-int-or-string: true
+                    required:
+                      - name
                 nodeRollout:
                   description: Rolling update settings for the DaemonSets that run on compute and network nodes.
                   type: object
@@ -266,6 +425,14 @@ spec:
                           message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
                       maxLength: 4
                       x-kubernetes-int-or-string: true
+                nodePriorityClassName:
+                  description: Name of the PriorityClass for the DaemonSet Pods on compute and network nodes. Defaults to system-node-critical.
+                  type: string
+                  maxLength: 63
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                      message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 openVSwitchUpdateStrategy:
                   default: RollingUpdate
                   description: Update strategy of the Open vSwitch Pods. Restarting one of these Pods interrupts the network traffic of the instances on its node. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.

@@ -66,7 +66,7 @@ export type Workload = Deployment | StatefulSet | DaemonSet;
 
 /** A Kubernetes object of any kind, with an optional Pod template and replica count. */
 export interface WithPodTemplate extends KubeObject {
-  spec?: Partial<Pick<Wire<k8s.V1DeploymentSpec>, 'template' | 'replicas'>>;
+  spec?: Partial<Pick<Wire<k8s.V1DeploymentSpec>, 'template' | 'replicas' | 'selector'>>;
 }
 
 /** A status condition, as defined by `metav1.Condition`. */

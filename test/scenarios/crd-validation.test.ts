@@ -53,10 +53,10 @@ it.each(acceptedUpdateCases)('$kind › accepts $description, and allows other f
 it.each([
   { kind: 'Neutron', wrap: (fields: object) => fields },
   { kind: 'OpenStackControlPlane', wrap: (neutron: object) => ({ ovnNetwork: {}, neutron }) },
-])('$kind › keeps an existing bridge whose name is now rejected', ({ kind, wrap }) => {
-  const bridge = wrap({ externalBridge: 'cni0' });
-  const old = mergePatch(admit({ kind, spec: wrap({}) }), { spec: bridge }) as KubeObject;
-  expect(applyUpdate(old, wrap({ replicas: 2 }))['spec']).toMatchObject(bridge);
+])('$kind › keeps an existing value that is now rejected', ({ kind, wrap }) => {
+  const rejected = wrap({ dnsDomain: 'cloud' });
+  const old = mergePatch(admit({ kind, spec: wrap({}) }), { spec: rejected }) as KubeObject;
+  expect(applyUpdate(old, wrap({ replicas: 2 }))['spec']).toMatchObject(rejected);
 });
 
 describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind }) => {

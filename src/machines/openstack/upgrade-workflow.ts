@@ -111,7 +111,9 @@ export function withUpgradeWorkflow<Spec, DependencyName extends string>(
   const workflow = buildWorkflow(options, branches);
   const gate = (resource: ManagedResource<Spec>): ManagedResource<Spec> => {
     if (options.stages.some(({ workloads }) => workloads?.includes(resource.id))) {
-      return wrapWithInstances(resource, (workload) => gateWorkload(resource.id, workload, workflow, branches, options));
+      return wrapWithInstances(resource, (workload) =>
+        gateWorkload(resource.id, workload, workflow, branches, options),
+      );
     }
     const stage = options.stages.find(({ job }) => job?.id === resource.id);
     return stage === undefined ? resource : gateJob(resource, workflow, options.stages, stage);

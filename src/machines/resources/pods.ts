@@ -52,7 +52,8 @@ export function listComponentPods<Spec>(scope: RenderContext<Spec>, component: s
 export function listWorkloadPods<Spec>(
   scope: RenderContext<Spec>,
   id: string,
-  live: { readonly spec?: { readonly selector?: { readonly matchLabels?: Readonly<Record<string, string>> } } } | undefined,
+  live:
+    { readonly spec?: { readonly selector?: { readonly matchLabels?: Readonly<Record<string, string>> } } } | undefined,
 ): readonly CachedPod[] {
   const { [Label.component]: component = id, [Label.nodeGroup]: group } = live?.spec?.selector?.matchLabels ?? {};
   const pods = listComponentPods(scope, component);

@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import { type ASTNode, parse } from '@marcbachmann/cel-js';
 import { isRecord, type JsonObject } from '../json.ts';
 import { notEmulatedError } from '../status-errors.ts';
@@ -61,6 +62,12 @@ export function compileCelMessageExpression(
       throw error;
     }
   };
+}
+
+/** Implements `isIP` of Kubernetes, which rejects zones and IPv4-mapped IPv6 addresses. */
+function isPlainIP(text: string): boolean {
+  if (z.ipv4().safeParse(text).success) return true;
+  return z.ipv6().safeParse(text).success && !/^\[::ffff:\w+:\w+\]$/.test(new URL(`http://[${text}]`).hostname);
 }
 
 const MAX_MESSAGE_BYTES = 5 * 1024;
@@ -282,6 +289,7 @@ class Compiler {
       return { type: STRING, run: (env) => String(arg.run(env)) };
     }
     if (arg.type.kind !== 'string') return this.#throwUnsupported(`${name}(${arg.type.kind})`);
+    if (name === 'isIP') return { type: BOOL, run: (env) => isPlainIP(arg.run(env) as string) };
     if (name === 'isQuantity') {
       return { type: BOOL, run: (env) => typeof parseQuantity(arg.run(env) as string) === 'bigint' };
     }

@@ -16,11 +16,13 @@ import {
 } from './field-cases.ts';
 import { publicEndpointCases } from './endpoints.ts';
 import { extraConfigCases } from './extra-config.ts';
+import { controlPlaneNodeGroupCases, neutronNetworkCases, novaNodeGroupCases, ovnNodeGroupCases } from './node-groups.ts';
 import {
   certificateOptionCases,
   issuerRefCases,
   withImmutabilityCases,
   networkPolicyCases,
+  nodePriorityClassCases,
   nodeRolloutCases,
   multiImageFieldCases,
   releaseFieldCases,
@@ -159,6 +161,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       enableRaftClustering: enableOnlyFlag('enableRaftClustering'),
       spread,
       openVSwitchUpdateStrategy: enumFieldCases('openVSwitchUpdateStrategy', ['RollingUpdate', 'OnDelete']),
+      nodeGroups: ovnNodeGroupCases,
       sharedWithCNI: unsupportedFlagCases('sharedWithCNI'),
       externalNorthboundDB: unsupportedFieldCases(
         stringFieldCases('externalNorthboundDB', 255, ['', 'ovn.example.com', 'udp:ovn:6641', 'tcp:'], {}),
@@ -205,15 +208,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
     fields: {
       image: multiImageFieldCases('neutron-server'),
       mechanism: onlyFirstValueSupported('mechanism', ['ovn', 'ovs']),
-      externalBridge: withInvalidCases(
-        stringFieldCases('externalBridge', 15, invalidNames, {
-          typical: 'br-provider',
-          boundary: `br-${'z'.repeat(12)}`,
-        }),
-        ...['cni0', 'docker0', 'br0', 'br-int', 'br-0123456789ab'].map((reservedName) =>
-          invalidValueCase('externalBridge', reservedName, celRuleMatching("'^br-'")),
-        ),
-      ),
+      ...neutronNetworkCases,
       tunnelType: onlyFirstValueSupported('tunnelType', ['geneve', 'vxlan', 'gre']),
       novaMetadataProtocol: {
         ...withInvalidCases(
@@ -268,6 +263,13 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
         field: 'spec',
         expectedError: celRuleMatching('!has(self.nodeRollout)'),
       }),
+      nodeGroups: novaNodeGroupCases,
+      nodePriorityClassName: withInvalidCases(nodePriorityClassCases, {
+        description: 'nodePriorityClassName with the fake driver',
+        spec: { virtType: 'fake', nodePriorityClassName: 'high' },
+        field: 'spec',
+        expectedError: celRuleMatching('!has(self.nodePriorityClassName)'),
+      }),
       ephemeralStorage: onlyFirstValueSupported('ephemeralStorage', ['local', 'ceph']),
     },
   },
@@ -291,6 +293,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       storageBackend: onlyFirstValueSupported('storageBackend', ['pvc', 'ceph', 'lvm']),
       networkBackend: onlyFirstValueSupported('networkBackend', ['ovn', 'ovs']),
       endpoints: publicEndpointCases,
+      nodeGroups: controlPlaneNodeGroupCases,
       networkPolicy: withInvalidCases(networkPolicyCases, {
         description: 'compute nodes without networkPolicy.nodeCIDRs',
         spec: { networkPolicy: {}, nova: { virtType: 'qemu' } },

@@ -301,6 +301,11 @@ export const nodeRolloutCases: FieldValidationCases = {
   })),
 };
 
+export const nodePriorityClassCases: FieldValidationCases = {
+  invalid: stringFieldCases('nodePriorityClassName', 63, ['', 'High'], {}).invalid,
+  valid: [{ description: 'a PriorityClass for node agents', spec: { nodePriorityClassName: 'high' } }],
+};
+
 /** The test cases by field name. They apply to every kind that has the field, unless the kind overrides them. */
 export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = {
   replicas: withValidValues(integerFieldCases('replicas', 32), 'replicas', null),
@@ -317,6 +322,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
   resources: resourceRequirementsCases,
   nodeSelector: nodeSelectorCases,
   nodeRollout: nodeRolloutCases,
+  nodePriorityClassName: nodePriorityClassCases,
   tolerations: tolerationCases,
   storage: storageFieldCases('storage'),
   deletionPolicy: { ...enumFieldCases('deletionPolicy', ['Retain', 'Delete']), typical: 'Delete' },

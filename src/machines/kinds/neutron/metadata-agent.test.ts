@@ -1,7 +1,6 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
 import { digest, buildLiveObject, createRenderContext } from '../../../../test/support/render-context.ts';
-import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { renderTemplate } from '../../engine/secret-template.ts';
 import { neutron } from './index.ts';
@@ -81,18 +80,6 @@ describe('Neutron metadata agent', () => {
     expect(Object.keys(ovnClientCertificateFiles(ovnNetwork))).toEqual(
       Object.values(ovnClientCertificatePaths(ovnNetwork)),
     );
-  });
-
-  it('maps the external bridge to physnet1 in an init container', () => {
-    const [bridge] = renderPodSpec({ externalBridge: 'br-lan' }).initContainers ?? [];
-    expect(bridge?.env).toEqual([{ name: 'BRIDGE', value: 'br-lan' }]);
-    const shell = new ShellScriptRunner({ 'ovs-vsctl': '' });
-    shell.write('datapath', 'netdev');
-    shell.runCommand(bridge?.command, { '/run/openvswitch/': '' }, { BRIDGE: 'br-lan' });
-    expect(shell.calls().at(-1)).toContain(
-      '--may-exist add-br br-lan -- set Bridge br-lan datapath_type=netdev -- set Open_vSwitch . external_ids:ovn-bridge-mappings=physnet1:br-lan',
-    );
-    shell.dispose();
   });
 
   it('runs privileged on the nodes of the OVNNetwork and shares their network namespaces', () => {

@@ -110,7 +110,7 @@ const componentLabels = (component: string) => ({
 
 function computePodOn(nodeName: string, ready: boolean): KubeObject {
   const containerStatuses = [{ name: 'nova-compute', ready }];
-  const metadata = { labels: componentLabels('compute-node') };
+  const metadata = { labels: { ...componentLabels('compute-node'), 'openstack.k8s.io/node-group': 'default' } };
   return buildLiveObject(Builtin.Pod, `a-compute-${nodeName}`, { metadata, nodeName, status: { containerStatuses } });
 }
 

@@ -152,7 +152,6 @@ describe('ovn-controller on a node', () => {
     const [initContainer] = renderPodSpec('controller').initContainers ?? [];
     expect(initContainer?.env).toEqual([
       { name: 'NODE', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
-      { name: 'HOST_IP', valueFrom: { fieldRef: { fieldPath: 'status.hostIP' } } },
       { name: 'SOUTHBOUND', value: 'ssl:10.96.0.7:6642' },
     ]);
     const externalIds = initContainer?.command?.[2]?.match(/external_ids:[-a-z]+=\S+/g);
@@ -161,7 +160,6 @@ describe('ovn-controller on a node', () => {
       'external_ids:hostname="$NODE"',
       'external_ids:ovn-remote="$SOUTHBOUND"',
       'external_ids:ovn-encap-type=geneve',
-      'external_ids:ovn-encap-ip="$HOST_IP"',
       'external_ids:ovn-bridge=br-int',
       'external_ids:ovn-bridge-datapath-type="$datapath"',
     ]);

@@ -60,7 +60,7 @@ export const nodeNetworkFields = {
       'x-kubernetes-list-type': 'map',
       'x-kubernetes-list-map-keys': ['providerNetwork'],
       ...celValidations({
-        rule: 'self.all(a, self.exists_one(b, a.bridge == b.bridge || a.interface == b.interface))',
+        rule: 'self.all(a, self.all(b, a.providerNetwork == b.providerNetwork || a.bridge != b.bridge && a.interface != b.interface))',
         message: 'each network mapping must have its own bridge and its own interface',
       }),
     })

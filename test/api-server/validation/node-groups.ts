@@ -1,0 +1,197 @@
+/** The test cases for node groups and for the networks of Neutron. */
+import { extraConfigCases } from './extra-config.ts';
+import {
+  celRuleMatching,
+  enumFieldCases,
+  integerFieldCases,
+  invalidValueCase,
+  stringFieldCases,
+  unknownFieldCase,
+  type FieldValidationCases,
+  type InvalidSpecCase,
+} from './field-cases.ts';
+import { resourceRequirementsCases } from './scheduling.ts';
+
+type Cases = readonly InvalidSpecCase[];
+
+/** Moves cases into an object at `path`. `wrap` turns the spec of a case into the complete spec. */
+function nest(path: string, wrap: (fields: object) => object, cases: Cases): InvalidSpecCase[] {
+  return cases.map(({ description, spec, field, expectedError }) => ({
+    description: `${path}: ${description}`,
+    spec: wrap(spec ?? {}),
+    field: field.replace(/^spec/, `spec.${path}`),
+    expectedError,
+  }));
+}
+
+const strings = (path: string, max: number, invalid: readonly string[]): Cases =>
+  stringFieldCases(path, max, invalid, {}).invalid;
+const required = (...paths: string[]): Cases => paths.map((path) => invalidValueCase(path, null, 'Required value'));
+const notABoolean = (path: string) => invalidValueCase(path, 'yes', 'must be of type boolean: "string"');
+const itemOf = (path: string) => ({ path: `${path}[0]`, toSpec: (value: unknown) => ({ [path]: [value] }) });
+
+/** Returns the cases for the type and the length of a list. `item` returns a valid item for each index. */
+const listCases = (path: string, max: number, item: (index: number) => unknown): Cases => [
+  invalidValueCase(path, {}, 'must be of type array: "object"'),
+  invalidValueCase(path, [...Array(max + 1).keys()].map(item), `at most ${max} items`),
+];
+
+/** Returns the cases for a list of objects. The `fieldCases` have paths that are relative to one item. */
+const objectListCases = (path: string, max: number, item: (index: number) => object, fieldCases: Cases): Cases => [
+  ...listCases(path, max, item),
+  invalidValueCase(itemOf(path), 'text', 'must be of type object: "string"'),
+  unknownFieldCase(itemOf(path)),
+  ...nest(`${path}[0]`, (fields) => ({ [path]: [{ ...item(0), ...fields }] }), fieldCases),
+];
+
+/** Returns a case in which a CEL rule on the enclosing object rejects the given fields. */
+const rejectedByRule = (spec: object, rule: string): InvalidSpecCase => ({
+  description: JSON.stringify(spec),
+  spec,
+  field: 'spec',
+  expectedError: celRuleMatching(rule),
+});
+
+const selector = { key: 'example.com/rack', values: ['a', 'b'] };
+const group = (index: number) => ({ name: `group-${index}`, selector });
+const mapping = (index: number) => ({
+  providerNetwork: `physnet${index + 1}`,
+  bridge: `br-ex${index}`,
+  interface: `bond0.${index}`,
+});
+
+const commonGroupCases: Cases = [
+  ...required('name'),
+  ...strings('name', 20, ['', '1st', 'Rack', 'rack-']),
+  ...strings('availabilityZone', 63, ['', 'a:b', 'a b']),
+  invalidValueCase('selector', [], 'must be of type object: "array"'),
+  unknownFieldCase('selector'),
+  ...nest('selector', (fields) => ({ selector: { ...selector, ...fields } }), [
+    ...required('key', 'values'),
+    ...strings('key', 253, ['', 'a b']),
+    ...listCases('values', 128, String),
+    invalidValueCase('values', [], 'at least 1 items'),
+    ...stringFieldCases(itemOf('values'), 63, ['a b'], {}).invalid,
+  ]),
+  rejectedByRule({ selector: null }, 'has(self.selector)'),
+  rejectedByRule({ name: 'default' }, 'has(self.selector)'),
+];
+
+const networkCases: Cases = [
+  ...strings('tunnelInterface', 15, ['', '-x', 'eth0 up']),
+  ...objectListCases('networkMappings', 8, mapping, [
+    ...required('providerNetwork', 'bridge', 'interface'),
+    ...strings('providerNetwork', 32, ['', 'a:b', 'a,b']),
+    ...strings('interface', 15, ['', 'eth0:1', '$(id)']),
+    ...strings('bridge', 15, ['', 'cni0', 'br0', 'br-']),
+    ...['br-int', 'br-tun', 'br-0123456789ab'].map((name) => invalidValueCase('bridge', name, celRuleMatching('int|tun'))),
+  ]),
+  ...[{ bridge: 'br-ex0' }, { interface: 'bond0.0' }].map((duplicate) =>
+    invalidValueCase('networkMappings', [mapping(0), { ...mapping(1), ...duplicate }], celRuleMatching('a.bridge'), {
+      description: `two network mappings with ${JSON.stringify(duplicate)}`,
+    }),
+  ),
+];
+
+const option = (index: number) => ({ file: 'nova.conf', section: 'DEFAULT', key: `option_${index}`, value: 'x' });
+const groupOptionCases: Cases = [
+  ...extraConfigCases('nova.conf').invalid.filter(({ field }) => field !== 'spec.extraConfig'),
+  ...listCases('extraConfig', 16, option),
+];
+
+const resources = resourceRequirementsCases.typical;
+const network = { networkMappings: [mapping(0)], tunnelInterface: 'eth1' };
+const extraConfig = [option(0), { file: 'nova.conf', section: 'pci', key: 'device_spec', values: ['{"vendor_id":"10de"}'] }];
+
+function nodeGroupCases(fieldCases: Cases, validFields: object, ...specCases: Cases): FieldValidationCases {
+  const groups = [{ ...group(0), availabilityZone: 'zone-a', ...validFields }, { name: 'default' }];
+  return {
+    invalid: [
+      ...objectListCases('nodeGroups', 16, group, [...commonGroupCases, ...fieldCases]),
+      invalidValueCase('nodeGroups', [group(0), group(0)], 'Duplicate value', { field: 'spec.nodeGroups[1]' }),
+      ...specCases,
+    ],
+    valid: [{ description: 'a node group with all fields, and the default group', spec: { nodeGroups: groups } }],
+  };
+}
+
+export const ovnNodeGroupCases = nodeGroupCases(
+  [
+    ...networkCases,
+    ...resourceRequirementsCases.invalid,
+    notABoolean('gateway'),
+    rejectedByRule({ gateway: true }, 'self.networkMappings'),
+  ],
+  { ...network, gateway: true, resources },
+);
+
+export const novaNodeGroupCases = nodeGroupCases(
+  [...groupOptionCases, ...resourceRequirementsCases.invalid, notABoolean('enabled')],
+  { enabled: true, resources, extraConfig },
+  rejectedByRule({ virtType: 'fake', nodeGroups: [] }, '!has(self.nodeGroups)'),
+);
+
+/** Moves the cases for `resources` to `resources.<agent>`. */
+const agentResourceCases = (agent: string): Cases =>
+  resourceRequirementsCases.invalid.map(({ description, spec, field, expectedError }) => ({
+    description: `${agent} ${description}`,
+    spec: { resources: { [agent]: (spec as { resources: unknown }).resources } },
+    field: field.replace('resources', `resources.${agent}`),
+    expectedError,
+  }));
+
+export const controlPlaneNodeGroupCases = nodeGroupCases(
+  [
+    ...networkCases,
+    ...groupOptionCases,
+    ...['novaCompute', 'ovnController'].flatMap(agentResourceCases),
+    invalidValueCase('resources', [], 'must be of type object: "array"'),
+    unknownFieldCase('resources'),
+    ...listCases('roles', 2, () => 'compute'),
+    ...enumFieldCases(itemOf('roles'), ['compute', 'gateway']).invalid,
+    rejectedByRule({ roles: ['gateway'] }, 'self.networkMappings'),
+    rejectedByRule({ roles: [], extraConfig }, '!has(self.extraConfig)'),
+  ],
+  { ...network, roles: ['compute', 'gateway'], resources: { novaCompute: resources, ovnController: resources }, extraConfig },
+  rejectedByRule({ nodeGroups: [{ name: 'default', networkMappings: [mapping(1)] }] }, 'providerNetworks.exists'),
+  rejectedByRule({ nodeGroups: [{ name: 'default' }], nova: { virtType: 'fake' } }, "'compute' in group.roles"),
+  rejectedByRule(
+    { nodeGroups: [{ name: 'default', ...network }], ovnNetwork: null, neutron: { ovnRef: 'my-ovn' } },
+    'group.tunnelInterface',
+  ),
+);
+
+const providerNetwork = (index: number) => ({ name: `physnet${index + 1}` });
+
+export const neutronNetworkCases: Readonly<Record<string, FieldValidationCases>> = {
+  providerNetworks: {
+    invalid: objectListCases('providerNetworks', 8, providerNetwork, [
+      ...required('name'),
+      ...strings('name', 32, ['', 'a:b', '*']),
+      ...integerFieldCases('mtu', 9216, 1280).invalid,
+      ...objectListCases('vlanRanges', 8, () => ({ start: 1, end: 4094 }), [
+        ...required('start', 'end'),
+        ...['start', 'end'].flatMap((path) => integerFieldCases(path, 4094, 1).invalid),
+        rejectedByRule({ start: 2, end: 1 }, 'self.start <= self.end'),
+      ]),
+    ]),
+    typical: [{ name: 'physnet1', mtu: 9000, vlanRanges: [{ start: 100, end: 199 }] }],
+    boundary: [...Array(8).keys()].map(providerNetwork),
+  },
+  tunnelMTU: integerFieldCases('tunnelMTU', 9216, 1358),
+  dnsServers: {
+    invalid: [
+      ...listCases('dnsServers', 4, (index) => `192.0.2.${index}`),
+      ...stringFieldCases(itemOf('dnsServers'), 45, [], {}).invalid,
+      ...['', 'dns.example.org', '192.0.2.256', '192.0.2.01', 'fe80::1%eth0', '::ffff:192.0.2.1'].map((address) =>
+        invalidValueCase(itemOf('dnsServers'), address, celRuleMatching('isIP(')),
+      ),
+    ],
+    typical: ['192.0.2.53', '2001:db8::53'],
+    boundary: [],
+  },
+  dnsDomain: stringFieldCases('dnsDomain', 128, ['', 'cloud', 'cloud.example.', 'Cloud.example'], {
+    typical: 'cloud.example.org',
+    boundary: `${'a'.repeat(63)}.${'b'.repeat(62)}.c`,
+  }),
+};
