@@ -316,7 +316,7 @@ spec:
                         x-kubernetes-list-map-keys:
                           - providerNetwork
                         x-kubernetes-validations:
-                          - rule: self.all(a, self.exists_one(b, a.bridge == b.bridge || a.interface == b.interface))
+                          - rule: self.all(a, self.all(b, a.providerNetwork == b.providerNetwork || a.bridge != b.bridge && a.interface != b.interface))
                             message: each network mapping must have its own bridge and its own interface
                         items:
                           type: object

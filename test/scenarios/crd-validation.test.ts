@@ -113,9 +113,9 @@ it.each(Object.entries(controlPlaneSectionKinds))(
     const fieldsIn = (rule: string): string[] => [...rule.matchAll(/[sS]elf\.(\w+)/g)].map(([, field = '']) => field);
     const dropped = rules.filter(({ rule }) => !sectionRules.includes(rule));
     // Returns true if the control plane CRD must repeat this CEL rule from a component's CRD. A rule is exempt if the
-    // component's section has none of its fields. Clustering rules are exempt because the control plane has its own.
+    // component's section has none of its fields. The control plane has its own rules for clustering and node groups.
     const isApplicable = (rule: string): boolean =>
-      !/(galera|cluster)Enabled|enableRaft/.test(rule) &&
+      !/(galera|cluster)Enabled|enableRaft|nodeGroups/.test(rule) &&
       fieldsIn(rule).some((field) => field in (section?.properties ?? {}));
     expect(dropped.filter(({ rule }) => isApplicable(rule))).toEqual([]);
   },

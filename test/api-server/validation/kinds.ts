@@ -16,7 +16,12 @@ import {
 } from './field-cases.ts';
 import { publicEndpointCases } from './endpoints.ts';
 import { extraConfigCases } from './extra-config.ts';
-import { controlPlaneNodeGroupCases, neutronNetworkCases, novaNodeGroupCases, ovnNodeGroupCases } from './node-groups.ts';
+import {
+  controlPlaneNodeGroupCases,
+  neutronNetworkCases,
+  novaNodeGroupCases,
+  ovnNodeGroupCases,
+} from './node-groups.ts';
 import {
   certificateOptionCases,
   issuerRefCases,

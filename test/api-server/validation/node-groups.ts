@@ -84,7 +84,9 @@ const networkCases: Cases = [
     ...strings('providerNetwork', 32, ['', 'a:b', 'a,b']),
     ...strings('interface', 15, ['', 'eth0:1', '$(id)']),
     ...strings('bridge', 15, ['', 'cni0', 'br0', 'br-']),
-    ...['br-int', 'br-tun', 'br-0123456789ab'].map((name) => invalidValueCase('bridge', name, celRuleMatching('int|tun'))),
+    ...['br-int', 'br-tun', 'br-0123456789ab'].map((name) =>
+      invalidValueCase('bridge', name, celRuleMatching('int|tun')),
+    ),
   ]),
   ...[{ bridge: 'br-ex0' }, { interface: 'bond0.0' }].map((duplicate) =>
     invalidValueCase('networkMappings', [mapping(0), { ...mapping(1), ...duplicate }], celRuleMatching('a.bridge'), {
@@ -101,7 +103,10 @@ const groupOptionCases: Cases = [
 
 const resources = resourceRequirementsCases.typical;
 const network = { networkMappings: [mapping(0)], tunnelInterface: 'eth1' };
-const extraConfig = [option(0), { file: 'nova.conf', section: 'pci', key: 'device_spec', values: ['{"vendor_id":"10de"}'] }];
+const extraConfig = [
+  option(0),
+  { file: 'nova.conf', section: 'pci', key: 'device_spec', values: ['{"vendor_id":"10de"}'] },
+];
 
 function nodeGroupCases(fieldCases: Cases, validFields: object, ...specCases: Cases): FieldValidationCases {
   const groups = [{ ...group(0), availabilityZone: 'zone-a', ...validFields }, { name: 'default' }];
@@ -152,7 +157,12 @@ export const controlPlaneNodeGroupCases = nodeGroupCases(
     rejectedByRule({ roles: ['gateway'] }, 'self.networkMappings'),
     rejectedByRule({ roles: [], extraConfig }, '!has(self.extraConfig)'),
   ],
-  { ...network, roles: ['compute', 'gateway'], resources: { novaCompute: resources, ovnController: resources }, extraConfig },
+  {
+    ...network,
+    roles: ['compute', 'gateway'],
+    resources: { novaCompute: resources, ovnController: resources },
+    extraConfig,
+  },
   rejectedByRule({ nodeGroups: [{ name: 'default', networkMappings: [mapping(1)] }] }, 'providerNetworks.exists'),
   rejectedByRule({ nodeGroups: [{ name: 'default' }], nova: { virtType: 'fake' } }, "'compute' in group.roles"),
   rejectedByRule(
