@@ -1,5 +1,5 @@
 #!/bin/sh -e
-# Connects Open vSwitch to the network interfaces of the node, and then sleeps.
+# Connects Open vSwitch to the network interfaces of the node, and then keeps running.
 #
 # Environment:
 #   HOST_IP           The address of the node.
@@ -114,6 +114,17 @@ add_mapping() {
   [ "$error" = '[]' ] || reject "Open vSwitch cannot use the uplink interface $2: $error"
 }
 
+# The userspace datapath enables promiscuous mode on a new tap device by rewriting all of its flags. If libvirt sets the
+# device up at the same moment, it ends up down, and the instance has no network.
+repair_taps() {
+  { ip -o link show; ip -o monitor link; } | while read -r _ name flags _; do
+    case $name$flags in
+      *,UP*) ;;
+      tap????????-??:*PROMISC*) ip link set dev "${name%:}" up || true ;;
+    esac
+  done
+}
+
 # Calls the function $1 with the bridge and the interface of each mapping.
 for_each_mapping() {
   for mapping in $MAPPINGS; do
@@ -136,5 +147,5 @@ echo "Tunnel address: $tunnel_ip. Provider networks: ${MAPPINGS:-none}. Options:
 
 touch "$READY_FILE"
 trap 'exit 0' TERM
-sleep infinity &
+if [ "$datapath" = netdev ]; then repair_taps; else sleep infinity; fi &
 wait
