@@ -24,11 +24,11 @@ import { kinds } from '../src/machines/index.ts';
 import { renderMetricsReference } from '../src/runtime/server/metrics-reference.ts';
 import { systemClock } from '../src/runtime/system.ts';
 import { buildStateMachineGraph } from '../src/web/diagram/graph.ts';
+import { layoutStateMachine } from '../src/web/diagram/layout.ts';
 import { renderMermaid } from '../src/web/diagram/mermaid.ts';
 import { renderSvg } from '../src/web/diagram/svg.ts';
 import { renderHelmValues } from './helm-values.ts';
 import { buildWebAssets } from './web-assets.ts';
-import { layoutGraph } from './diagram-layout.ts';
 
 const files = new Map<string, string>();
 const toYaml = (...documents: object[]): string =>
@@ -133,7 +133,7 @@ for (const kind of kinds) {
   const graph = buildStateMachineGraph(kind);
   const path = `visualizations/${kind.declaration.kind.toLowerCase()}`;
   // Write the kind's state diagram in each output format. The JSON file also contains the hash of the state machine.
-  const geometry = await layoutGraph(graph);
+  const geometry = layoutStateMachine(graph);
   files.set(`${path}.json`, `${JSON.stringify(geometry, undefined, 1)}\n`);
   files.set(`${path}.svg`, renderSvg(geometry, { isStandalone: true }));
   files.set(`${path}.mmd`, renderMermaid(graph));
@@ -142,7 +142,7 @@ for (const kind of kinds) {
 
 files.set(
   'examples/guestbook.svg',
-  renderSvg(await layoutGraph(buildStateMachineGraph(guestbook)), { isStandalone: true }),
+  renderSvg(layoutStateMachine(buildStateMachineGraph(guestbook)), { isStandalone: true }),
 );
 
 for (const [path, text] of await buildWebAssets()) files.set(path, text);

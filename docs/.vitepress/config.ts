@@ -109,6 +109,7 @@ export default defineConfig({
           page('Node maintenance', '/operate/node-maintenance'),
           page('Monitoring and alerts', '/operate/monitoring'),
           page('Use the web UI', '/operate/web-ui'),
+          page('Read the web UI diagrams', '/operate/web-ui-diagrams'),
           page('Pause reconciliation', '/operate/pause'),
           page('Adopt existing objects', '/operate/adopt'),
         ],

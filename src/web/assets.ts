@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Express, Request, Response } from 'express';
-import { diagramCss } from './diagram/svg.ts';
+import { diagramCss } from './diagram/style.ts';
 import { logoSvg } from './pages/logo.ts';
 import type { AssetPaths } from './pages/page.ts';
 import { sendTextResponse } from './send.ts';

@@ -8,3 +8,12 @@ export function formatDuration(ms: number): string {
   if (hours < 48) return hours < 6 && minutes % 60 > 0 ? `${hours} h ${minutes % 60} min` : `${hours} h`;
   return `${Math.floor(hours / 24)} d`;
 }
+
+/** Formats the duration of a step. It is more precise than `formatDuration`, such as `0.4 s` or `3 min 20 s`. */
+export function formatStepDuration(ms: number): string {
+  if (ms < 9_950) return `${Math.max(0, Math.round(ms / 100)) / 10} s`;
+  const seconds = Math.round(ms / 1000);
+  return seconds > 120 && seconds < 600 && seconds % 60 > 0
+    ? `${Math.floor(seconds / 60)} min ${seconds % 60} s`
+    : formatDuration(ms);
+}

@@ -1,68 +1,232 @@
 import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
+import type { WorkflowStatus } from '../machines/engine/workflow.ts';
 import type { OperatorView } from '../runtime/server/operator-view.ts';
-import type { DiagramLayout } from './diagram/geometry.ts';
-import type { DiagramOverlay, StateAnnotation } from './diagram/svg.ts';
+import { shortStateName, type DiagramLayout } from './diagram/geometry.ts';
+import { liveFrameId, type GraphEdge, type StateMachineGraph } from './diagram/graph.ts';
+import type { DiagramOverlay, EdgeAnnotation, StateAnnotation } from './diagram/svg.ts';
 import type { TransitionCoverage } from './diagrams.ts';
+import { formatStepDuration } from './duration.ts';
+import { healthLabels, type ResourceHealth } from './health.ts';
+import { listReplayFrames, listStateVisits, stateAtFrame, type ReplayFrame } from './history/replay.ts';
+import { getBlockingObject } from './root-cause.ts';
 import { summarizeResource, type ResourceSummary } from './summary.ts';
-import { healthLabels } from './health.ts';
-import type { TransitionDiagnosis } from './diagnosis.ts';
 
-/**
- * Builds the diagram overlay for one resource. The overlay marks the current and completed states, the past
- * transitions, and any blocked forward transitions.
- */
-export function buildResourceOverlay(
-  geometry: DiagramLayout,
-  summary: ResourceSummary,
-  transitions: readonly TransitionDiagnosis[],
-  history: TransitionHistory,
-): DiagramOverlay {
-  const order = geometry.nodes.filter(({ parent, type }) => parent === 'live' && type === 'state').map(({ id }) => id);
-  const currentIndex = order.indexOf(summary.state);
-  const states: Record<string, StateAnnotation> = {};
-  for (const done of currentIndex > 0 ? order.slice(0, currentIndex) : [])
-    states[done] = { health: 'done', note: 'done' };
-  states[summary.state] = { health: summary.health, note: healthLabels[summary.health], isCurrent: true };
-  for (const state of summary.workflowStates ?? []) {
-    const isIdle = geometry.nodes.some(({ id, isInitial }) => id === state && isInitial);
-    states[state] = { health: isIdle ? 'done' : 'active', note: 'current', isCurrent: true };
-  }
-  const compound = summary.state.split('.')[0];
-  if (compound !== undefined && compound !== summary.state) states[compound] = { health: summary.health, note: '' };
-  const edges: Record<string, 'taken' | 'enabled' | 'blocked'> = {};
-  const findEdgeId = (from: string, to: string): string | undefined =>
-    geometry.edges.find((edge) => edge.transitions.some((candidate) => candidate.from === from && candidate.to === to))
-      ?.id;
-  for (const { from, to } of history) {
-    const id = findEdgeId(from, to);
-    if (id !== undefined) edges[id] = 'taken';
-  }
-  for (const transition of transitions) {
-    const id = findEdgeId(transition.from, transition.to);
-    if (id !== undefined && transition.direction === 'forward')
-      edges[id] = transition.satisfied ? 'enabled' : 'blocked';
-  }
-  return { states, edges, title: `${summary.kind} ${summary.namespace}/${summary.name} is in state ${summary.state}` };
+/** The state of a resource at one point in time, either now or after a recorded transition. */
+export interface MachineMoment {
+  readonly cr: KubeObject;
+  readonly state: string;
+  readonly workflowStates: readonly string[];
+  /** The health of the work that the provisioning region waits for. */
+  readonly health: ResourceHealth;
+  /** The object that blocks the provisioning region, as `Kind/name`. */
+  readonly blocker?: string | undefined;
+  /** The types of the conditions that are False. Empty for a past moment, because conditions are not recorded. */
+  readonly unhealthySteps: readonly string[];
+  readonly workflows: readonly WorkflowStatus[];
+  /** The transitions up to this moment. */
+  readonly frames: readonly ReplayFrame[];
 }
 
-type TransitionHistory = readonly { readonly from: string; readonly to: string }[];
+/**
+ * Returns the current state of a resource, from its status alone. If the resource waits for another one, pass the
+ * health of the root cause, so that a failing dependency is not drawn as ordinary waiting.
+ */
+export function currentMoment(cr: KubeObject, summary: ResourceSummary, rootHealth?: ResourceHealth): MachineMoment {
+  const { conditions = [], workflows } = readStoredStatus(cr) ?? {};
+  const blocker = getBlockingObject(summary);
+  return {
+    cr,
+    state: summary.state,
+    workflowStates: summary.workflowStates ?? [],
+    health: summary.health === 'waiting' && isFailure(rootHealth) ? 'failed' : summary.health,
+    blocker: blocker && `${blocker.kind}/${blocker.name}`,
+    unhealthySteps: conditions.filter(({ status }) => status === 'False').map(({ type }) => type),
+    workflows: Array.isArray(workflows) ? workflows : [],
+    frames: listReplayFrames(cr),
+  };
+}
 
-/** Builds an overlay that shows the number of resources in each state. `href` returns the link target of a state. */
+/** Returns the state that the resource had after the transition `now.frames[index]`. */
+export function pastMoment(now: MachineMoment, index: number): MachineMoment {
+  const frames = now.frames.slice(0, index + 1);
+  const recorded = stateAtFrame(now.frames, index, undefined) ?? now.state;
+  const { outage } = frames.findLast(({ workflow }) => workflow === undefined) ?? {};
+  const healths: Record<string, ResourceHealth> = {
+    Ready: 'done',
+    Paused: 'paused',
+    Degraded: outage?.remainedAvailable === true ? 'waiting' : 'failed',
+  };
+  return {
+    cr: now.cr,
+    state: recorded === 'Deleting' ? 'Deleting.Requested' : recorded,
+    workflowStates: now.workflowStates.map((state) => stateAtFrame(now.frames, index, state.split('.')[0]) ?? state),
+    health: healths[recorded] ?? 'active',
+    blocker: outage && `${outage.kind}/${outage.name}`,
+    unhealthySteps: [],
+    workflows: [],
+    frames,
+  };
+}
+
+function isFailure(health: ResourceHealth | undefined): boolean {
+  return health === 'failed' || health === 'actionRequired';
+}
+
+/** Returns the edge that represents a transition, or undefined if the state machine does not have the transition. */
+export function findEdge(
+  { edges }: StateMachineGraph,
+  { from, to }: { readonly from: string; readonly to: string },
+): GraphEdge | undefined {
+  return edges.find(({ transitions }) => transitions.some((other) => other.from === from && other.to === to));
+}
+
+/** The annotations of one region. */
+interface RegionOverlay {
+  readonly states: Record<string, StateAnnotation>;
+  readonly edges: Record<string, EdgeAnnotation>;
+  readonly focus?: string | undefined;
+}
+
+/**
+ * Builds the diagram overlay for one resource. In each region, it marks the completed states, the current state and
+ * the transitions that the region waits for.
+ */
+export function buildResourceOverlay(graph: StateMachineGraph, moment: MachineMoment): DiagramOverlay {
+  const provisioning = annotateProvisioning(graph, moment);
+  const workflows = moment.workflowStates.map((state) => annotateWorkflow(graph, moment, state));
+  const byPriority = isFailure(moment.health) ? [provisioning, ...workflows] : [...workflows, provisioning];
+  const { kind, metadata } = moment.cr;
+  return {
+    states: Object.fromEntries(byPriority.flatMap(({ states }) => Object.entries(states))),
+    edges: Object.fromEntries(byPriority.flatMap(({ edges }) => Object.entries(edges))),
+    focus: byPriority.find(({ focus }) => focus !== undefined)?.focus ?? moment.state,
+    title: `${kind} ${metadata.namespace}/${metadata.name} is in state ${moment.state}`,
+  };
+}
+
+/**
+ * A provisioning state is named after the last completed step. The work, and any failure, therefore belongs to the
+ * state after the current one.
+ */
+function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): RegionOverlay {
+  const { state, health, blocker } = moment;
+  const lane = graph.nodes.find(({ id }) => id === state)?.parent;
+  const order = graph.nodes.filter(({ parent }) => lane !== undefined && parent === lane).map(({ id }) => id);
+  const chain = order.includes('Ready') ? order.slice(0, order.indexOf('Ready') + 1) : order;
+  const position = chain.includes(state) ? chain.indexOf(state) : chain.length - 1;
+  const next = chain[position + 1];
+  const completed = chain.slice(0, next === undefined ? position : position + 1);
+  const unhealthy = completed.filter((step) => moment.unhealthySteps.includes(step));
+  const states = annotateCompletedSteps(moment, completed, unhealthy, next === undefined);
+  const edges: Record<string, EdgeAnnotation> = {};
+  for (const [index, to] of chain.slice(1, position + 1).entries()) edges[`${chain[index]}>${to}`] = { mark: 'taken' };
+  const waitsFor = blocker === undefined ? '' : `: ${blocker}`;
+  if (next === undefined) {
+    states[state] = { health, note: health === 'done' ? 'current' : healthLabels[health], isCurrent: true };
+    if (state === 'Ready' && health === 'done')
+      states[liveFrameId] = { health, note: 'All steps are complete and healthy' };
+    else if (lane !== undefined) states[lane] = { health, note: `${shortStateName(state)}${waitsFor}` };
+    const recovery = findEdge(graph, { from: state, to: state === 'Paused' ? 'Pending' : 'Ready' });
+    if (recovery !== undefined) edges[recovery.id] = { mark: 'blocked', health };
+    return { states, edges, focus: unhealthy[0] ?? recovery?.id };
+  }
+  const blocked = `${state}>${next}`;
+  const work = health === 'done' ? 'active' : health;
+  const phrase = `${work === 'active' ? 'Working on' : 'Blocked at'} ${shortStateName(next)}${waitsFor}`;
+  states[state] = { ...states[state], isCurrent: true };
+  states[next] = { health: work, note: healthLabels[work] };
+  states[lane ?? liveFrameId] = { health: work, note: phrase };
+  edges[blocked] = { mark: 'blocked', health: work };
+  return { states, edges, focus: blocked };
+}
+
+/** Marks completed steps with their duration. If `isCause` is true, the first unhealthy step explains the health. */
+function annotateCompletedSteps(
+  { cr, frames, health }: MachineMoment,
+  completed: readonly string[],
+  unhealthy: readonly string[],
+  isCause: boolean,
+): Record<string, StateAnnotation> {
+  const visits = listStateVisits(cr, frames);
+  const annotate = (step: string, index: number): StateAnnotation => {
+    if (unhealthy.includes(step) && health === 'active')
+      return step === unhealthy[0] ? { health, note: 'updating' } : { note: 'not ready yet' };
+    if (unhealthy.includes(step))
+      return { health: isCause && step === unhealthy[0] && isFailure(health) ? health : 'waiting', note: 'unhealthy' };
+    const visit = visits.findLast(({ state, next }) => state === completed[index - 1] && next === step);
+    return { health: 'done', note: describeDone(visit) };
+  };
+  return Object.fromEntries(completed.map((step, index) => [step, annotate(step, index)]));
+}
+
+function describeDone(visit: { readonly start: number; readonly end: number | undefined } | undefined): string {
+  const ms = visit?.end === undefined ? 0 : visit.end - visit.start;
+  return ms < 100 ? 'done' : `took ${formatStepDuration(ms)}`;
+}
+
+function annotateWorkflow(graph: StateMachineGraph, moment: MachineMoment, state: string): RegionOverlay {
+  const { parent: workflow = '', category = 'idle' } = graph.nodes.find(({ id }) => id === state) ?? {};
+  if (category === 'idle') return { states: { [state]: { note: 'current', isCurrent: true } }, edges: {} };
+  const history = moment.frames.filter((frame) => frame.workflow === workflow);
+  const initial = graph.nodes.find(({ parent, isInitial }) => parent === workflow && isInitial)?.id;
+  const run = history.slice(history.findLastIndex(({ to }) => to === initial) + 1);
+  const visits = listStateVisits(moment.cr, run);
+  const states: Record<string, StateAnnotation> = {};
+  const edges: Record<string, EdgeAnnotation> = {};
+  for (const { from, to } of run) {
+    edges[`${from}>${to}`] = { mark: 'taken' };
+    if (from !== initial)
+      states[from] = { health: 'done', note: describeDone(visits.findLast((visit) => visit.state === from)) };
+  }
+  const health = workflowHealth(category, moment.health);
+  // The region does not wait for a transition to a fault state.
+  const isPlanned = (id: string): boolean => graph.nodes.find((node) => node.id === id)?.category !== 'fault';
+  const awaited = graph.edges.filter(
+    ({ from, to, direction }) => from === state && direction === 'forward' && isPlanned(to),
+  );
+  for (const { id } of awaited) edges[id] = { mark: 'blocked', health };
+  const status = moment.workflows.find(({ name }) => name === workflow);
+  states[state] = { health, note: healthLabels[health], isCurrent: true };
+  states[workflow] = { health, note: status === undefined ? shortStateName(state) : describeProgress(status) };
+  return { states, edges, focus: awaited.length === 1 ? awaited[0]?.id : state };
+}
+
+function workflowHealth(category: 'planned' | 'fault', resourceHealth: ResourceHealth): ResourceHealth {
+  if (category === 'fault') return 'failed';
+  if (resourceHealth === 'paused') return 'paused';
+  return isFailure(resourceHealth) ? 'waiting' : 'active';
+}
+
+function describeProgress({ category, step, total, message }: WorkflowStatus): string {
+  return category === 'fault' ? message : `Step ${step} of ${total}: ${message}`;
+}
+
+const healthBySeverity: readonly ResourceHealth[] = [
+  'actionRequired',
+  'failed',
+  'waiting',
+  'unknown',
+  'paused',
+  'active',
+  'done',
+];
+
+/** Builds an overlay that shows the number of resources in each state, in the color of their worst health. */
 export function buildStateCountOverlay(
-  counts: Readonly<Record<string, number>>,
-  href?: (state: string) => string,
+  graph: StateMachineGraph,
+  summaries: readonly ResourceSummary[],
 ): DiagramOverlay {
-  const states = Object.entries(counts).map(([state, count]) => [
-    state,
-    {
-      ...(count > 0 ? { health: state === 'Ready' ? ('done' as const) : ('active' as const) } : {}),
-      note: count === 0 ? '' : String(count),
-      ...(href === undefined ? {} : { href: href(state) }),
-    },
-  ]);
-  return { states: Object.fromEntries(states) as NonNullable<DiagramOverlay['states']> };
+  const states = graph.nodes.flatMap(({ id, category }): [string, StateAnnotation][] => {
+    const members = summaries.filter(({ state, workflowStates }) => state === id || workflowStates?.includes(id));
+    const worst = healthBySeverity.find((health) => members.some((member) => member.health === health));
+    if (worst === undefined) return [];
+    const note = `${members.length} ${members.length === 1 ? 'resource' : 'resources'}`;
+    if (category === 'idle') return [[id, { note }]];
+    return [[id, { note, health: category === undefined ? worst : workflowHealth(category, worst) }]];
+  });
+  return { states: Object.fromEntries(states) };
 }
 
 /**
@@ -79,10 +243,12 @@ export function buildCoverageOverlay(
   const isProvisioning = (state: string): boolean => !state.includes('.') || state.startsWith('Deleting.');
   const marks = edges
     .filter(({ to }) => isProvisioning(to))
-    .map(
-      ({ id, transitions }) =>
-        [id, transitions.every(({ from, to }) => covered.has(`${from}>${to}`)) ? 'taken' : 'blocked'] as const,
-    );
+    .map(({ id, transitions }): [string, EdgeAnnotation] => [
+      id,
+      transitions.every(({ from, to }) => covered.has(`${from}>${to}`))
+        ? { mark: 'taken' }
+        : { mark: 'blocked', health: 'waiting' },
+    ]);
   return { edges: Object.fromEntries(marks) };
 }
 
@@ -100,11 +266,4 @@ export function countResourcesByState(
     for (const state of [provisioning, ...workflowStates]) counts[state] = (counts[state] ?? 0) + 1;
   }
   return counts;
-}
-
-/** Returns the transitions recorded in the resource's status, oldest first. */
-export function getTransitionHistory(
-  cr: KubeObject,
-): NonNullable<ReturnType<typeof readStoredStatus>>['machine']['history'] {
-  return readStoredStatus(cr)?.machine.history ?? [];
 }

@@ -336,7 +336,7 @@ describe('the web UI', () => {
     '/activity',
     '/help',
     keystone,
-    `${keystone}?seq=1`,
+    `${keystone}?at=2100-01-01T00:00:00Z`,
     ...['summary', 'timeline', 'resources', 'events', 'yaml', 'whatif'].map((tab) => `${keystone}/${tab}`),
   ])('renders %s without inline scripts or styles', async (path) => {
     await startReadyKeystone();
@@ -430,7 +430,7 @@ describe('the web UI', () => {
     const now = (await requestPath(keystone)).text;
     expect(now).toContain(`href="/api/v1${keystone}/graph.mmd" download="Keystone-keystone.mmd"`);
     expect(now.indexOf(' download=')).toBeLessThan(now.indexOf('class="diagram"'));
-    expect((await requestPath(`${keystone}?seq=1`)).text).not.toContain(' download=');
+    expect((await requestPath(`${keystone}?at=2100-01-01T00:00:00Z`)).text).not.toContain(' download=');
   });
 
   it('shows the latest activity on the overview, and filters all activity on its own page', async () => {

@@ -76,18 +76,13 @@ it('shows the failing guard with its input, value and object, and updates when t
   await harness.apply('Keystone');
   await waitUntil('Keystone waits for its database', () => getMachineState(harness.cr('Keystone')) === 'SecretsReady');
   await page.goto(harness.url + keystone);
-  const failedClause = page.locator('.card .guards .no').first();
+  const failedClause = page.locator('#details .guards .unsatisfied').first();
   await waitUntil('the page names the missing MariaDB', async () =>
     ((await failedClause.textContent()) ?? '').includes('MariaDB/mariadb'),
   );
-  expect(await failedClause.locator('code').allTextContents()).toEqual([
-    'db-create Job succeeded',
-    'DBCreated.progress',
-    'blocked',
-    'done',
-  ]);
-  const link = page.locator('.card a', { hasText: 'MariaDB/mariadb' });
-  expect(await link.getAttribute('href')).toBe('/resources/MariaDB/openstack/mariadb');
+  expect(await failedClause.locator('code').allTextContents()).toEqual(['DBCreated.progress', 'blocked', 'done']);
+  expect(await failedClause.locator('a').innerText()).toBe('db-create Job succeeded');
+  expect(await page.locator('#blocker').innerText()).toBe('MariaDB/mariadb');
   expect(await page.locator('#message').innerText()).toBe(await harness.message(keystone));
   expect(await page.locator('[data-edge="SecretsReady>DBCreated"]').getAttribute('class')).toContain('blocked');
   await harness.apply('MariaDB');

@@ -24,7 +24,7 @@ const paths = [
   '/statemachines/Keystone',
   '/resources',
   keystone,
-  `${keystone}?seq=2`,
+  `${keystone}?at=2100-01-01T00:00:00Z`,
   `${keystone}/whatif?spec=replicas:%202`,
   ...['summary', 'timeline', 'resources', 'events', 'yaml'].map((tab) => `${keystone}/${tab}`),
   '/activity',
@@ -123,19 +123,12 @@ it('shows the same count in the diagram, the linked list and the API', async () 
   await context.close();
 });
 
-it('replays each historical state and ends at the current state', async () => {
+it('marks a recorded transition that the current state machine does not have', async () => {
   const { page, context } = await openMonitoredPage(browser);
-  const { items } = await harness.json<{ items: { to: string }[] }>('/resources/Keystone/openstack/keystone/history');
-  for (const [seq, { to }] of items.entries()) {
-    await page.goto(`${harness.url}${keystone}?seq=${seq}`);
-    expect(await page.locator('.diagram .here').getAttribute('data-state')).toBe(to);
-  }
-  expect(items.at(-1)?.to).toBe(getMachineState(harness.cr('Keystone')));
-  const unknownTransitions = page.locator('.history li:has(em.no) strong');
-  expect(await unknownTransitions.allTextContents()).toEqual([]);
+  const unknownTransitions = page.locator('#transitions td:has(em) a');
   // Adds a transition that only an older operator version has. The current state machine does not define it.
   const admin = harness.world.client({ manager: 'kubectl' });
-  const cr = await harness.apply('Memcached', 'old');
+  await harness.apply('Memcached', 'old');
   await waitUntil('Memcached is Ready', () => getMachineState(harness.cr('Memcached', 'old')) === 'Ready');
   const { machine } = harness.cr('Memcached', 'old')!['status'] as { machine: { history: object[] } };
   const history = [
@@ -149,9 +142,8 @@ it('replays each historical state and ends at the current state', async () => {
     { status: { machine: { history } } },
     { subresource: 'status' },
   );
-  await page.goto(`${harness.url}/resources/Memcached/openstack/old`);
-  expect(await unknownTransitions.allTextContents()).toEqual(['Elsewhere']);
-  expect(cr.metadata.name).toBe('old');
+  await page.goto(`${harness.url}/resources/Memcached/openstack/old/timeline`);
+  expect(await unknownTransitions.allTextContents()).toEqual(['Pending → Elsewhere']);
   await context.close();
 });
 
@@ -174,7 +166,11 @@ it('writes nothing for a what-if preview', async () => {
 
 it('shows the same content after a reload of the URL', async () => {
   const { page, context } = await openMonitoredPage(browser);
-  for (const path of ['/resources?kind=Keystone&health=done', `${keystone}?seq=1`, '/statemachines/MariaDB']) {
+  for (const path of [
+    '/resources?kind=Keystone&health=done',
+    `${keystone}?at=2100-01-01T00:00:00Z`,
+    '/statemachines/MariaDB',
+  ]) {
     await page.goto(harness.url + path);
     const mainText = (): Promise<string> => page.locator('main').innerText();
     const maskTimes = (text: string): string => text.replaceAll(/\d+ (s|min)|\d\d:\d\d/g, 'then');
@@ -198,22 +194,17 @@ it('supports navigation with only the keyboard', async () => {
   await page.waitForURL(/help/);
   await page.goto(`${harness.url}/statemachines/Keystone`);
   await page.locator('a[data-state="Pending"]').focus();
-  await page.keyboard.press('ArrowDown');
+  await page.keyboard.press('ArrowRight');
   expect(await page.evaluate(() => document.activeElement?.getAttribute('data-state'))).toBe('SecretsReady');
   const outline = await page.evaluate(() => getComputedStyle(document.activeElement!).outlineWidth);
   expect(outline).toBe('3px');
-  await page.keyboard.press('ArrowDown');
+  await page.keyboard.press('ArrowRight');
   await page.keyboard.press('Enter');
   await page.waitForURL(/state=DBCreated/);
   await page.goto(harness.url + keystone);
-  await page.locator('.diagram .here').focus();
   expect(await page.locator('#live').getAttribute('aria-live')).toBe('polite');
   const focused = () => page.evaluate(() => document.activeElement?.getAttribute('download'));
-  await page.keyboard.press('Tab');
-  expect(await page.evaluate(() => document.activeElement?.getAttribute('href'))).toContain('?seq=');
-  await page.locator('#transitions summary').focus();
-  await page.keyboard.press('Enter');
-  expect(await page.locator('#transitions').getAttribute('open')).toBe('');
+  await page.locator('#export summary').press('Enter');
   await page.locator('a[download$=".svg"]').focus();
   await page.keyboard.press('Tab');
   expect(await focused()).toBe('Keystone-keystone.mmd');

@@ -1,6 +1,6 @@
 import { renderMermaid } from '../../web/diagram/mermaid.ts';
 import { renderSvg } from '../../web/diagram/svg.ts';
-import { getTransitionHistory, buildResourceOverlay } from '../../web/overlay.ts';
+import { buildResourceOverlay, currentMoment } from '../../web/overlay.ts';
 import { CommandError, ExitCode, outputOption, toJson, type CommandDefinition } from '../command.ts';
 import { loadResource, resourceArgument } from '../resources.ts';
 
@@ -18,7 +18,7 @@ export const graphCommand: CommandDefinition<{ output: 'mermaid' | 'svg' | 'json
     const geometry = context.cli.diagrams.get(summary.kind);
     if (geometry === undefined)
       throw new CommandError(`This version of kubectl openstack cannot draw a diagram for ${summary.kind} resources.`);
-    const overlay = { ...buildResourceOverlay(geometry, summary, [], getTransitionHistory(cr)), isStandalone: true };
+    const overlay = { ...buildResourceOverlay(geometry, currentMoment(cr, summary)), isStandalone: true };
     const renderers = {
       mermaid: () => renderMermaid(geometry, [summary.state]),
       svg: () => renderSvg(geometry, overlay),

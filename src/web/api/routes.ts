@@ -21,12 +21,13 @@ import {
   countResourcesByState,
   buildStateCountOverlay,
   buildCoverageOverlay,
-  getTransitionHistory,
+  currentMoment,
   buildResourceOverlay,
 } from '../overlay.ts';
+import { getTransitionHistory } from '../history/replay.ts';
 import { sendTextResponse } from '../send.ts';
 import { InvalidPreviewError, previewChange, ChangePreview, PreviewRequest } from '../preview.ts';
-import { ResourceDiagnosis, diagnoseTransitions, diagnoseResource } from '../diagnosis.ts';
+import { ResourceDiagnosis, diagnoseResource } from '../diagnosis.ts';
 import { buildOpenApiDocument } from './openapi.ts';
 import { HttpProblemError, sendProblemDetails } from './problem.ts';
 import type { ApiRequest, ApiRoute } from './route.ts';
@@ -96,16 +97,12 @@ export const apiRoutes: readonly ApiRoute[] = [
     query: OverlayQuery,
     responseSchema: diagramMediaTypes,
     handle: ({ context, authorizer, params, query, response }) => {
-      const { kind, geometry } = requireStateMachine(context, params['kind'] ?? '');
+      const { geometry } = requireStateMachine(context, params['kind'] ?? '');
       const { overlay: overlayName } = query as z.infer<typeof OverlayQuery>;
       const testCoverage = context.coverage.get(geometry.id);
       const covered = testCoverage === undefined ? {} : buildCoverageOverlay(geometry, testCoverage);
       const counts = () =>
-        buildStateCountOverlay(
-          countResourcesByState(context.view, kind, geometry, (cr) =>
-            authorizer.canView(cr.kind, cr.metadata.namespace ?? ''),
-          ),
-        );
+        buildStateCountOverlay(geometry, listVisibleSummaries(context, authorizer, { kind: geometry.id }));
       sendDiagram(
         response,
         params['format'],
@@ -200,12 +197,8 @@ export const apiRoutes: readonly ApiRoute[] = [
     diagramMediaTypes,
     async ({ kind, cr, summary, geometry }, apiRequest) => {
       const evaluation = await apiRequest.context.view.evaluate(kind, cr, abortSignalForRequest(apiRequest.request));
-      const overlay = buildResourceOverlay(
-        geometry,
-        summary,
-        diagnoseTransitions(kind, evaluation),
-        getTransitionHistory(cr),
-      );
+      const { cause } = diagnoseResource(apiRequest.context.view, apiRequest.authorizer, kind, cr, evaluation);
+      const overlay = buildResourceOverlay(geometry, currentMoment(cr, summary, cause?.health));
       sendDiagram(apiRequest.response, apiRequest.params['format'], geometry, overlay, [
         summary.state,
         ...(summary.workflowStates ?? []),

@@ -1,6 +1,7 @@
 import type { ResourceSummary } from '../summary.ts';
 import { formatDuration } from '../duration.ts';
 import { renderResourceRow } from '../pages/components.ts';
+import { setUpDiagrams } from './diagram.ts';
 import { morphElement, getSelectedBlocks } from './morph.ts';
 import { setUpShell } from './shell.ts';
 import { applyTableSettings, setUpTables } from './tables.ts';
@@ -15,6 +16,7 @@ subscribeToChanges();
 startTimeUpdates();
 setUpShell();
 setUpTables();
+setUpDiagrams(refreshNow);
 setUpKeyboardShortcuts();
 setUpPngDownload();
 
@@ -115,6 +117,12 @@ function scheduleRefresh(withinMs: number): void {
   );
 }
 
+/** Refreshes the page without the rate limit. Use it when the user has changed the URL. */
+function refreshNow(): void {
+  earliestRefreshAt = 0;
+  scheduleRefresh(0);
+}
+
 async function refreshPage(): Promise<void> {
   const response = await fetch(location.href, { headers: { Accept: 'text/html' } });
   // The server redirects to the sign-in page when the session has expired.
@@ -175,32 +183,7 @@ function setUpKeyboardShortcuts(): void {
       if (search?.checkVisibility() === true) search.focus();
       else location.href = '/resources';
     } else if (event.key === '?') location.href = '/help';
-    else if (event.key.startsWith('Arrow') && focused?.closest('.diagram') !== null) moveDiagramFocus(event);
   });
-}
-
-/** Moves the focus to the nearest state in the direction of the arrow key. */
-function moveDiagramFocus(event: KeyboardEvent): void {
-  const current = document.activeElement?.closest('[data-state]');
-  const states = [...document.querySelectorAll<SVGElement>('.diagram [data-state]')];
-  if (current === null || current === undefined) {
-    states[0]?.focus();
-    return;
-  }
-  event.preventDefault();
-  const centerOf = (element: Element): [number, number] => {
-    const { left, top, width, height } = element.getBoundingClientRect();
-    return [left + width / 2, top + height / 2];
-  };
-  const [x, y] = centerOf(current);
-  const isHorizontal = event.key === 'ArrowLeft' || event.key === 'ArrowRight';
-  const sign = event.key === 'ArrowRight' || event.key === 'ArrowDown' ? 1 : -1;
-  const distances = states.flatMap((state) => {
-    const [otherX, otherY] = centerOf(state);
-    const [along, across] = isHorizontal ? [otherX - x, otherY - y] : [otherY - y, otherX - x];
-    return along * sign > 4 ? [{ state, distance: Math.abs(along) + 2 * Math.abs(across) }] : [];
-  });
-  distances.sort((a, b) => a.distance - b.distance)[0]?.state.focus();
 }
 
 /**

@@ -1,22 +1,28 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { listTransitions } from '../../../test/model/graph.ts';
 import { descendantStates, transitionsOf } from '../../machines/engine/machine/machine.ts';
 import { getCompiledMachine } from '../../machines/engine/machine/next-state.ts';
+import type { Workflow } from '../../machines/engine/workflow.ts';
 import { kinds } from '../../machines/index.ts';
 import { findDiagramDirectory, loadTransitionCoverage, loadDiagrams } from '../diagrams.ts';
 import {
   type BoundingBox,
   type DiagramLayout,
+  type Point,
   type PositionedNode,
+  shortStateName,
   fontSizesPx,
   estimateTextWidth,
 } from './geometry.ts';
 import { buildStateMachineGraph } from './graph.ts';
+import { layoutStateMachine } from './layout.ts';
 import { renderMermaid } from './mermaid.ts';
 import { renderSvg } from './svg.ts';
+import { selectVisibleNodes } from './visible-nodes.ts';
 
 const folder = findDiagramDirectory();
 const diagrams = loadDiagrams(kinds, folder);
@@ -72,47 +78,13 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
       );
     });
 
-    it('keeps every node inside the canvas and inside its parent frame', () => {
-      const canvas = { x: 0, y: 0, width: geometry.width, height: geometry.height };
-      for (const node of geometry.nodes) {
-        expect(isInside(node, canvas), node.id).toBe(true);
-        const frame = geometry.nodes.find(({ id }) => id === node.parent);
-        if (frame !== undefined) expect(isInside(node, frame), node.id).toBe(true);
-      }
-    });
+    it('has a readable layout', () => expect(findLayoutProblems(geometry)).toEqual([]));
 
-    it('has no overlapping states or labels', () => {
-      const texts = [
-        ...states,
-        ...geometry.edges.flatMap(({ id, labelBox }) => (labelBox === undefined ? [] : [{ id, ...labelBox }])),
-      ];
-      for (const [index, box] of texts.entries()) {
-        for (const other of texts.slice(index + 1))
-          expect(overlaps(box, other), `${box.id} and ${other.id}`).toBe(false);
-      }
-    });
-
-    it('connects both ends of each edge to a node', () => {
-      for (const { id, points, from } of geometry.edges) {
-        expect(points.length, id).toBeGreaterThan(1);
-        expect(
-          touches(
-            points[0]!,
-            geometry.nodes.find((node) => node.id === from)!,
-          ),
-          id,
-        ).toBe(true);
-        // Check that the edge ends at a node. A node is a state, or a frame around several states.
-        const targets = geometry.nodes.filter((node) => touches(points.at(-1)!, node));
-        expect(targets.length, id).toBeGreaterThan(0);
-      }
-    });
-
-    it('has state boxes that are wide enough for their names', () => {
-      for (const node of states) {
-        expect(estimateTextWidth(node.id.split('.').at(-1) ?? '', fontSizesPx.title)).toBeLessThanOrEqual(
-          node.width - 16,
-        );
+    it('has a readable layout of the visible states in every state', () => {
+      for (const { id } of states) {
+        const layout = layoutStateMachine(graph, selectVisibleNodes(graph, [id], id, []));
+        expect(layout.nodes.map((node) => node.id)).toContain(id);
+        expect(findLayoutProblems(layout), id).toEqual([]);
       }
     });
 
@@ -125,10 +97,14 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
     });
 
     it('escapes all overlay text', () => {
-      const svg = renderSvg(geometry, {
-        title: '<img src=x>',
-        states: { Ready: { health: 'failed', note: '"><script>', href: '" onclick="x' } },
-      });
+      const svg = renderSvg(
+        geometry,
+        {
+          title: '<img src=x>',
+          states: { Ready: { health: 'failed', note: '"><script>' } },
+        },
+        { href: () => '" onclick="x' },
+      );
       expect(svg).not.toMatch(/<img|<script|" onclick/);
     });
 
@@ -145,6 +121,91 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
     });
   },
 );
+
+it('lays out any workflow readably', () => {
+  const [kind] = kinds;
+  const word = fc.stringMatching(/^[a-z]{2,14}$/);
+  const state = fc.record({
+    name: fc.stringMatching(/^[A-Z][a-z]{2,24}$/),
+    skips: fc.uniqueArray(fc.constantFrom(1, 1, 1, 2, 3, 7, 12), { maxLength: 3 }),
+    guard: fc.array(word, { minLength: 1, maxLength: 5 }),
+  });
+  fc.assert(
+    fc.property(fc.uniqueArray(state, { minLength: 2, maxLength: 20, selector: ({ name }) => name }), (declared) => {
+      const entries = declared.map(({ name, skips, guard }, index) => {
+        const targets = skips.flatMap((skip) => declared[index + skip]?.name ?? []);
+        return [
+          name,
+          { description: '', transitions: targets.map((target) => ({ target, guard: guard.join(' ') })) },
+        ] as const;
+      });
+      const guards = Object.fromEntries(declared.map(({ guard }) => [guard.join(' '), () => true]));
+      const workflow: Workflow<unknown> = {
+        name: 'Random',
+        description: '',
+        activity: 'Progressing',
+        guards,
+        states: Object.fromEntries(entries),
+      };
+      const graph = buildStateMachineGraph({ ...kind!, plan: { ...kind!.plan, workflows: [workflow] } });
+      expect(findLayoutProblems(layoutStateMachine(graph))).toEqual([]);
+    }),
+    { numRuns: 50, seed: 1 },
+  );
+});
+
+it('shows only the current branch of an active workflow, above the provisioning lane', () => {
+  const current = ['Ready', 'Upgrade.UpgradingGlance', 'HARollout.Idle'];
+  const visibleIds = (expanded: string[]) =>
+    selectVisibleNodes(diagrams.get('OpenStackControlPlane')!, current, 'Ready', expanded).nodes.map(({ id }) => id);
+  expect(visibleIds([]).filter((id) => ['Upgrade', 'live', 'HARollout', 'Deleting'].includes(id))).toEqual([
+    'Upgrade',
+    'live',
+  ]);
+  expect(visibleIds([])).toEqual(expect.arrayContaining(['Upgrade.Idle', 'Upgrade.UpgradingNova']));
+  expect(visibleIds([])).not.toContain('Upgrade.RollingBackNova');
+  expect(visibleIds(['Upgrade'])).toContain('Upgrade.RollingBackNova');
+});
+
+function findLayoutProblems({ nodes, edges, width, height }: DiagramLayout): string[] {
+  const states = nodes.filter(({ type }) => type === 'state');
+  const boxes = [
+    ...states,
+    ...edges.flatMap(({ id, labelBox }) => (labelBox === undefined ? [] : { id, ...labelBox })),
+  ];
+  const frameOf = (parent?: string) => nodes.find(({ id }) => id === parent) ?? { x: 0, y: 0, width, height };
+  const touchesStateOrFrame = (point: Point | undefined, id: string): boolean =>
+    nodes.some(
+      (node) => [id, id.split('.')[0], 'live'].includes(node.id) && point !== undefined && touches(point, node),
+    );
+  const segmentsOf = (points: readonly Point[]): BoundingBox[] =>
+    points.slice(1).map(({ x, y }, index) => {
+      const before = points[index]!;
+      return {
+        x: Math.min(x, before.x),
+        y: Math.min(y, before.y),
+        width: Math.abs(x - before.x),
+        height: Math.abs(y - before.y),
+      };
+    });
+  return [
+    ...nodes.filter((node) => !isInside(node, frameOf(node.parent))).map(({ id }) => `${id} is outside its frame`),
+    ...boxes.flatMap((box, index) =>
+      boxes.slice(index + 1).flatMap((other) => (overlaps(box, other) ? `${box.id} overlaps ${other.id}` : [])),
+    ),
+    ...states
+      .filter((node) => estimateTextWidth(shortStateName(node.id), fontSizesPx.title, 'bold') > node.width - 16)
+      .map(({ id }) => `${id} is too narrow`),
+    ...edges
+      .filter(
+        ({ points, from, to }) => !touchesStateOrFrame(points[0], from) || !touchesStateOrFrame(points.at(-1), to),
+      )
+      .map(({ id }) => `${id} is not connected`),
+    ...edges
+      .filter(({ points }) => segmentsOf(points).some((segment) => states.some((node) => overlaps(segment, node))))
+      .map(({ id }) => `${id} crosses a state`),
+  ];
+}
 
 function isInside(inner: BoundingBox, outer: BoundingBox): boolean {
   return (

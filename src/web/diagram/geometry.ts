@@ -1,8 +1,8 @@
 import type { StateMachineGraph, GraphEdge, GraphNode } from './graph.ts';
 
 /**
- * A state machine graph with coordinates, in pixels from the top left corner. `npm run generate` computes it and
- * `renderSvg` draws it.
+ * A state machine graph with coordinates, in pixels from the top left corner. `layoutStateMachine` computes it
+ * and `renderSvg` draws it.
  */
 export interface DiagramLayout extends Omit<StateMachineGraph, 'nodes' | 'edges'> {
   readonly width: number;
@@ -23,7 +23,11 @@ export interface PositionedNode extends GraphNode, BoundingBox {}
 export interface PositionedEdge extends GraphEdge {
   /** The points of the edge's polyline, from source to arrowhead. */
   readonly points: readonly Point[];
-  readonly labelBox?: BoundingBox;
+  readonly labelBox?: LabelBox;
+}
+
+export interface LabelBox extends BoundingBox {
+  readonly lines: readonly string[];
 }
 
 export interface Point {
@@ -31,11 +35,39 @@ export interface Point {
   readonly y: number;
 }
 
-/** The maximum character width in the supported monospace fonts, as a fraction of the font size. */
-export const monospaceCharWidthEm = 0.602;
-export const fontSizesPx = { title: 14, note: 12, label: 12 } as const;
+/** The width of every diagram in pixels. It matches the content area of a window that is 1440 pixels wide. */
+export const canvasWidth = 1150;
 
-/** Returns an upper bound on the width of monospace text. The font size and the result are in pixels. */
-export function estimateTextWidth(text: string, size: number): number {
-  return Math.ceil([...text].length * size * monospaceCharWidthEm);
+export const fontSizesPx = { title: 12.5, note: 11.5, label: 11 } as const;
+export const labelLineHeight = 13;
+
+/** Returns the name of a state without its parent, such as `Stopped` for `Deleting.Stopped`. */
+export function shortStateName(id: string): string {
+  return id.slice(id.lastIndexOf('.') + 1);
+}
+
+/** The advance widths of DejaVu Sans, the widest common system font, as a fraction of the font size. */
+const characterWidths: readonly (readonly [RegExp, number])[] = [
+  [/[ijlI.,:;' /]/, 0.32],
+  [/[frt()-]/, 0.41],
+  [/[mwMW…]/, 0.95],
+  [/[A-Z]/, 0.72],
+  [/[cszkvxy]/, 0.56],
+];
+
+/** Estimates the width of a text without a browser. The font size and the result are in pixels. */
+export function estimateTextWidth(text: string, size: number, weight: 'normal' | 'bold' = 'normal'): number {
+  const ems = [...text].reduce(
+    (sum, character) => sum + (characterWidths.find(([pattern]) => pattern.test(character))?.[1] ?? 0.635),
+    0,
+  );
+  return Math.ceil(ems * size * (weight === 'bold' ? 1.14 : 1));
+}
+
+/** Shortens a text with an ellipsis, so that it fits into `width` pixels. */
+export function truncateText(text: string, size: number, width: number): string {
+  let used = 0;
+  const characters = Array.from(text.slice(0, width));
+  const end = characters.findIndex((character) => (used += estimateTextWidth(character, 100) * (size / 100)) > width);
+  return end < 0 ? text : `${characters.slice(0, Math.max(0, end - 2)).join('')}…`;
 }

@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import { getCompiledMachine } from '../../machines/engine/machine/next-state.ts';
+import { getCompiledMachine, getGuards } from '../../machines/engine/machine/next-state.ts';
 import { descendantStates, effectsOf, statePath, transitionsOf } from '../../machines/engine/machine/machine.ts';
+import { stateCategory, type WorkflowStateCategory } from '../../machines/engine/workflow.ts';
 
 /**
- * The states and transitions of a state machine, prepared for drawing. Transitions with the same target and guard are
- * bundled into one edge.
+ * The states and transitions of a state machine, prepared for drawing. A transition that many states share, such as
+ * deletion, is one edge.
  */
 export interface StateMachineGraph {
   /** The resource kind that the state machine belongs to, such as `Keystone`. */
@@ -26,6 +27,8 @@ export interface GraphNode {
   readonly parent?: string;
   readonly type: 'state' | 'compound' | 'frame';
   readonly isInitial: boolean;
+  /** The category of a workflow state. Omitted for all other nodes. */
+  readonly category?: WorkflowStateCategory;
   readonly description: string;
   /** The side effects that the state performs, each as a verb and its target, such as `apply api`. */
   readonly effects: readonly string[];
@@ -37,10 +40,7 @@ export interface GraphEdge {
   readonly to: string;
   /** The name of the guard. Empty for an unconditional transition. */
   readonly label: string;
-  /**
-   * The text that is drawn on the edge. It equals `label`, but drops the first word if that word names the source or
-   * target state.
-   */
+  /** The text that is drawn on the edge. Empty for an edge that returns to an incomplete step. */
   readonly text: string;
   /**
    * The edge's direction in the ordered sequence of states. `forward` leads to a later state and `backward` to an
@@ -53,7 +53,8 @@ export interface GraphEdge {
 
 type StateNode = ReturnType<typeof descendantStates>[number];
 
-const liveFrameId = 'live';
+/** The ID of the frame around the states of a resource that is neither paused nor being deleted. */
+export const liveFrameId = 'live';
 /**
  * The label of the edge that resets a workflow (an operation that runs alongside provisioning). Every workflow state
  * can return to the initial state. One edge represents all of these transitions.
@@ -71,12 +72,12 @@ export function buildStateMachineGraph(kind: KindDefinition): StateMachineGraph 
       id: liveFrameId,
       type: 'frame',
       isInitial: false,
-      description: 'States of a resource that is neither paused nor being deleted.',
+      description: 'Creates and updates the objects of a resource that is neither paused nor being deleted.',
       effects: [],
     },
-    ...states.map(toGraphNode),
+    ...states.map((state) => toGraphNode(kind, state)),
   ];
-  const edges = bundleTransitions(states, live);
+  const edges = bundleTransitions(kind, states, live);
   const { version } = kind.plan;
   const text = JSON.stringify({ version, nodes, edges });
   const hash = createHash('sha256').update(text).digest('hex').slice(0, 12);
@@ -87,35 +88,50 @@ function pathOf({ path }: StateNode): string {
   return statePath(path);
 }
 
-function toGraphNode(state: StateNode): GraphNode {
+function toGraphNode({ plan }: KindDefinition, state: StateNode): GraphNode {
   const parent = state.tags.includes(liveFrameId) ? liveFrameId : statePath(state.path.slice(0, -1));
+  const workflow = plan.workflows?.find(({ name }) => name === parent);
   return {
     id: pathOf(state),
     ...(parent === '' ? {} : { parent }),
     type: state.type === 'compound' ? 'compound' : 'state',
     isInitial: state.parent?.config.initial === state.key,
+    ...(workflow && { category: stateCategory(workflow, state.key) }),
     description: state.description ?? '',
     effects: effectsOf(state).map(({ verb, resource }) => (resource === undefined ? verb : `${verb} ${resource}`)),
   };
 }
 
 /**
- * Merges transitions with the same target and guard into one edge. The diagram draws a frame around the states in
- * `live`. If all of these states have the transition, the edge starts at the frame. Any other edge starts at the source
- * state nearest to the target.
+ * Merges the transitions that many states share into one edge: pausing, deletion, the return to an incomplete step and
+ * the reset of a workflow. The diagram draws a frame around the states in `live`. If all of these states have the
+ * transition, the edge starts at the frame. Any other merged edge starts at the source state nearest to the target.
  */
-function bundleTransitions(states: readonly StateNode[], live: readonly string[]): GraphEdge[] {
+function bundleTransitions(kind: KindDefinition, states: readonly StateNode[], live: readonly string[]): GraphEdge[] {
   const order = states.map(pathOf);
-  const bundles = new Map<string, { to: string; label: string; from: string[] }>();
-  for (const { from, to, guard = '', workflow } of states.flatMap(transitionsOf)) {
-    const label = workflow !== undefined && order.indexOf(to) < order.indexOf(from) ? workflowReturnLabel : guard;
-    const bundle = bundles.get(`${to} ${label}`) ?? { to, label, from: [] };
-    bundle.from.push(from);
-    bundles.set(`${to} ${label}`, bundle);
-  }
   const groupOf = (state: string): string =>
     live.includes(state) ? liveFrameId : state.split('.').slice(0, -1).join('.');
-  return [...bundles.values()].flatMap(({ to, label, from }) => {
+  // A resource that resumes or loses its status can jump between the steps and the states that follow them.
+  const isOperating = (state: string): boolean => live.indexOf(state) >= live.indexOf('Ready');
+  const isShortcut = (from: string, to: string, guard: string): boolean =>
+    guard !== '' &&
+    getGuards(kind).get(guard)?.step === undefined &&
+    [from, to].every((state) => live.includes(state)) &&
+    isOperating(from) !== isOperating(to);
+  const bundles = new Map<string, { to: string; label: string; text: string; from: string[] }>();
+  for (const { from, to, guard = '', workflow } of states.flatMap(transitionsOf)) {
+    const isBackward = order.indexOf(to) < order.indexOf(from);
+    const isReset = isBackward && workflow !== undefined;
+    const isStepRepeated = isBackward && getGuards(kind).get(guard)?.step !== undefined;
+    const label = isReset ? workflowReturnLabel : guard;
+    const text = isReset ? 'finished' : isStepRepeated ? '' : guard || 'all steps done';
+    const isShared = isReset || isStepRepeated || groupOf(from) !== groupOf(to) || isShortcut(from, to, guard);
+    const key = `${isShared ? '' : from} ${to} ${label}`;
+    const bundle = bundles.get(key) ?? { to, label, text, from: [] };
+    bundle.from.push(from);
+    bundles.set(key, bundle);
+  }
+  return [...bundles.values()].flatMap(({ to, label, text, from }) => {
     const sourcesByGroup = Map.groupBy(from, groupOf);
     return [...sourcesByGroup].flatMap(([name, members]) => {
       const coversWholeFrame = name === liveFrameId && members.length === live.length;
@@ -126,9 +142,8 @@ function bundleTransitions(states: readonly StateNode[], live: readonly string[]
         const source = coversWholeFrame
           ? liveFrameId
           : findNearestState(label === workflowReturnLabel ? group.slice(-1) : group, to, order);
-        const isInSequence = name !== '' && !coversWholeFrame && name === groupOf(to);
+        const isInSequence = name !== '' && !coversWholeFrame && name === groupOf(to) && !isShortcut(source, to, label);
         const direction = !isInSequence ? 'other' : order.indexOf(to) > order.indexOf(source) ? 'forward' : 'backward';
-        const text = shortenLabel(label, source, to);
         return {
           id: `${source}>${to}`,
           from: source,
@@ -141,12 +156,6 @@ function bundleTransitions(states: readonly StateNode[], live: readonly string[]
       });
     });
   });
-}
-
-/** Removes a redundant state name from a label: `DBSynced incomplete` becomes `incomplete` on an edge from DBSynced. */
-function shortenLabel(label: string, from: string, to: string): string {
-  const [first, ...rest] = label.split(' ');
-  return [from, to].some((state) => state === first || state.endsWith(`.${first}`)) ? rest.join(' ') : label;
 }
 
 function findNearestState(states: readonly string[], to: string, order: readonly string[]): string {

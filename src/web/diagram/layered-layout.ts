@@ -13,9 +13,9 @@ export interface RoutedDependencyEdge extends DependencyEdge {
   readonly points: readonly Point[];
 }
 
-const [width, height, gap, columnGap] = [212, 46, 14, 76];
+const [width, height, gap, columnGap] = [228, 80, 20, 74];
 /** The height in pixels that an edge occupies in each column that it crosses. */
-const waypointHeight = 10;
+const waypointHeight = 0;
 
 /** Arranges the nodes in columns. Each node is placed to the right of its dependencies and close to them. */
 export function layoutDependencyGraph(

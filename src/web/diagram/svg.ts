@@ -1,49 +1,88 @@
 import { html, unescapedHtml, type Html } from '../html.ts';
 import type { ResourceHealth } from '../health.ts';
+import { themeCss } from '../theme.ts';
 import {
   fontSizesPx,
   estimateTextWidth,
+  labelLineHeight,
+  shortStateName,
+  truncateText,
   type DiagramLayout,
   type PositionedEdge,
   type PositionedNode,
   type Point,
 } from './geometry.ts';
-import { themeCss } from '../theme.ts';
+import { liveFrameId } from './graph.ts';
 import { healthIconPaths } from './icons.ts';
+import { diagramCss } from './style.ts';
 
 export interface StateAnnotation {
   readonly health?: ResourceHealth;
-  /** A word or number shown below the state name. */
+  /** A short text below the name of a state, or next to the name of a lane. */
   readonly note?: string;
-  readonly href?: string;
   /** True if this is the resource's current state. */
   readonly isCurrent?: boolean;
 }
 
+export interface EdgeAnnotation {
+  /** `taken` is a transition that led to the current state. `blocked` is one whose guard is not satisfied yet. */
+  readonly mark: 'taken' | 'blocked';
+  /** The health of the work that a blocked transition waits for. It selects the color. */
+  readonly health?: ResourceHealth;
+}
+
 /** Dynamic information that is drawn on top of a state machine diagram. */
 export interface DiagramOverlay {
-  /** The health and note of each state, keyed by state ID. */
+  /** The annotations of states and lanes, keyed by node ID. */
   readonly states?: Readonly<Record<string, StateAnnotation>>;
-  /**
-   * How each edge is highlighted, keyed by edge ID. `taken` is a recent transition, `enabled` is the transition that
-   * happens next, and `blocked` is a transition whose guard is false.
-   */
-  readonly edges?: Readonly<Record<string, 'taken' | 'enabled' | 'blocked'>>;
+  /** The annotations of edges, keyed by edge ID. */
+  readonly edges?: Readonly<Record<string, EdgeAnnotation>>;
+  /** The ID of the state or edge that best explains the situation. Keyboard navigation starts there. */
+  readonly focus?: string;
   /** Accessible title for screen readers. */
   readonly title?: string;
   /** Whether to embed the style sheet, so that the SVG can be viewed as a separate file. */
   readonly isStandalone?: boolean;
 }
 
+/** The interactive parts of a diagram in the web UI. */
+export interface DiagramInteraction {
+  /** Returns the link target of a state or an edge, or undefined if it is not a link. */
+  readonly href?: (id: string) => string | undefined;
+  /** The ID of the selected state or edge. */
+  readonly selected?: string | undefined;
+  /** The transitions to animate, in order. The browser animates each `key` once. */
+  readonly pulses?: readonly { readonly edge: string; readonly key: string; readonly delay: number }[];
+}
+
+type RenderOptions = DiagramOverlay & DiagramInteraction;
+
 /**
  * Renders a state machine diagram as SVG. Elements use CSS classes instead of inline styles, so the SVG works under a
  * strict Content Security Policy.
  */
-export function renderSvg(geometry: DiagramLayout, overlay: DiagramOverlay = {}): string {
+export function renderSvg(
+  geometry: DiagramLayout,
+  overlay: DiagramOverlay = {},
+  interaction: DiagramInteraction = {},
+): string {
   const { width, height, nodes, edges } = geometry;
   const title = overlay.title ?? `${geometry.id} state machine`;
-  const frames = nodes.filter((node) => node.type !== 'state');
   const states = nodes.filter((node) => node.type === 'state');
+  const targets = [...states, ...edges.filter(({ labelBox }) => labelBox !== undefined)].map(({ id }) => id);
+  const focus = [interaction.selected, overlay.focus].find((id) => targets.includes(id ?? '')) ?? targets[0] ?? '';
+  const options = { ...overlay, ...interaction, focus };
+  const pulses = (interaction.pulses ?? []).flatMap(({ edge, key, delay }) => {
+    const points = edges.find(({ id }) => id === edge)?.points;
+    return points === undefined
+      ? []
+      : html`<path
+          id="pulse-${key}"
+          class="pulse delay-${Math.min(delay, 3)}"
+          pathLength="1"
+          d="${roundedPath(points)}"
+        />`;
+  });
   return html`<svg
     xmlns="http://www.w3.org/2000/svg"
     class="diagram"
@@ -53,90 +92,110 @@ export function renderSvg(geometry: DiagramLayout, overlay: DiagramOverlay = {})
     role="group"
     aria-label="${title}"
   >
-    <title>${title}</title>
     ${
       overlay.isStandalone === true
-        ? html`<style>
-              ${unescapedHtml(standaloneCss)}</style
+        ? html`<title>${title}</title>
+            <style>
+              ${unescapedHtml(themeCss + diagramCss)}</style
             ><rect class="paper" width="${width}" height="${height}" />`
         : ''
     }
-    <defs>
-      ${['plain', 'taken', 'enabled', 'blocked'].map(
-        (name) =>
-          html`<marker
-            id="tip-${name}"
-            class="tip ${name}"
-            viewBox="0 0 8 8"
-            refX="7"
-            refY="4"
-            markerWidth="8"
-            markerHeight="8"
-            orient="auto"
-            ><path d="M0 0 8 4 0 8z"
-          /></marker>`,
-      )}
-    </defs>
-    ${frames.map((node) => renderFrame(node, overlay))} ${edges.map((edge) => renderEdge(edge, overlay))}
-    ${states.map((node) => renderState(node, overlay))} ${edges.map((edge) => renderEdgeLabel(edge, overlay))}
+    <g>${nodes.filter((node) => node.type !== 'state').map((node) => renderLane(node, options))}</g>
+    <g>${edges.map((edge) => renderEdge(edge, options))}</g>
+    <g>${pulses}</g>
+    <g>${states.map((node) => renderState(node, options))}</g>
+    <g>${edges.map((edge) => renderEdgeLabel(edge, options))}</g>
   </svg>`.text.replaceAll(/\n\s*/g, '\n');
 }
 
-function renderFrame(node: PositionedNode, { states = {} }: DiagramOverlay): Html {
-  const { health, note } = states[node.id] ?? {};
-  const name = node.type === 'frame' ? 'Active' : node.id;
-  return html`<g class="${node.type} ${health ?? ''}" data-frame="${node.id}">
-    <title>${node.description}</title>
-    <rect x="${node.x}" y="${node.y}" width="${node.width}" height="${node.height}" rx="10" />
-    <text class="name" x="${node.x + 16}" y="${node.y + 26}">${name}${note === undefined ? '' : ` ${note}`}</text>
+/** Returns the title of a lane. */
+export function laneTitle(id: string): string {
+  return id === liveFrameId ? 'Provisioning' : id;
+}
+
+function renderLane({ id, description, x, y, width, height }: PositionedNode, { states = {} }: RenderOptions): Html {
+  const { health, note = description } = states[id] ?? {};
+  const left = x + 30 + estimateTextWidth(laneTitle(id), fontSizesPx.title, 'bold') + 12;
+  const noteX = left + (health === undefined ? 0 : 19);
+  return html`<g class="${classNames('region', health)}" data-frame="${id}">
+    <rect x="${x}" y="${y}" width="${width}" height="${height}" rx="10" />
+    <text class="name" x="${x + 30}" y="${y + 26}">${laneTitle(id)}</text>
+    ${health === undefined ? '' : renderSvgIcon(health, left, y + 15)}
+    <text class="note" x="${noteX}" y="${y + 26}"
+      ><title>${note}</title>${truncateText(note, fontSizesPx.note, x + width - noteX - 20)}</text
+    >
   </g>`;
 }
 
-function renderState(node: PositionedNode, { states = {} }: DiagramOverlay): Html {
-  const { health, note, href, isCurrent = false } = states[node.id] ?? {};
-  const centerX = node.x + node.width / 2;
-  const name = node.id.split('.').at(-1) ?? node.id;
-  const noteText = note ?? '';
-  const iconWidth = health !== undefined && noteText !== '' ? 16 : 0;
-  const left = centerX - (estimateTextWidth(noteText, fontSizesPx.note) + iconWidth) / 2;
+/** Renders the icon of a health value, 14 pixels wide, with its top left corner at the given point. */
+export function renderSvgIcon(health: ResourceHealth, x: number, y: number): Html {
+  return html`<path class="glyph" transform="translate(${x} ${y}) scale(0.85)" d="${healthIconPaths[health]}" />`;
+}
+
+function renderState(node: PositionedNode, options: RenderOptions): Html {
+  const { id, x, y, width, height } = node;
+  const { health, note = '', isCurrent = false } = options.states?.[id] ?? {};
+  const [centerX, centerY] = [x + width / 2, y + height / 2];
+  const iconWidth = health !== undefined && note !== '' ? 17 : 0;
+  const left = centerX - (estimateTextWidth(note, fontSizesPx.note) + iconWidth) / 2;
   const body = html`<title>${node.description}</title>
-    <rect x="${node.x}" y="${node.y}" width="${node.width}" height="${node.height}" rx="8" />
-    <text class="name" x="${centerX}" y="${node.y + (noteText === '' ? 31 : 22)}">${name}</text>
-    ${noteText === '' ? '' : html`<text class="note" x="${centerX + iconWidth / 2}" y="${node.y + 40}">${noteText}</text>`}
-    ${iconWidth === 0 || health === undefined ? '' : html`<path class="icon" transform="translate(${left} ${node.y + 29}) scale(0.85)" d="${healthIconPaths[health]}" />`}
-    ${node.isInitial ? html`<circle class="initial" cx="${node.x}" cy="${node.y}" r="5" />` : ''}`;
-  const label = [name, noteText].filter((word) => word !== '').join(', ');
-  return href === undefined
-    ? html`<g
-        class="${['state', health, isCurrent && 'here'].filter(Boolean).join(' ')}"
-        data-state="${node.id}"
-        role="img"
-        tabindex="${isCurrent ? 0 : -1}"
-        aria-label="${isCurrent ? `${label}, current state` : label}"
-        >${body}</g
-      >`
-    : html`<a href="${href}" class="state ${health ?? ''}" data-state="${node.id}" aria-label="${label}">${body}</a>`;
+    <rect x="${x}" y="${y}" width="${width}" height="${height}" rx="8" />
+    <rect class="ring" x="${x - 4}" y="${y - 4}" width="${width + 8}" height="${height + 8}" rx="12" />
+    <text class="name" x="${centerX}" y="${centerY + (note === '' ? 5 : -4)}">${shortStateName(id)}</text>
+    ${note === '' ? '' : html`<text class="note" x="${centerX + iconWidth / 2}" y="${centerY + 15}">${note}</text>`}
+    ${iconWidth === 0 || health === undefined ? '' : renderSvgIcon(health, left, centerY + 4)}
+    ${node.isInitial ? html`<path class="initial" d="M${x - 22} ${centerY}a4 4 0 1 0 0-.1m8 .1h8v-3l5 3-5 3v-3" />` : ''}`;
+  const label = [id.replace('.', ' '), note, isCurrent && 'current state'].filter(Boolean).join(', ');
+  const classes = classNames('state', health, isCurrent && 'here', node.category === 'fault' && 'fault');
+  return renderTarget(id, html`class="${classes}" data-state="${id}" aria-label="${label}"`, body, options);
 }
 
-function renderEdge(edge: PositionedEdge, { edges = {} }: DiagramOverlay): Html {
-  const mark = edges[edge.id];
-  return html`<path
-    class="edge ${edge.direction} ${mark ?? ''}"
-    data-edge="${edge.id}"
-    d="${roundedPath(edge.points)}"
-    marker-end="url(#tip-${mark ?? 'plain'})"
-  />`;
+/** Wraps a state or an edge label in a link. Only one link in a diagram is a tab stop, and arrow keys reach the rest. */
+function renderTarget(id: string, attributes: Html, body: Html, { href, selected, focus }: RenderOptions): Html {
+  const target = href?.(id);
+  if (target === undefined) return html`<g ${attributes} role="img">${body}</g>`;
+  return html`<a
+    ${attributes}
+    id="diagram-${id}"
+    href="${target}"
+    tabindex="${id === focus ? 0 : -1}"
+    ${id === selected ? html`aria-current="true"` : ''}
+    >${body}</a
+  >`;
 }
 
-function renderEdgeLabel(edge: PositionedEdge, { edges = {} }: DiagramOverlay): Html | '' {
-  const { labelBox: box, label, text } = edge;
+function edgeClasses({ id, direction }: PositionedEdge, { edges = {} }: RenderOptions): string {
+  return classNames(direction, edges[id]?.mark, edges[id]?.health);
+}
+
+function renderEdge(edge: PositionedEdge, options: RenderOptions): Html {
+  const classes = classNames('edge', edgeClasses(edge, options), edge.id === options.selected && 'selected');
+  return html`<g class="${classes}" data-edge="${edge.id}"
+    ><title>${edge.label}</title><path d="${roundedPath(edge.points)}" />${renderArrowhead(edge.points)}</g
+  >`;
+}
+
+/** Renders the arrowhead at the end of a polyline. Unlike an SVG marker, it inherits the color of its edge. */
+export function renderArrowhead(points: readonly Point[]): Html | '' {
+  const [before, tip] = points.slice(-2);
+  if (before === undefined || tip === undefined) return '';
+  const angle = Math.round((Math.atan2(tip.y - before.y, tip.x - before.x) * 180) / Math.PI);
+  return html`<path class="tip" transform="translate(${formatPoint(tip)}) rotate(${angle})" d="M0 0l-7-3.5v7z" />`;
+}
+
+function renderEdgeLabel(edge: PositionedEdge, options: RenderOptions): Html | '' {
+  const { id, from, to, labelBox: box, text } = edge;
   if (box === undefined) return '';
-  const sources = edge.transitions.length > 1 ? `, from ${edge.transitions.map(({ from }) => from).join(', ')}` : '';
-  return html`<g class="label ${edge.direction} ${edges[edge.id] ?? ''}" data-label="${edge.id}">
-    <title>${label}${sources}</title>
-    <rect x="${box.x}" y="${box.y}" width="${box.width}" height="${box.height}" rx="3" />
-    <text x="${box.x + box.width / 2}" y="${box.y + box.height - 5}">${text}</text>
-  </g>`;
+  const body = html`<rect x="${box.x}" y="${box.y}" width="${box.width}" height="${box.height}" rx="6" />
+    ${box.lines.map((line, index) => html`<text x="${box.x + box.width / 2}" y="${box.y + (index + 1) * labelLineHeight}">${line}</text>`)}`;
+  const label = [text, `transition from ${laneTitle(from)} to ${to}`, options.edges?.[id]?.mark].filter(Boolean);
+  const attributes = html`class="label ${edgeClasses(edge, options)}" data-label="${id}"
+  aria-label="${label.join(', ')}"`;
+  return renderTarget(id, attributes, body, options);
+}
+
+function classNames(...names: readonly (string | false | undefined)[]): string {
+  return names.filter(Boolean).join(' ');
 }
 
 /** Returns SVG path data for a polyline with rounded corners. */
@@ -161,42 +220,3 @@ function towards(from: Point, to: Point): Point {
 function formatPoint({ x, y }: Point): string {
   return `${Math.round(x * 10) / 10} ${Math.round(y * 10) / 10}`;
 }
-
-/** The CSS rules for diagrams, shared by the web UI and standalone SVG files. */
-export const diagramCss = `
-.diagram text { font-family: ui-monospace, 'DejaVu Sans Mono', 'Liberation Mono', Menlo, Consolas, monospace; fill: var(--text); text-anchor: middle; }
-.diagram rect { fill: var(--box); stroke: var(--line); stroke-width: 1.25; }
-.diagram .name { font-size: ${fontSizesPx.title}px; font-weight: 600; }
-.diagram .note { font-size: ${fontSizesPx.note}px; }
-.diagram .icon { fill: none; stroke: var(--text); stroke-width: 2; stroke-linecap: round; stroke-linejoin: round; }
-.diagram .actionRequired > rect { fill: var(--failed-tint); stroke: var(--failed); stroke-width: 4; }
-.diagram .unknown > rect { stroke-dasharray: 4 4; }
-.diagram .label text { font-size: ${fontSizesPx.label}px; fill: var(--line); }
-.diagram .label > rect { fill: var(--paper); stroke: none; }
-.diagram .frame > rect, .diagram .compound > rect { fill: none; stroke-dasharray: 2 4; }
-.diagram .frame > .name, .diagram .compound > .name { text-anchor: start; font-weight: 400; fill: var(--line); }
-.diagram .paper { fill: var(--paper); stroke: none; }
-.diagram .initial { fill: var(--line); }
-.diagram .edge { fill: none; stroke: var(--line); stroke-width: 1.25; }
-.diagram .edge.backward, .diagram .edge.other { stroke-opacity: 0.55; }
-.diagram .tip { fill: var(--line); }
-.diagram .active > rect { fill: var(--active-tint); stroke: var(--active); stroke-width: 3; }
-.diagram .active > .note { fill: var(--active); }
-.diagram .done > rect { fill: var(--done-tint); stroke: var(--done); }
-.diagram .done > .note { fill: var(--done); }
-.diagram .waiting > rect { fill: var(--waiting-tint); stroke: var(--waiting); stroke-width: 3; stroke-dasharray: 8 4; }
-.diagram .waiting > .note { fill: var(--waiting); }
-.diagram .failed > rect { fill: var(--failed-tint); stroke: var(--failed); stroke-width: 4; }
-.diagram .failed > .note { fill: var(--failed); }
-.diagram .paused > rect { fill: var(--paused-tint); stroke: var(--paused); stroke-width: 3; stroke-dasharray: 1 5; stroke-linecap: round; }
-.diagram .paused > .note { fill: var(--paused); }
-.diagram .edge.taken { stroke: var(--done); stroke-width: 2; stroke-opacity: 1; }
-.diagram .edge.enabled { stroke: var(--active); stroke-width: 2.5; stroke-opacity: 1; }
-.diagram .edge.blocked { stroke: var(--waiting); stroke-width: 2; stroke-dasharray: 6 4; stroke-opacity: 1; }
-.diagram .tip.taken { fill: var(--done); }
-.diagram .tip.enabled { fill: var(--active); }
-.diagram .tip.blocked { fill: var(--waiting); }
-.diagram .label.blocked text { fill: var(--waiting); }
-`;
-
-const standaloneCss = themeCss + diagramCss;

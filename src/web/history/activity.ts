@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../kube/object.ts';
 import type { TransitionRecord, Outage } from '../../machines/engine/status/stored-status.ts';
 import { listResourceOutages, findRootOutage, type ResourceOutage } from './outages.ts';
-import { getTransitionHistory } from '../overlay.ts';
+import { getTransitionHistory } from './replay.ts';
 
 /** A state transition or an outage of a resource. */
 export interface TimelineEntry extends TransitionRecord {

@@ -1,14 +1,16 @@
-import type { Outage } from '../../machines/engine/status/stored-status.ts';
+import type { Outage, ReconcileTrigger } from '../../machines/engine/status/stored-status.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { Authorizer } from '../access/access.ts';
 import type { WebContext } from '../context.ts';
 import type { DiagramLayout } from '../diagram/geometry.ts';
 import { listResourceOutages, getRecordedOutages, findRootOutage } from '../history/outages.ts';
 import { html, type Html } from '../html.ts';
-import type { getTransitionHistory } from '../overlay.ts';
+import { listReplayFrames } from '../history/replay.ts';
+import { findEdge } from '../overlay.ts';
+import { getResourceIdentity } from '../keys.ts';
 import { findVisibleResource } from '../diagnosis.ts';
 import { linkifyResourceNames } from './linkify.ts';
-import { renderTimestamp, resourcePagePath } from './components.ts';
+import { renderHtmlTable, renderTimestamp, resourcePagePath, withQuery } from './components.ts';
 import {
   describeDowntime,
   renderOutagePeriod,
@@ -54,39 +56,27 @@ function renderOutage(context: WebContext, authorizer: Authorizer, cr: KubeObjec
     <strong class="${outage.remainedAvailable === true ? 'degraded' : 'no'}">${describeOutageSeverity(outage)}</strong>
     ${renderOutagePeriod(outage, now)}:
     ${root === resourceOutage ? '' : html`<a href="${resourcePagePath({ ...rootRef, namespace })}">${rootRef.kind}/${rootRef.name}</a>: `}${linkifyResourceNames(context, authorizer, cr, root.outage.message)}
+    ${outage.startTime !== undefined && html`<a href="${withQuery(`${resourcePagePath(getResourceIdentity(cr))}/machine`, { at: outage.startTime })}">Replay</a>`}
   </li>`;
 }
 
-/**
- * Renders the past state transitions of a resource, newest first. Each entry has a link that shows the resource's state
- * after that transition.
- */
-export function renderTransitionHistory(
-  resourcePath: string,
-  history: ReturnType<typeof getTransitionHistory>,
-  seq: number | undefined,
-  { edges, nodes }: DiagramLayout,
-): Html {
-  if (history.length === 0) return html`<p class="note">No transitions yet.</p>`;
-  const stateAndInitialChild = (state: string): readonly string[] =>
-    nodes.filter(({ id, parent, isInitial }) => id === state || (parent === state && isInitial)).map(({ id }) => id);
-  const isKnown = (from: string, to: string): boolean =>
-    edges.some(({ transitions }) =>
-      transitions.some(
-        (transition) =>
-          (transition.from === from || from.startsWith(`${transition.from}.`)) &&
-          (transition.to === to || stateAndInitialChild(transition.to).includes(to)),
-      ),
-    );
-  return html`<ol class="history" reversed>
-    ${[...history.entries()]
-      .reverse()
-      .map(
-        ([index, { at, from, to, reason, trigger }]) =>
-          html`<li id="${at}-${to}" ${index === seq ? html` aria-current="true"` : ''}>
-            <a href="${resourcePath}?seq=${index}">${renderTimestamp(at)}</a> ${from} → <strong>${to}</strong>:
-            ${reason}${trigger === undefined ? '' : html` <span class="note">(trigger: ${trigger.type === 'Watch' ? `${trigger.object} ${trigger.change.toLowerCase()}` : trigger.type.toLowerCase()})</span>`}${isKnown(from, to) ? '' : html` <em class="no">(this transition does not exist in the current state machine)</em>`}
-          </li>`,
-      )}
-  </ol>`;
+export function describeTrigger(trigger: ReconcileTrigger): string {
+  return trigger.type === 'Watch' ? `${trigger.object} ${trigger.change.toLowerCase()}` : trigger.type;
+}
+
+/** Renders the recorded transitions of a resource, newest first. Each links to the diagram at `diagramPath`. */
+export function renderTransitionHistory(diagramPath: string, cr: KubeObject, geometry: DiagramLayout): Html {
+  const frames = listReplayFrames(cr).reverse();
+  if (frames.length === 0) return html`<p class="note">No transitions yet.</p>`;
+  return renderHtmlTable(
+    ['Time', 'Transition', 'Cause', 'Trigger'],
+    frames.map((frame) => [
+      renderTimestamp(frame.at),
+      html`<a href="${withQuery(diagramPath, { at: frame.key })}">${frame.from} → ${frame.to}</a>
+        ${findEdge(geometry, frame) === undefined && html`<em class="note">(not in the current state machine)</em>`}`,
+      frame.reason,
+      frame.trigger === undefined ? '' : describeTrigger(frame.trigger),
+    ]),
+    { id: 'transitions', filter: true },
+  );
 }

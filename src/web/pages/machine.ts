@@ -3,26 +3,30 @@ import { requireStateMachine, listVisibleSummaries, type WebContext } from '../c
 import { renderSvg } from '../diagram/svg.ts';
 import { html, unescapedHtml } from '../html.ts';
 import { paginateSummaries } from '../summary.ts';
-import { countResourcesByState, buildStateCountOverlay, buildCoverageOverlay } from '../overlay.ts';
+import { buildStateCountOverlay, buildCoverageOverlay } from '../overlay.ts';
 import type { WebPage } from './page.ts';
-import { renderHtmlTable, renderResourceTable, renderDownloadLinks } from './components.ts';
+import { renderCanvas, renderLegend, renderZoomControls } from './canvas.ts';
+import {
+  renderCard,
+  renderDownloadLinks,
+  renderHtmlTable,
+  renderPageHeader,
+  renderResourceTable,
+  withQuery,
+} from './components.ts';
 
 export function renderStateMachineListPage({ view, diagrams }: WebContext): WebPage {
-  const body = html`<h1>State machines</h1>
-    <p class="note">
-      The operator reconciles each kind with a state machine. The diagrams are generated from the definitions that the
-      operator runs.
-    </p>
+  const body = html`${renderPageHeader('State machines', 'The operator reconciles each kind with a state machine. The diagrams are generated from the definitions that the operator runs.')}
     <div class="cards">
-      ${view.kinds.map(({ declaration: { kind, description } }) => {
-        const geometry = diagrams.get(kind);
+      ${view.kinds.map(({ declaration: { kind, description }, plan: { workflows = [] } }) => {
+        const { nodes = [], edges = [] } = diagrams.get(kind) ?? {};
         return html`<div class="card">
-          <strong><a href="/statemachines/${kind}">${kind}</a></strong>
+          <h2><a href="/statemachines/${kind}">${kind}</a></h2>
           <p>${description}</p>
-          <span class="note"
-            >${geometry?.nodes.filter(({ type }) => type === 'state').length} states · definition
-            <code>${geometry?.hash}</code></span
-          >
+          <p class="toolbar">
+            ${['Provisioning', ...workflows.map(({ name }) => name)].map((name) => html`<span class="tag">${name}</span>`)}
+          </p>
+          <p class="note">${nodes.filter(({ type }) => type === 'state').length} states, ${edges.length} transitions</p>
         </div>`;
       })}
     </div>`;
@@ -36,43 +40,43 @@ export function renderStateMachinePage(
   withCoverage: boolean,
 ): WebPage {
   const { kind, geometry } = requireStateMachine(context, name);
-  const counts = countResourcesByState(context.view, kind, geometry, (cr) =>
-    authorizer.canView(cr.kind, cr.metadata.namespace ?? ''),
-  );
+  const summaries = listVisibleSummaries(context, authorizer, { kind: geometry.id });
   const coverage = context.coverage.get(geometry.id);
-  const link = (state: string): string => `/resources?kind=${geometry.id}&state=${encodeURIComponent(state)}`;
-  const { items, remaining } = paginateSummaries(
-    context.view.kinds,
-    listVisibleSummaries(context, authorizer, { kind: geometry.id }),
-    50,
-    undefined,
+  const states = geometry.nodes.filter(({ type }) => type === 'state');
+  const link = (state: string): string => withQuery('/resources', { kind: geometry.id, state });
+  const { items, remaining } = paginateSummaries(context.view.kinds, summaries, 50, undefined);
+  const svg = renderSvg(
+    geometry,
+    {
+      ...buildStateCountOverlay(geometry, summaries),
+      ...(withCoverage && coverage !== undefined ? buildCoverageOverlay(geometry, coverage) : {}),
+    },
+    { href: (id) => (states.some((state) => state.id === id) ? link(id) : undefined) },
   );
-  const body = html`<h1>${geometry.id}</h1>
-    <p>
-      ${kind.declaration.description}
-      <span class="note"
-        >Version ${geometry.version}, definition <code>${geometry.hash}</code>. Each state shows how many resources are
-        in it. Select a state to list them.</span
-      >
-    </p>
-    ${renderDownloadLinks(`/api/v1/statemachines/${geometry.id}/diagram`, geometry.id)}
-    <div class="diagram-container">
-      ${unescapedHtml(renderSvg(geometry, { ...buildStateCountOverlay(counts, link), ...(withCoverage && coverage !== undefined ? buildCoverageOverlay(geometry, coverage) : {}) }))}
-    </div>
-    ${coverage === undefined ? '' : html`<p class="note">Model-based tests cover ${coverage.byClusterChange.length} of ${coverage.transitions} transitions by changing cluster objects, and ${coverage.byStatusRestore.length} more by restoring an earlier status. <a href="/statemachines/${geometry.id}${withCoverage ? '' : '?overlay=coverage'}">${withCoverage ? 'Hide test coverage' : 'Show test coverage'}</a></p>`}
-    <h2>States</h2>
-    ${renderHtmlTable(
-      ['State', 'Resources', 'Description', 'Operator actions'],
-      geometry.nodes
-        .filter(({ type }) => type === 'state')
-        .map(({ id, description, effects }) => [
-          html`<span class="mono">${id}</span>`,
-          html`<a href="${link(id)}">${counts[id] ?? 0}</a>`,
-          description,
-          html`<span class="mono">${effects.join(', ')}</span>`,
-        ]),
-    )}
-    <h2>Resources</h2>
-    ${renderResourceTable(items)}${remaining > 0 ? html`<p><a href="/resources?kind=${geometry.id}">and ${remaining} more</a></p>` : ''}`;
+  const stateRows = states.map(({ id, description, effects }) => [
+    html`<a class="mono" href="${link(id)}">${id}</a>`,
+    description,
+    html`<span class="mono">${effects.join(', ')}</span>`,
+  ]);
+  const body = html`${renderPageHeader(geometry.id, kind.declaration.description)}
+    <section class="card chart" aria-label="Diagram">
+      <div class="chart-toolbar">
+        <p class="note">The regions run in parallel. Select a state to list the resources in it.</p>
+        ${renderZoomControls()} ${renderDownloadLinks(`/api/v1/statemachines/${geometry.id}/diagram`, geometry.id)}
+      </div>
+      ${renderCanvas('diagram', unescapedHtml(svg))}
+      <div class="chart-footer">
+        ${renderLegend(withCoverage ? { taken: 'Covered by model tests', blocked: 'Not covered' } : { back: 'Step runs again' })}
+      </div>
+    </section>
+    ${renderCard('Resources', html`${items.length === 0 ? html`<p class="note">No resources of this kind.</p>` : renderResourceTable(items)}${remaining > 0 && html`<p><a href="/resources?kind=${geometry.id}">and ${remaining} more</a></p>`}`)}
+    <details class="card" id="definition" ${withCoverage && html`open`}>
+      <summary>Definition</summary>
+      <p class="note">
+        Version ${geometry.version}, hash <code>${geometry.hash}</code>.
+        ${coverage && html`Model-based tests cover ${coverage.byClusterChange.length} of ${coverage.transitions} transitions by changing cluster objects, and ${coverage.byStatusRestore.length} more by restoring an earlier status. <a href="/statemachines/${geometry.id}${withCoverage ? '' : '?overlay=coverage'}">${withCoverage ? 'Hide test coverage' : 'Show test coverage'}</a>`}
+      </p>
+      ${renderHtmlTable(['State', 'Description', 'Operator actions'], stateRows)}
+    </details>`;
   return { title: geometry.id, path: '/statemachines', streamQuery: `?kind=${geometry.id}`, body };
 }

@@ -4,6 +4,7 @@ import { html, type Html } from '../html.ts';
 import { getResourceIdentity } from '../keys.ts';
 import { formatDuration } from '../duration.ts';
 import { getTimelineStartMs, buildAvailabilitySpans, type AvailabilitySpan } from '../history/availability.ts';
+import { renderLegend } from './canvas.ts';
 import { renderTimestamp, resourcePagePath } from './components.ts';
 
 /**
@@ -21,12 +22,21 @@ export function renderAvailabilityTimeline(cr: KubeObject, now: number, others: 
     <div class="ticks" aria-hidden="true">
       ${ticks.map((at, index) => html`<span>${index === 4 ? 'now' : renderTimestamp(at)}</span>`)}
     </div>
+    ${renderLegend(phaseLabels)}
   </div>`;
 }
 
 function isOutage(phase: AvailabilitySpan['phase']): boolean {
   return phase === 'unavailable' || phase === 'degraded';
 }
+
+const phaseLabels: Readonly<Record<AvailabilitySpan['phase'], string>> = {
+  available: 'Available',
+  changing: 'Changing',
+  paused: 'Paused',
+  degraded: 'Degraded',
+  unavailable: 'Unavailable',
+};
 
 const width = 1000;
 /** The bar height for each availability phase. The heights differ so that the timeline does not rely on color alone. */

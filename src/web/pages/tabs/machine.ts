@@ -1,108 +1,162 @@
-import type { TransitionDiagnosis, ResourceDiagnosis } from '../../diagnosis.ts';
-import { renderSvg } from '../../diagram/svg.ts';
+import { HttpProblemError } from '../../api/problem.ts';
+import { shortStateName, type DiagramLayout } from '../../diagram/geometry.ts';
+import { layoutStateMachine } from '../../diagram/layout.ts';
+import { selectVisibleNodes, type VisibleNodes } from '../../diagram/visible-nodes.ts';
+import { renderSvg, type DiagramInteraction } from '../../diagram/svg.ts';
+import { findFrameIndex, type ReplayFrame } from '../../history/replay.ts';
 import { html, unescapedHtml, type Html } from '../../html.ts';
-import { getTransitionHistory, buildResourceOverlay } from '../../overlay.ts';
-import type { ResourceRef } from '../../root-cause.ts';
-import type { ResourceSummary } from '../../summary.ts';
-import { renderTimestamp, renderHealthIcon, resourcePagePath, renderDownloadLinks } from '../components.ts';
-import { renderTransitionHistory } from '../history.ts';
+import { buildResourceOverlay, currentMoment, findEdge, pastMoment, type MachineMoment } from '../../overlay.ts';
+import { renderCanvas, renderLegend, renderZoomControls } from '../canvas.ts';
+import { renderDownloadLinks, renderIcon, renderTimestamp, resourcePagePath, withQuery } from '../components.ts';
+import { renderMachineDetails } from './machine-details.ts';
 import type { ResourceTabContext } from './tab.ts';
 
-/** Renders the state diagram. If the query has `seq`, the diagram shows the state after that history entry. */
-export function renderMachineTab({ context, geometry, cr, summary, diagnosis, query, href }: ResourceTabContext): Html {
-  const seq = query['seq'] === undefined ? undefined : Number(query['seq']);
-  const history = getTransitionHistory(cr);
-  const pastTransition = seq === undefined ? undefined : history[seq];
-  const shown = seq === undefined || pastTransition === undefined ? summary : summaryAfter(summary, history, seq);
-  const overlay = buildResourceOverlay(
-    geometry,
-    shown,
-    pastTransition === undefined ? diagnosis.transitions : [],
-    pastTransition === undefined ? history : history.slice(0, (seq ?? 0) + 1),
-  );
-  const customKinds = context.view.kinds.map(({ declaration }) => declaration.kind);
-  return html`<div class="columns">
-    <section class="card" aria-label="Diagram">
-      ${pastTransition === undefined ? renderDownloadLinks(`/api/v1${resourcePagePath(summary)}/graph`, `${summary.kind}-${summary.name}`) : html`<p class="message active">Past state at ${renderTimestamp(pastTransition.at)}, after the transition ${pastTransition.from} → ${pastTransition.to}: ${pastTransition.reason}. <a href="${href}">Show the current state</a></p>`}
-      <div class="diagram-container" id="diagram">${unescapedHtml(renderSvg(geometry, overlay))}</div>
-    </section>
-    <section aria-label="Diagnosis">
-      ${renderDiagnosisPanel(diagnosis, summary, customKinds)}
-      <div class="card">
-        <h2>Transition history</h2>
-        ${renderTransitionHistory(href, history, seq, geometry)}
+/** Returns the URL of the current view with some query parameters changed. An undefined value removes a parameter. */
+type LinkBuilder = (changes: Readonly<Partial<Record<'at' | 'select' | 'show', string | undefined>>>) => string;
+
+/** A live page animates the transitions that are at most this old. */
+const pulseWindowMs = 5_000;
+
+/**
+ * Renders the state diagram of a resource. The query determines the whole view:
+ *
+ * - `at`: a frame key or an RFC 3339 time. The diagram shows the recorded state at that time.
+ * - `select`: the ID of the state or the transition that the details panel describes.
+ * - `show`: a comma-separated list of lanes to show completely.
+ *
+ * @throws A 400 `HttpProblemError` if `at` is not a time.
+ */
+export function renderMachineTab(tab: ResourceTabContext): Html {
+  const { context, geometry, cr, summary, diagnosis, query, href } = tab;
+  const { at, select, show } = query;
+  const link: LinkBuilder = (changes) => withQuery(href, { at, select, show, ...changes });
+  const now = currentMoment(cr, summary, diagnosis.cause?.health);
+  const requested = at === undefined ? undefined : requireFrameIndex(now.frames, at);
+  const index = requested === undefined || now.frames.length === 0 ? undefined : Math.max(0, requested);
+  const moment = index === undefined ? now : pastMoment(now, index);
+  const frame = index === undefined ? undefined : now.frames[index];
+  const overlay = buildResourceOverlay(geometry, moment);
+  const selected = [...geometry.nodes, ...geometry.edges].find(({ id }) => id === select)?.id;
+  const subject = selected ?? (frame && findEdge(geometry, frame)?.id) ?? overlay.focus ?? moment.state;
+  const expanded = show?.split(',') ?? [];
+  const visible = selectVisibleNodes(geometry, [moment.state, ...moment.workflowStates], subject, expanded);
+  const layout = layoutStateMachine(geometry, visible);
+  const recent = frame
+    ? [frame]
+    : now.frames.filter((each) => context.view.now() - Date.parse(each.at) < pulseWindowMs);
+  const svg = renderSvg(layout, overlay, {
+    selected,
+    href: (id) => link({ select: id }),
+    pulses: listPulses(geometry, recent),
+  });
+  return html`<section class="card chart" id="statechart" aria-label="State machine" data-in-place>
+      <div class="chart-toolbar">
+        ${renderReplayControls(now.frames, index, link)} ${renderZoomControls()}
+        ${frame === undefined && renderDownloadLinks(`/api/v1${resourcePagePath(summary)}/graph`, `${summary.kind}-${summary.name}`)}
+      </div>
+      ${requested === -1 && html`<p class="callout">The recorded history does not reach back to ${at}.</p>`}
+      ${renderCanvas('diagram', unescapedHtml(svg))}
+      <div class="chart-footer">
+        ${renderLaneToggles(visible, moment, expanded, link)}
+        ${renderLegend({ taken: 'Taken', blocked: 'Waiting for guard', back: 'Step runs again' })}
       </div>
     </section>
-  </div>`;
+    ${renderMachineDetails(tab, { subject, overlay, moment, frame, isSelected: selected !== undefined, link: (id) => link({ select: id }) })}`;
 }
 
-/** Returns the resource's summary with the state that it had just after the transition `history[seq]`. */
-function summaryAfter(
-  summary: ResourceSummary,
-  history: ReturnType<typeof getTransitionHistory>,
-  seq: number,
-): ResourceSummary {
-  const stateOf = (region: string | undefined, current: string): string =>
-    history.findLast(({ workflow }, index) => index <= seq && workflow === region)?.to ??
-    history.find(({ workflow }) => workflow === region)?.from ??
-    current;
-  const state = stateOf(undefined, summary.state);
-  const workflowStates = summary.workflowStates?.map((current) => stateOf(current.split('.')[0], current));
-  return { ...summary, state, workflowStates, health: state === 'Ready' ? 'done' : 'active' };
+function requireFrameIndex(frames: readonly ReplayFrame[], at: string): number {
+  const index = findFrameIndex(frames, at);
+  if (index === undefined)
+    throw new HttpProblemError(400, 'Invalid time', 'at must be an RFC 3339 time, such as 2026-03-01T02:30:00Z.');
+  return index;
 }
 
-function renderDiagnosisPanel(
-  diagnosis: ResourceDiagnosis,
-  summary: ResourceSummary,
-  customKinds: readonly string[],
-): Html {
-  const forward = diagnosis.transitions.filter(({ direction }) => direction === 'forward');
-  const others = diagnosis.transitions.filter(({ direction }) => direction !== 'forward');
-  return html`<div class="card">
-    <h2>Diagnosis</h2>
-    ${forward.length === 0 ? html`<p>${explainNoTransition(summary)}</p>` : forward.map(renderTransition)}
-    ${diagnosis.blockedBy.length === 0 ? '' : html`<p>Waiting for ${renderRefs(diagnosis.blockedBy, summary.namespace, customKinds)}</p>`}
-    ${diagnosis.blocks.length === 0 ? '' : html`<p>Also affected: ${renderRefs(diagnosis.blocks, summary.namespace, customKinds)}</p>`}
-    ${
-      others.length === 0
-        ? ''
-        : html`<details id="transitions">
-            <summary>Other transitions from ${diagnosis.state} (${others.length})</summary>
-            ${others.map(renderTransition)}
-          </details>`
-    }
-  </div>`;
-}
-
-function explainNoTransition({ ready, state, health }: ResourceSummary): string {
-  if (ready === 'True') return 'The resource matches its desired state.';
-  if (health === 'actionRequired') return 'The resource cannot become Ready until you fix the reported problem.';
-  return state === 'Degraded'
-    ? 'The resource was set up, but a component or dependency is unhealthy. The resource returns to Ready when that recovers.'
-    : 'The resource does not leave this state automatically.';
-}
-
-function renderTransition({ to, satisfied, guard }: TransitionDiagnosis): Html {
-  if (guard === undefined) return html`<div>→ <strong>${to}</strong> (unconditional)</div>`;
-  const { name, path, value, expected, message } = guard;
-  return html`<div>
-    → <strong>${to}</strong> requires:
-    <ul class="guards">
-      <li class="${satisfied ? 'yes' : 'no'}">
-        ${renderHealthIcon(satisfied ? 'done' : 'failed')} <code>${name}</code>: <code>${path}</code> is
-        <code>${value}</code
-        >${satisfied ? '' : html`, expected <code>${expected}</code>`}${message === '' || message === name ? '' : html` · ${message}`}
-      </li>
-    </ul>
-  </div>`;
-}
-
-function renderRefs(list: readonly ResourceRef[], namespace: string, customKinds: readonly string[]): Html[] {
-  return list.map(({ kind, name }, index) => {
-    const text = `${kind}/${name}`;
-    const shown = customKinds.includes(kind)
-      ? html`<a href="${resourcePagePath({ kind, namespace, name })}">${text}</a>`
-      : html`<strong>${text}</strong>`;
-    return html`${index === 0 ? '' : ', '}${shown}`;
+/** Transitions of the same reconcile have the same time. They are animated one after another. */
+function listPulses(
+  geometry: DiagramLayout,
+  frames: readonly ReplayFrame[],
+): NonNullable<DiagramInteraction['pulses']> {
+  return frames.flatMap((frame, index) => {
+    const edge = findEdge(geometry, frame)?.id;
+    const earlier = frames.slice(0, index).filter(({ at, workflow }) => at === frame.at && workflow === frame.workflow);
+    return edge === undefined ? [] : [{ edge, key: frame.key, delay: earlier.length }];
   });
+}
+
+/** Renders one chip for each lane that the user can expand. */
+function renderLaneToggles(
+  { expandable }: VisibleNodes,
+  { workflowStates }: MachineMoment,
+  expanded: readonly string[],
+  link: LinkBuilder,
+): Html {
+  return html`<div class="toolbar">
+    ${expandable.map(({ lane: { id, description }, isPartial }) => {
+      const isOpen = expanded.includes(id);
+      const show = (isOpen ? expanded.filter((other) => other !== id) : [...expanded, id]).join(',') || undefined;
+      const state = workflowStates.find((candidate) => candidate.startsWith(`${id}.`)) ?? '';
+      return html`<a
+        class="chip"
+        id="lane-${id}"
+        href="${link({ show })}"
+        aria-expanded="${String(isOpen)}"
+        title="${description}"
+        >${renderIcon(isOpen ? 'minus' : 'plus')}${id === 'Deleting' ? 'Pause and deletion' : id}
+        <span class="note">${isPartial ? 'other branches' : shortStateName(state)}</span></a
+      >`;
+    })}
+  </div>`;
+}
+
+/** Renders the slider. It has one position for each frame, and a last position for the live state. */
+function renderReplayControls(frames: readonly ReplayFrame[], index: number | undefined, link: LinkBuilder): Html {
+  if (frames.length === 0) return html`<div class="replay note">No transitions recorded yet</div>`;
+  const position = index ?? frames.length;
+  const frame = frames[position];
+  const step = (id: string, icon: string, label: string, target: number): Html =>
+    html`<a
+      class="button icon-only"
+      id="${id}"
+      href="${link({ at: frames[target]?.key })}"
+      aria-label="${label}"
+      title="${label}"
+      >${renderIcon(icon)}</a
+    >`;
+  return html`<div class="replay ${frame === undefined ? '' : 'past'}" role="group" aria-label="Replay">
+    <div class="button-group">
+      ${step('replay-previous', 'chevron-left', 'Previous transition', Math.max(0, position - 1))}
+      <button
+        type="button"
+        class="button icon-only needs-script"
+        id="replay-play"
+        aria-pressed="false"
+        aria-label="Play the history"
+        title="Play the history"
+        data-preserve
+      >
+        ${renderIcon('play')}
+      </button>
+      ${step('replay-next', 'chevron-right', 'Next transition', position + 1)}
+    </div>
+    <input
+      type="range"
+      class="needs-script"
+      id="replay-slider"
+      min="0"
+      max="${frames.length}"
+      value="${position}"
+      data-frames="${frames.map(({ key }) => key).join(' ')}"
+      aria-label="Position in the history"
+      aria-valuetext="${frame === undefined ? 'Live' : `${frame.from} to ${frame.to} at ${frame.at}`}"
+    />
+    <p id="replay-position">
+      ${
+        frame === undefined
+          ? html`<span class="note hint">Current state. Move the slider to replay the history.</span>`
+          : html`<strong>${renderTimestamp(frame.at)}</strong>
+              <span class="note">${position + 1} of ${frames.length}</span>
+              <a class="button small primary" id="replay-live" href="${link({ at: undefined })}">Back to live</a>`
+      }
+    </p>
+  </div>`;
 }

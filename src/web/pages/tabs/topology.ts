@@ -1,8 +1,67 @@
+import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
+import { buildDependencyGraph } from '../../dependencies.ts';
 import { html, type Html } from '../../html.ts';
-import { renderOwnedResourcesSection } from '../services.ts';
+import { formatResourceKey } from '../../keys.ts';
+import { getOwnedCustomKinds, groupOwnedResourcesByStep, isControlledBy } from '../../owned.ts';
+import { summarizeResource } from '../../summary.ts';
+import { renderCanvas, renderZoomControls } from '../canvas.ts';
+import { renderEmptyState } from '../components.ts';
+import { renderTopologyLegend, renderTopologySvg, type TopologyNode } from '../topology.ts';
 import type { ResourceTabContext } from './tab.ts';
 
-/** Renders the services of a control plane. */
-export function renderTopologyTab({ context, authorizer, kind, cr }: ResourceTabContext): Html {
-  return html`${renderOwnedResourcesSection(context, authorizer, kind, cr)}`;
+/** Renders the services of a control plane and their dependencies, including services that do not exist yet. */
+export function renderTopologyTab({ context, authorizer, kind, cr, summary, children }: ResourceTabContext): Html {
+  const { view } = context;
+  const { namespace } = summary;
+  const definitionOf = (name: string) => view.kinds.find(({ declaration }) => declaration.kind === name);
+  const owned = children.shown.flatMap((child) => {
+    const definition = getOwnedCustomKinds(kind).includes(child.kind) ? definitionOf(child.kind) : undefined;
+    return definition !== undefined && isControlledBy(child, cr)
+      ? [{ cr: child, summary: summarizeResource(definition, child, view.now()) }]
+      : [];
+  });
+  const nodes = groupOwnedResourcesByStep(kind, cr, owned, (name) => authorizer.canView(name, namespace))
+    .flatMap(({ members }) => members)
+    .map((member): TopologyNode => ({
+      kind: member.kind,
+      namespace,
+      name: member.name,
+      summary: member.summary,
+      release: findRelease(cr, member.name),
+    }));
+  if (nodes.length === 0)
+    return html`<div class="card">
+      ${renderEmptyState('network', 'No services to show', 'The control plane has not created any services yet, or you do not have permission to list them.')}
+    </div>`;
+  // A service that does not exist yet has no spec, so its edges come from the definition of its kind.
+  const plannedEdges = nodes
+    .filter((node) => node.summary === undefined)
+    .flatMap((node) => {
+      const kinds = Object.values(definitionOf(node.kind)?.plan.dependencies ?? {}).map(
+        (dependency) => dependency.kind,
+      );
+      return nodes
+        .filter((other) => kinds.includes(other.kind))
+        .map((other) => ({ from: formatResourceKey(node), to: formatResourceKey(other), blocking: false }));
+    });
+  const edges = [...buildDependencyGraph(context, authorizer, namespace).edges, ...plannedEdges];
+  const readyCount = nodes.filter((node) => node.summary?.ready === 'True').length;
+  return html`<section class="card chart" id="topology" aria-label="Topology">
+    <div class="chart-toolbar">
+      <h2>Services <span class="note">${readyCount} of ${nodes.length} Ready</span></h2>
+      ${renderZoomControls()}
+    </div>
+    ${renderCanvas('diagram', renderTopologySvg(context, nodes, edges))}
+    <div class="chart-footer">
+      <span class="note">Select a service to open its state machine.</span>${renderTopologyLegend()}
+    </div>
+  </section>`;
+}
+
+/** Returns the release of a service from the control plane's `status.services`. */
+function findRelease(
+  cr: StoredResource<unknown, { services: readonly { readonly name: string; readonly release?: string }[] }>,
+  name: string,
+): string | undefined {
+  return cr.status?.services?.find((service) => service.name === name)?.release;
 }

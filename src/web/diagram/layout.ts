@@ -1,0 +1,72 @@
+import {
+  canvasWidth,
+  type BoundingBox,
+  type DiagramLayout,
+  type PositionedEdge,
+  type PositionedNode,
+} from './geometry.ts';
+import type { GraphEdge, StateMachineGraph } from './graph.ts';
+import { centerLabel, layoutLane, measureLabel, stateHeight } from './lane.ts';
+
+const margin = 2;
+const laneGap = 12;
+/** The length of the edges above and below the `Paused` state. */
+const lifecycleEdgeLength = 46;
+
+/**
+ * Computes the coordinates of a state diagram. Each region is a horizontal lane, and the lanes are stacked in the order
+ * of `visible`. The result omits all other nodes and edges. It is deterministic and fast enough for every request.
+ */
+export function layoutStateMachine(
+  graph: StateMachineGraph,
+  visible: Pick<StateMachineGraph, 'nodes' | 'edges'> = graph,
+): DiagramLayout {
+  const nodes: PositionedNode[] = [];
+  const edges: PositionedEdge[] = [];
+  let y = margin;
+  for (const node of visible.nodes.filter(({ parent }) => parent === undefined)) {
+    if (node.type === 'state') {
+      y += lifecycleEdgeLength - laneGap;
+      nodes.push({ ...node, x: 80, y, width: 220, height: stateHeight });
+      y += stateHeight + lifecycleEdgeLength;
+      continue;
+    }
+    const states = visible.nodes.filter(({ parent }) => parent === node.id);
+    const contains = (id: string): boolean => states.some((state) => state.id === id);
+    const bounds = { x: margin, y, width: canvasWidth - 2 * margin };
+    const lane = layoutLane(
+      bounds,
+      states,
+      visible.edges.filter(({ transitions, to }) => contains(to) && transitions.some(({ from }) => contains(from))),
+    );
+    nodes.push({ ...node, ...bounds, height: lane.height }, ...lane.nodes);
+    edges.push(...lane.edges);
+    y += lane.height + laneGap;
+  }
+  const outermost = (id: string): PositionedNode | undefined => {
+    const node = nodes.find((candidate) => candidate.id === id);
+    return node?.parent === undefined ? node : outermost(node.parent);
+  };
+  for (const edge of visible.edges) {
+    const [source, target] = [outermost(edge.from), outermost(edge.to)];
+    if (source !== undefined && target !== undefined && source !== target)
+      edges.push(routeBetweenLanes(edge, source, target));
+  }
+  const { id, version, hash } = graph;
+  return { id, version, hash, width: canvasWidth, height: y - laneGap + margin, nodes, edges };
+}
+
+/**
+ * Draws a vertical edge between two top-level boxes. By statechart convention, an arrow to a nested initial state ends
+ * at the parent's border.
+ */
+function routeBetweenLanes(edge: GraphEdge, source: BoundingBox, target: BoundingBox): PositionedEdge {
+  const isDownward = source.y < target.y;
+  const narrower = source.width < target.width ? source : target;
+  const center = narrower.x + narrower.width / 2;
+  const x = center + (isDownward ? -1 : 1) * Math.min(narrower.width * 0.28, 90);
+  const start = { x, y: isDownward ? source.y + source.height : source.y };
+  const end = { x, y: isDownward ? target.y : target.y + target.height };
+  const middle = { x, y: (start.y + end.y) / 2 + (isDownward ? -3 : 3) };
+  return { ...edge, points: [start, end], ...centerLabel(measureLabel(edge.text, 160), middle) };
+}

@@ -1,0 +1,176 @@
+import type { KubeObject } from '../../kube/object.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { stateCategory } from '../../machines/engine/workflow.ts';
+import { shortStateName } from '../diagram/geometry.ts';
+import { getTransitionHistory, listStateVisits, type StateVisit } from './replay.ts';
+
+/** A custom resource with the definition of its kind. */
+export interface TracedResource {
+  readonly kind: KindDefinition;
+  readonly cr: KubeObject;
+}
+
+/** A period of work on a resource: its bring-up, a later update or a workflow. Times are in epoch milliseconds. */
+export interface Run {
+  /** `Bring-up`, `Update` or the name of the workflow. */
+  readonly name: string;
+  readonly workflow: string | undefined;
+  readonly start: number;
+  /** Undefined if the run is in progress. */
+  readonly end: number | undefined;
+}
+
+/** One bar of a waterfall chart. Times are in epoch milliseconds. */
+export interface Span {
+  readonly cr: KubeObject;
+  /** The ID of the provisioning step or the workflow state. */
+  readonly state: string;
+  readonly start: number;
+  readonly end: number;
+  readonly isRunning: boolean;
+  /** Set if the step only waited for a dependency during this span. It is the kind of that dependency. */
+  readonly waitsFor?: string;
+}
+
+export interface Waterfall {
+  readonly start: number;
+  readonly end: number;
+  /** The spans of each resource that did any work. The owner is first, and the others are ordered by their start. */
+  readonly groups: readonly { readonly cr: KubeObject; readonly spans: readonly Span[] }[];
+  /** The spans that determined the duration of the run. */
+  readonly criticalPath: ReadonlySet<Span>;
+  /** The longest span on the critical path. */
+  readonly longest: Span | undefined;
+}
+
+/** `metadata.creationTimestamp` is rounded down to a whole second. */
+const creationTimePrecisionMs = 1000;
+
+/**
+ * Returns the runs in the recorded history of a resource, oldest first. An update that overlaps a workflow is part of
+ * that workflow, so it is not listed.
+ */
+export function listRuns(resource: TracedResource): Run[] {
+  const runs: Run[] = [];
+  const visits = listStateVisits(resource.cr, getTransitionHistory(resource.cr));
+  const createdAt = Date.parse(resource.cr.metadata.creationTimestamp ?? '');
+  for (const [workflow, ofRegion] of Map.groupBy(visits, (visit) => visit.workflow)) {
+    let isContinued = false;
+    for (const visit of ofRegion) {
+      const isWork = workDuring(resource.kind, visit) !== undefined;
+      const name = workflow ?? (visit.start === createdAt ? 'Bring-up' : 'Update');
+      const previous = isWork && isContinued ? runs.pop() : undefined;
+      if (isWork) runs.push({ name, workflow, start: visit.start, ...previous, end: visit.end });
+      isContinued = isWork;
+    }
+  }
+  const overlaps = (a: Run, b: Run): boolean => a.start < (b.end ?? Infinity) && b.start < (a.end ?? Infinity);
+  return runs
+    .filter((run) => run.end !== run.start)
+    .filter(
+      (run) => run.name !== 'Update' || !runs.some((other) => other.workflow !== undefined && overlaps(run, other)),
+    )
+    .sort((a, b) => a.start - b.start);
+}
+
+/**
+ * Returns the step or the workflow state that the operator worked on during a visit, or undefined if it was idle. A
+ * provisioning state is named after the last completed step, so the work belongs to the next step.
+ */
+function workDuring({ stepNames, plan }: KindDefinition, { state, workflow }: StateVisit): string | undefined {
+  if (workflow === undefined) {
+    if (state === 'Progressing') return state;
+    const chain = ['Pending', ...stepNames];
+    return chain.includes(state) ? (chain[chain.indexOf(state) + 1] ?? 'Ready') : undefined;
+  }
+  const definition = plan.workflows?.find(({ name }) => name === workflow);
+  return definition === undefined || stateCategory(definition, shortStateName(state)) === 'idle' ? undefined : state;
+}
+
+/** Builds the waterfall of one run of `owner`. `members` are the custom resources that it owns. */
+export function buildWaterfall(
+  owner: TracedResource,
+  members: readonly TracedResource[],
+  run: Run,
+  now: number,
+): Waterfall {
+  const [start, end] = [run.start, Math.max(run.end ?? now, run.start + 1)];
+  const spansOf = ({ kind, cr }: TracedResource, workflow: string | undefined): Span[] =>
+    listStateVisits(cr, getTransitionHistory(cr)).flatMap((visit) => {
+      const state = visit.workflow === workflow ? workDuring(kind, visit) : undefined;
+      const span = { start: Math.max(visit.start, start), end: Math.min(visit.end ?? end, end) };
+      const isRunning = visit.end === undefined && run.end === undefined;
+      return state === undefined || span.end <= span.start ? [] : [{ cr, state, ...span, isRunning }];
+    });
+  const own = spansOf(owner, run.workflow);
+  const memberGroups = members
+    .map((member) => {
+      // A member that runs the same workflow as its owner describes the work better than its provisioning steps do.
+      const ofWorkflow = spansOf(member, run.workflow);
+      const spans = ofWorkflow.length > 0 ? ofWorkflow : spansOf(member, undefined);
+      return { cr: member.cr, spans: spans.flatMap((span) => splitWaiting(span, member, members, run)) };
+    })
+    .filter(({ spans }) => spans.length > 0)
+    .sort((a, b) => (a.spans[0]?.start ?? 0) - (b.spans[0]?.start ?? 0));
+  // The steps of the owner mostly wait for its members, so they count only where no member explains the time.
+  const ofMembers = findCriticalPath(memberGroups.flatMap(({ spans }) => spans));
+  const coverage = (span: Span): number =>
+    ofMembers.reduce(
+      (sum, other) => sum + Math.max(0, Math.min(span.end, other.end) - Math.max(span.start, other.start)),
+      0,
+    );
+  const path = [...ofMembers, ...own.filter((span) => coverage(span) < durationOf(span) / 4)];
+  return {
+    start,
+    end,
+    groups: [{ cr: owner.cr, spans: own }, ...memberGroups],
+    criticalPath: new Set(path),
+    longest: path.toSorted((a, b) => durationOf(b) - durationOf(a))[0],
+  };
+}
+
+export function durationOf({ start, end }: Pick<Span, 'start' | 'end'>): number {
+  return end - start;
+}
+
+/** Separates the time that a step waited for its dependencies from the time that it worked. */
+function splitWaiting(span: Span, { kind, cr }: TracedResource, members: readonly TracedResource[], run: Run): Span[] {
+  const { steps, dependencies = {} } = kind.plan;
+  const kinds = (steps[span.state]?.dependsOn ?? []).map((name) => dependencies[name]?.kind);
+  const readyTimes = members.flatMap(({ cr: other }) => {
+    const times = getTransitionHistory(other).flatMap(({ to, at }) => (to === 'Ready' ? [Date.parse(at)] : []));
+    const isStillAwaited = span.isRunning && run.name === 'Bring-up' && times.length === 0;
+    return (isStillAwaited ? [span.end] : times)
+      .filter((at) => at > span.start && at <= span.end)
+      .map((at) => ({ kind: other.kind, at }));
+  });
+  // A resource that seems to be created just before another one became Ready was created because of that event.
+  const isFirst = span.start === Date.parse(cr.metadata.creationTimestamp ?? '');
+  const causes = readyTimes.filter(
+    ({ at }) => isFirst && at < Math.min(span.end, span.start + creationTimePrecisionMs),
+  );
+  const start = Math.max(span.start, ...causes.map(({ at }) => at));
+  const [last] = readyTimes
+    .filter((ready) => kinds.includes(ready.kind) && ready.at > start)
+    .sort((a, b) => b.at - a.at);
+  if (last === undefined) return [{ ...span, start }];
+  return [
+    { ...span, start, end: last.at, waitsFor: last.kind, isRunning: span.isRunning && last.at === span.end },
+    ...(last.at < span.end ? [{ ...span, start: last.at }] : []),
+  ];
+}
+
+/**
+ * Walks back from the span that ended last. The predecessor of a span is the previous step of the same resource. For
+ * a resource's first step, or after it waited, the predecessor is the work that ended most recently.
+ */
+function findCriticalPath(spans: readonly Span[]): Span[] {
+  const work = spans.filter(({ waitsFor }) => waitsFor === undefined).sort((a, b) => b.end - a.end);
+  const path: Span[] = [];
+  for (let span = work[0]; span !== undefined;) {
+    path.unshift(span);
+    const { cr, start } = span;
+    span = work.find((other) => other.cr === cr && other.end === start) ?? work.find(({ end }) => end <= start);
+  }
+  return path;
+}

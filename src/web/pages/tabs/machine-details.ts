@@ -1,0 +1,233 @@
+import type { KubeObject } from '../../../kube/object.ts';
+import { Label } from '../../../machines/engine/annotations.ts';
+import type { GuardResult } from '../../../machines/engine/machine/guards.ts';
+import { evaluateGuard, getGuards } from '../../../machines/engine/machine/next-state.ts';
+import { summarizeChild } from '../../children.ts';
+import { diagnoseSteps } from '../../diagnosis.ts';
+import type { GraphEdge, GraphNode } from '../../diagram/graph.ts';
+import { laneTitle, type DiagramOverlay } from '../../diagram/svg.ts';
+import { formatStepDuration } from '../../duration.ts';
+import { listStateVisits, type ReplayFrame, type StateVisit } from '../../history/replay.ts';
+import { html, type Html } from '../../html.ts';
+import { findEdge, type MachineMoment } from '../../overlay.ts';
+import { renderElapsedSince, renderHealthBadge, renderHealthIcon, renderIcon, renderTimestamp } from '../components.ts';
+import { describeTrigger } from '../history.ts';
+import { linkifyResourceNames } from '../linkify.ts';
+import type { ResourceTabContext } from './tab.ts';
+
+export interface MachineDetailsView {
+  /** The ID of the state or the edge to describe. */
+  readonly subject: string;
+  /** True if the user selected the subject. Otherwise, it is the part of the diagram that explains the status. */
+  readonly isSelected: boolean;
+  readonly overlay: DiagramOverlay;
+  readonly moment: MachineMoment;
+  /** The replayed transition. Undefined for the live state. */
+  readonly frame: ReplayFrame | undefined;
+  /** Returns the URL that selects a state or an edge, or that clears the selection. */
+  readonly link: (id: string | undefined) => string;
+}
+
+type Fact = readonly [label: string, value: Html | string | false | undefined];
+
+interface Details {
+  readonly title: Html;
+  readonly description: string;
+  readonly facts: readonly Fact[];
+  /** The edges whose guards are listed. */
+  readonly edges: readonly GraphEdge[];
+  /** The provisioning step whose objects are listed. */
+  readonly step: string;
+}
+
+const maxListedObjects = 8;
+
+/** Renders the panel that describes one state or transition: its timing, its guards and its objects. */
+export function renderMachineDetails(tab: ResourceTabContext, view: MachineDetailsView): Html {
+  const { nodes, edges } = tab.geometry;
+  const edge = edges.find(({ id }) => id === view.subject);
+  const node = nodes.find(({ id }) => id === view.subject);
+  const details = edge === undefined ? node && describeState(tab, view, node) : describeEdge(tab, view, edge);
+  if (details === undefined) return html``;
+  const facts = details.facts.filter(([, value]) => value !== undefined && value !== false && value !== '');
+  return html`<section
+    class="card details ${view.isSelected ? 'selected' : ''}"
+    id="details"
+    aria-label="Details"
+    tabindex="0"
+    data-in-place
+  >
+    <div class="card-header">
+      <h2>${details.title}</h2>
+      ${view.isSelected && html`<a class="button icon-only" id="details-close" href="${view.link(undefined)}" aria-label="Close details" title="Close details">${renderIcon('x')}</a>`}
+    </div>
+    <div class="details-columns">
+      <div>
+        <p class="note">${details.description}</p>
+        <dl class="facts">
+          ${facts.map(
+            ([label, value]) =>
+              html`<dt>${label}</dt>
+                <dd>${value}</dd>`,
+          )}
+        </dl>
+      </div>
+      ${view.frame === undefined ? html`${renderGuards(tab, view, details.edges)}${renderObjects(tab, details.step)}` : html`<p class="note">The history records transitions and their causes. Guard values and objects are shown only for the current state.</p>`}
+    </div>
+  </section>`;
+}
+
+function describeState(tab: ResourceTabContext, view: MachineDetailsView, node: GraphNode): Details {
+  const { health, note, isCurrent = false } = view.overlay.states?.[node.id] ?? {};
+  const visits = listStateVisits(tab.cr, view.moment.frames);
+  const own = visits.filter(({ state }) => state === node.id);
+  const isStep = tab.kind.stepNames.includes(node.id);
+  // The work of a provisioning step happens in the state before it.
+  const chain = ['Pending', ...tab.kind.stepNames];
+  const work = visits.findLast(
+    ({ state, next }) => state === chain[chain.indexOf(node.id) - 1] && (next ?? node.id) === node.id,
+  );
+  const outgoing = tab.geometry.edges.filter(({ from }) => from === node.id);
+  const incoming = tab.geometry.edges.filter(({ to, direction }) => to === node.id && direction === 'forward');
+  const isForward = ({ direction }: GraphEdge): number => Number(direction === 'forward');
+  return {
+    title: html`<span class="note">${isCurrent ? 'Current state' : 'State'}</span> ${laneTitle(node.id)}
+      ${health !== undefined && renderHealthBadge(health, health === 'done' && note !== 'current' ? 'done' : undefined)}`,
+    description: node.description,
+    facts: [
+      ['Status', view.frame === undefined && renderStatusMessage(tab, view, node.id)],
+      ['Step duration', isStep && renderVisitDuration(tab, view, work)],
+      ['Time in state', renderVisitDuration(tab, view, own.at(-1)) || 'No visit recorded'],
+      ['Recorded visits', own.length > 1 && String(own.length)],
+    ],
+    edges: isStep
+      ? [...incoming, ...outgoing.filter(isForward)]
+      : outgoing.toSorted((a, b) => isForward(b) - isForward(a)),
+    step: node.id,
+  };
+}
+
+function renderStatusMessage(tab: ResourceTabContext, { moment }: MachineDetailsView, id: string): Html | undefined {
+  const steps = typeof tab.evaluation === 'string' ? [] : diagnoseSteps(tab.kind, tab.evaluation);
+  const step = steps.find(({ name, healthy, progress }) => name === id && !healthy && progress !== 'todo');
+  const message = step?.message ?? moment.workflows.find(({ name, state }) => `${name}.${state}` === id)?.message;
+  return message === undefined ? undefined : linkify(tab, message);
+}
+
+function describeEdge(tab: ResourceTabContext, view: MachineDetailsView, edge: GraphEdge): Details {
+  const { mark, health } = view.overlay.edges?.[edge.id] ?? {};
+  const taken = view.moment.frames.findLast((frame) => findEdge(tab.geometry, frame) === edge);
+  const source = listStateVisits(tab.cr, view.moment.frames).findLast(({ state, next }) =>
+    mark === 'blocked' ? state === edge.from : state === taken?.from && next === taken.to,
+  );
+  const isBlocked = mark === 'blocked';
+  return {
+    title: html`<span class="note">${isBlocked ? 'Next transition' : 'Transition'}</span>
+      ${edge.transitions.length > 1 && taken === undefined ? `${laneTitle(edge.from)} and other states` : laneTitle(taken?.from ?? edge.from)}
+      → ${edge.to} ${health !== undefined && renderHealthBadge(health)}`,
+    description: tab.geometry.nodes.find(({ id }) => id === edge.to)?.description ?? '',
+    facts: [
+      ['Blocked by', isBlocked && renderBlocker(tab, view, edge)],
+      [isBlocked ? 'Waiting' : `Time in ${source?.state}`, renderVisitDuration(tab, view, source)],
+      ...(isBlocked ? [] : describeLastUse(tab, view, taken)),
+    ],
+    edges: [edge],
+    step: edge.to,
+  };
+}
+
+function describeLastUse(
+  tab: ResourceTabContext,
+  { frame }: MachineDetailsView,
+  taken: ReplayFrame | undefined,
+): Fact[] {
+  if (taken === undefined) return [['Last taken', 'Not in the recorded history']];
+  return [
+    [taken === frame ? 'Time' : 'Last taken', renderTimestamp(taken.at)],
+    ['Cause', linkify(tab, taken.reason)],
+    ['Trigger', taken.trigger && describeTrigger(taken.trigger)],
+  ];
+}
+
+function renderBlocker(tab: ResourceTabContext, { frame, moment }: MachineDetailsView, edge: GraphEdge): Html | false {
+  const object = frame === undefined ? evaluateEdgeGuard(tab, edge)?.object : moment.blocker;
+  return object !== undefined && html`<strong id="blocker">${linkify(tab, object)}</strong>`;
+}
+
+function renderVisitDuration(tab: ResourceTabContext, { frame }: MachineDetailsView, visit: StateVisit | undefined) {
+  if (visit === undefined) return '';
+  const start = new Date(visit.start).toISOString();
+  if (visit.end !== undefined)
+    return html`${formatStepDuration(visit.end - visit.start)}, from ${renderTimestamp(start)}`;
+  return frame === undefined
+    ? renderElapsedSince(start, tab.context.view.now())
+    : html`since ${renderTimestamp(start)}`;
+}
+
+/** Returns undefined if the edge has no single guard, or if the spec is invalid. */
+function evaluateEdgeGuard({ kind, evaluation }: ResourceTabContext, { label }: GraphEdge): GuardResult | undefined {
+  return typeof evaluation === 'string' || !getGuards(kind).has(label)
+    ? undefined
+    : evaluateGuard(kind, label, evaluation.machineInput);
+}
+
+function renderGuards(tab: ResourceTabContext, { link }: MachineDetailsView, edges: readonly GraphEdge[]): Html | '' {
+  const items = edges.flatMap((edge) => {
+    const result = evaluateEdgeGuard(tab, edge);
+    if (result === undefined) return [];
+    const { satisfied, path, value, expected, message } = result;
+    const isOnlyEdge = edges.length === 1;
+    return html`<li class="${satisfied ? 'satisfied' : 'unsatisfied'}">
+      <span class="tag">${String(satisfied)}</span>
+      <div>
+        <a href="${link(edge.id)}">${edge.label}</a> <span class="note">→ ${edge.to}</span>
+        ${isOnlyEdge && message !== edge.label && html`<p>${linkify(tab, message)}</p>`}
+        ${isOnlyEdge && path.includes('.') && html`<p class="note"><code>${path}</code> is <code>${value}</code>${!satisfied && html`, expected <code>${expected}</code>`}</p>`}
+      </div>
+    </li>`;
+  });
+  return items.length === 0
+    ? ''
+    : html`<div>
+        <h3>${items.length === 1 ? 'Guard' : 'Guards'}</h3>
+        <ul class="guards">
+          ${items}
+        </ul>
+      </div>`;
+}
+
+/** Lists the objects of a provisioning step, with unhealthy objects first. Other states list only unhealthy objects. */
+function renderObjects(tab: ResourceTabContext, step: string): Html | '' {
+  const { kind, children, context } = tab;
+  const ids = kind.managedResources.map(({ id }) => id).sort((a, b) => b.length - a.length);
+  const declared = kind.plan.steps[step]?.resources;
+  const isInStep = ({ metadata }: KubeObject): boolean => {
+    const component = metadata.labels?.[Label.component] ?? '';
+    const owner = ids.find((id) => component === id || component.startsWith(`${id}-`));
+    return declared?.some(({ id }) => id === owner) ?? true;
+  };
+  const objects = children.shown
+    .filter(isInStep)
+    .map((object) => summarizeChild(object, context.view.kinds))
+    .filter(({ health }) => declared !== undefined || health !== 'done')
+    .sort((a, b) => Number(a.health === 'done') - Number(b.health === 'done'));
+  if (objects.length === 0) return '';
+  const remaining = objects.length - maxListedObjects;
+  return html`<div>
+    <h3>${declared === undefined ? 'Objects that are not ready' : 'Objects'}</h3>
+    <ul class="objects">
+      ${objects.slice(0, maxListedObjects).map(
+        ({ kind: objectKind, name, health, message = '' }) =>
+          html`<li class="${health}">
+            ${renderHealthIcon(health)}
+            <div>${linkify(tab, `${objectKind}/${name}`)} <span class="note">${message}</span></div>
+          </li>`,
+      )}
+    </ul>
+    ${remaining > 0 && html`<p class="note">The Resources tab lists ${remaining} more.</p>`}
+  </div>`;
+}
+
+function linkify({ context, authorizer, cr }: ResourceTabContext, message: string): Html {
+  return linkifyResourceNames(context, authorizer, cr, message);
+}

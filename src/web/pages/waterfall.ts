@@ -1,0 +1,142 @@
+import { estimateTextWidth, fontSizesPx, shortStateName } from '../diagram/geometry.ts';
+import { formatStepDuration } from '../duration.ts';
+import {
+  buildWaterfall,
+  durationOf,
+  listRuns,
+  type Run,
+  type Span,
+  type TracedResource,
+  type Waterfall,
+} from '../history/waterfall.ts';
+import { html, type Html } from '../html.ts';
+import { getResourceIdentity } from '../keys.ts';
+import { renderLegend } from './canvas.ts';
+import { renderCard, renderEmptyState, renderTimestamp, resourcePagePath, withQuery } from './components.ts';
+
+/** A step that took less than this fraction of the run gets no row of its own. */
+const minRowFraction = 0.005;
+/** The width in pixels of the bars in a window that is wide enough to show their labels. */
+const minLabeledWidth = 700;
+
+/**
+ * Renders the waterfall chart of one run, with links to the other runs. `selected` is the key of a run, and defaults to
+ * the latest run. `href` is the path of the page.
+ */
+export function renderWaterfallCard(
+  owner: TracedResource,
+  members: readonly TracedResource[],
+  { now, selected, href }: { readonly now: number; readonly selected: string | undefined; readonly href: string },
+): Html {
+  const runs = listRuns(owner);
+  const run = runs.find((candidate) => keyOf(candidate) === selected) ?? runs.at(-1);
+  if (run === undefined)
+    return renderCard(
+      'Step durations',
+      renderEmptyState(
+        'chart-gantt',
+        'No recorded work',
+        'A chart appears here when the resource is deployed or changed.',
+      ),
+    );
+  const chart = buildWaterfall(owner, members, run, now);
+  const ticks = [0, 1, 2, 3, 4].map((index) => formatStepDuration((durationOf(chart) * index) / 4));
+  return html`<section class="card" id="waterfall" aria-label="Step durations" data-in-place>
+    <div class="card-header">
+      <h2>Step durations</h2>
+      <div class="toolbar">
+        ${runs.map((each) => html`<a class="chip" href="${withQuery(href, { run: keyOf(each) })}" ${each === run && html`aria-current="true"`}>${each.name} <span class="note">${renderTimestamp(new Date(each.start).toISOString())}</span></a>`)}
+      </div>
+    </div>
+    ${selected !== undefined && selected !== keyOf(run) && html`<p class="callout">The requested run is no longer in the recorded history. This is the latest run.</p>`}
+    ${renderHeadline(run, chart)}
+    <div class="waterfall">
+      <div class="waterfall-row" aria-hidden="true">
+        <span></span>
+        <div class="ticks">${ticks.map((tick) => html`<span>${tick}</span>`)}</div>
+      </div>
+      ${chart.groups.map((group) => renderGroup(chart, run, group))}
+    </div>
+    ${renderLegend({ critical: 'Critical path', work: 'Other work', wait: 'Waiting for a dependency' })}
+  </section>`;
+}
+
+function keyOf({ name, start }: Run): string {
+  return `${name}_${new Date(start).toISOString()}`;
+}
+
+function renderHeadline({ name, end }: Run, chart: Waterfall): Html {
+  const { longest } = chart;
+  return html`<p id="waterfall-headline">
+    ${name} ${end === undefined ? 'has been running for' : 'took'}
+    <strong>${formatStepDuration(durationOf(chart))}</strong>.
+    ${
+      longest &&
+      html`The longest step on the critical path is
+        <a class="ref" href="${spanPath(longest)}">${longest.cr.kind} ${shortStateName(longest.state)}</a>, with
+        <strong>${formatStepDuration(durationOf(longest))}</strong>
+        (${Math.round((100 * durationOf(longest)) / durationOf(chart))}%).`
+    }
+  </p>`;
+}
+
+/** Returns the URL that shows a span on the state diagram of its resource. */
+function spanPath({ cr, state, end, isRunning }: Span): string {
+  const at = isRunning ? undefined : new Date(end).toISOString();
+  return withQuery(`${resourcePagePath(getResourceIdentity(cr))}/machine`, { at, select: state });
+}
+
+/** Renders one resource as a summary row that expands to one row for each step. */
+function renderGroup(chart: Waterfall, run: Run, { cr, spans }: Waterfall['groups'][number]): Html | '' {
+  const [first, last] = [spans[0], spans.at(-1)];
+  if (first === undefined || last === undefined) return '';
+  const isOpen = chart.groups.length === 1 || chart.longest?.cr === cr;
+  const rows = spans.filter((span) => span.isRunning || durationOf(span) >= durationOf(chart) * minRowFraction);
+  return html`<details id="waterfall-${run.start}-${cr.kind}" ${isOpen && html`open`}>
+    <summary class="waterfall-row">
+      <span class="waterfall-name"><strong>${cr.kind}</strong></span> ${renderBars(chart, spans)}
+      <span>${formatStepDuration(last.end - first.start)}</span>
+    </summary>
+    ${rows.map(
+      (span) =>
+        html`<div class="waterfall-row">
+          <span class="waterfall-name"><a href="${spanPath(span)}">${describeSpan(span)}</a></span>
+          ${renderBars(chart, [span])}
+          <span>${formatStepDuration(durationOf(span))}${span.isRunning && '…'}</span>
+        </div>`,
+    )}
+  </details>`;
+}
+
+function describeSpan({ state, waitsFor }: Span): string {
+  return waitsFor === undefined ? shortStateName(state) : `Waiting for ${waitsFor}`;
+}
+
+function renderBars(chart: Waterfall, spans: readonly Span[]): Html {
+  const toPercent = (ms: number): string => `${((100 * ms) / durationOf(chart)).toFixed(2)}%`;
+  const isCritical = spans.some((span) => chart.criticalPath.has(span));
+  return html`<svg
+    class="bars"
+    role="img"
+    aria-label="${isCritical ? 'On the critical path' : 'Not on the critical path'}"
+  >
+    ${spans.map((span) => {
+      const type = span.waitsFor === undefined ? (chart.criticalPath.has(span) ? 'critical' : 'work') : 'wait';
+      const height = { critical: 20, work: 16, wait: 4 }[type];
+      const hasLabel =
+        spans.length > 1 &&
+        type !== 'wait' &&
+        (minLabeledWidth * durationOf(span)) / durationOf(chart) >
+          estimateTextWidth(describeSpan(span), fontSizesPx.label) + 6;
+      return html`<rect
+          class="${type}"
+          x="${toPercent(span.start - chart.start)}"
+          width="${toPercent(durationOf(span))}"
+          y="${13 - height / 2}"
+          height="${height}"
+          rx="3"
+          ><title>${describeSpan(span)}: ${formatStepDuration(durationOf(span))}</title></rect
+        >${hasLabel && html`<text x="${toPercent(span.start - chart.start)}" dx="6" y="17">${describeSpan(span)}</text>`}`;
+    })}
+  </svg>`;
+}
