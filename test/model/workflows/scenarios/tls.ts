@@ -1,0 +1,88 @@
+import { Builtin } from '../../../../src/kube/object.ts';
+import { createTestCa } from '../../../support/certificates.ts';
+import { namespace } from '../../../support/test-cluster.ts';
+import type { ScenarioAction, ScenarioCluster, WorkflowScenario } from '../scenario.ts';
+import { rotate, whilePaused } from './rotation.ts';
+
+const kind = 'OpenStackControlPlane';
+const withTls = { [kind]: { tls: { enabled: true } } };
+const setTls =
+  (tls: object): ScenarioAction =>
+  (cluster) =>
+    cluster.patch(kind, { spec: { tls } });
+const [enable, disable] = [setTls({ enabled: true }), setTls({ enabled: false })];
+
+async function switchToUserCA(cluster: ScenarioCluster): Promise<void> {
+  const { certificate, key } = await createTestCa();
+  const data = { 'tls.crt': btoa(certificate), 'tls.key': btoa(key) };
+  const metadata = { namespace, name: 'user-ca' };
+  await cluster.admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data });
+  await setTls({ enabled: true, caSecretName: metadata.name })(cluster);
+}
+
+/** Returns the scenario for a dedicated CA. `target` is the name of the CA in the `rotate` annotation. */
+function dedicatedCAScenario(
+  owner: string,
+  workflow: string,
+  target: string,
+  specs: NonNullable<WorkflowScenario['specs']> = {},
+): WorkflowScenario {
+  return {
+    kind: owner,
+    workflow,
+    title: `rotation of ${target}`,
+    specs,
+    start: rotate(owner, target),
+    actions: {
+      'the CA is damaged': whilePaused(owner, (cluster) => {
+        const ref = { namespace, name: `${cluster.cr(owner).metadata.name}-${target}` };
+        return cluster.admin.mergePatch(Builtin.Secret, ref, { data: { 'tls.crt': btoa('damaged') } });
+      }),
+      'rotate the certificate': rotate(owner, target.replace(/-ca$/, '')),
+    },
+  };
+}
+
+export const tlsScenarios: readonly WorkflowScenario[] = [
+  { kind, workflow: 'TLSMigration', title: 'enabling TLS', start: enable, actions: { disable } },
+  { kind, workflow: 'TLSMigration', title: 'disabling TLS', specs: withTls, start: disable, actions: { enable } },
+  {
+    kind,
+    workflow: 'TLSMigration',
+    title: 'enabling TLS while a service is not Ready',
+    start: (cluster) => {
+      cluster.failPods(/-glance-api-/, { neverReady: true });
+      cluster.later(enable, 60_000);
+    },
+    actions: { disable },
+  },
+  {
+    kind,
+    workflow: 'TLSMigration',
+    title: 'enabling TLS with a CA that does not exist',
+    start: (cluster) => {
+      cluster.later(disable);
+      return setTls({ enabled: true, caSecretName: 'missing' })(cluster);
+    },
+  },
+  {
+    kind,
+    workflow: 'CARollover',
+    title: 'switch to a user-provided CA',
+    specs: withTls,
+    start: switchToUserCA,
+    actions: { revert: setTls({ caSecretName: null }) },
+  },
+  dedicatedCAScenario('MariaDB', 'CARollover', 'tls-ca', { Keystone: {} }),
+  dedicatedCAScenario('MariaDB', 'ClusterCARollover', 'transport-ca', {
+    MariaDB: { galeraEnabled: true, replicas: 3 },
+  }),
+  dedicatedCAScenario('RabbitMQ', 'CARollover', 'tls-ca'),
+  dedicatedCAScenario('RabbitMQ', 'ClusterCARollover', 'transport-ca', {
+    RabbitMQ: { clusterEnabled: true, replicas: 3 },
+  }),
+  dedicatedCAScenario('OVNNetwork', 'CARollover', 'transport-ca'),
+  dedicatedCAScenario('Nova', 'ConsoleCARollover', 'transport-ca', {
+    Nova: { virtType: 'kvm', consoleEndpoint: 'https://console.example.org' },
+  }),
+];
