@@ -167,8 +167,11 @@ export function isDatabaseJob({ plan, managedResources }: KindDefinition, id: st
   const isJob = [...managedResources, ...(plan.cleanUp ?? [])].some(
     (resource) => resource.id === id && resource.type === Builtin.Job,
   );
-  return usesDatabase && isJob && !catalogJobIds.includes(id);
+  return usesDatabase && isJob && !catalogJobIds.includes(id) && !credentialJobId.test(id);
 }
+
+/** These Jobs call only Keystone or RabbitMQ. They do not open the database of the service. */
+const credentialJobId = /^(app-credential|broker-user)-/;
 
 const catalogJobIds: readonly string[] = ['endpoint-create', 'endpoint-remove'];
 
