@@ -90,8 +90,17 @@ const haDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>> = 
  */
 const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
 
-/** Jobs that run only after a release upgrade, the removal of a compute node or the loss of OVN's data. */
-const conditionalJobIds: readonly string[] = ['compute-versions', 'db-contract', 'deregister-hosts', 'ovn-sync'];
+/**
+ * Jobs that run only with availability zones, or after a release upgrade, the removal of a compute node or the loss of
+ * OVN's data.
+ */
+const conditionalJobIds: readonly string[] = [
+  'availability-zones',
+  'compute-versions',
+  'db-contract',
+  'deregister-hosts',
+  'ovn-sync',
+];
 
 /** Verifies the Ready status of a resource against the recorded history of the run. */
 export interface ReadinessVerifier {
