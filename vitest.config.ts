@@ -114,6 +114,14 @@ const e2e: ProjectOptions[] = [
 const mutation: ProjectOptions[] = [{ name: 'mutation', include: ['test/**/*.mutation.test.ts'], ...timeout(30) }];
 
 export default defineConfig({
+  // Load the same builds of the dependencies as the operator does. Vite would select the development build of XState,
+  // which warns about every actor that `provide` has not bound yet.
+  plugins: [
+    {
+      name: 'node-export-conditions',
+      configResolved: ({ ssr }) => void (ssr.resolve = { ...ssr.resolve, conditions: ['node'] }),
+    },
+  ],
   test: {
     // Vitest leaves one core unused by default, which is half of a two-core CI runner.
     maxWorkers: '100%',

@@ -40,6 +40,10 @@ spec:
           jsonPath: .status.state
           type: string
           priority: 0
+        - name: Step
+          jsonPath: .status.step
+          type: string
+          priority: 0
         - name: Waiting-For
           jsonPath: .status.waitingFor
           type: string
@@ -614,7 +618,11 @@ spec:
                 state:
                   type: string
                   maxLength: 1024
-                  description: Current reconciliation state of this custom resource, such as Pending, Ready or Degraded.
+                  description: Current state of this custom resource, such as Pending or Ready. Upgrading and Progressing mean that a planned change is in progress. Degraded means that something has failed.
+                step:
+                  type: string
+                  maxLength: 1024
+                  description: Progress of the current planned change, such as 2/5 Migrating.
                 waitingFor:
                   type: string
                   maxLength: 32768
@@ -650,7 +658,7 @@ spec:
                 outages:
                   type: array
                   maxItems: 20
-                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. Brief interruptions and planned rollouts that keep the service available are usually omitted. An entry without endTime is ongoing.
+                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. Brief interruptions and planned changes are omitted. An entry without endTime is ongoing.
                   items:
                     type: object
                     properties:
@@ -767,9 +775,14 @@ spec:
                       type: object
                       maxProperties: 32
                       additionalProperties:
-                        type: string
+                        x-kubernetes-preserve-unknown-fields: true
                         maxLength: 1024
-                      description: Internal. XState state value, with the current state of the provisioning region and of each workflow. A nested state is a dotted path, such as Deleting.Stopped.
+                        maxProperties: 1
+                        additionalProperties:
+                          type: string
+                          maxLength: 1024
+                        maxItems: 0
+                      description: Internal. XState state value, with the current state of the provisioning region and of each workflow. Each entry is the name of a state, or an object for a nested state.
                     since:
                       type: string
                       maxLength: 1024
@@ -804,6 +817,10 @@ spec:
                           type: string
                           maxLength: 1024
                           description: Internal. UID of the custom resource that this record of completed work belongs to.
+                        provisioned:
+                          type: string
+                          maxLength: 1024
+                          description: Internal. UID of this custom resource, once its first deployment has finished.
                         dataID:
                           type: string
                           maxLength: 1024
@@ -835,7 +852,7 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 1024
-                          description: Internal. Hashes of the passwords and keys that the operator generated. The operator uses the hashes to detect a lost or modified Secret value.
+                          description: Internal. Hashes of the passwords and keys that the operator generated, and of the workloads that it has rolled out. The operator uses the hashes to detect changes.
                         volumes:
                           type: object
                           maxProperties: 256
@@ -864,7 +881,7 @@ spec:
                       description: Internal. Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.
                     history:
                       type: array
-                      maxItems: 20
+                      maxItems: 200
                       items:
                         type: object
                         properties:
@@ -904,7 +921,7 @@ spec:
                                 maxLength: 64
                                 description: "Internal. Type of the change: Added, Modified or Deleted."
                             description: Internal. Event that started the reconciliation in which the transition occurred.
-                      description: Internal. Most recent changes of the reconciliation state, such as from Ready to Degraded.
+                      description: Internal. Most recent state changes, at most 20 for provisioning and for each workflow.
                   description: Internal. Reconciliation progress that the operator saves for this custom resource. If this field is removed, the operator reconstructs it.
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')

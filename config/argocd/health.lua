@@ -11,7 +11,12 @@ for _, condition in ipairs(status.conditions or {}) do
 end
 
 -- The first condition that is True determines the health status.
-local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
+local order = {
+  { "Paused", "Suspended" },
+  { "Stalled", "Degraded" },
+  { "Progressing", "Progressing" },
+  { "Ready", "Healthy" },
+}
 for _, entry in ipairs(order) do
   local condition = conditions[entry[1]]
   if condition ~= nil and condition.status == "True" then

@@ -19,7 +19,12 @@ data:
     end
 
     -- The first condition that is True determines the health status.
-    local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
+    local order = {
+      { "Paused", "Suspended" },
+      { "Stalled", "Degraded" },
+      { "Progressing", "Progressing" },
+      { "Ready", "Healthy" },
+    }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
@@ -41,7 +46,12 @@ data:
     end
 
     -- The first condition that is True determines the health status.
-    local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
+    local order = {
+      { "Paused", "Suspended" },
+      { "Stalled", "Degraded" },
+      { "Progressing", "Progressing" },
+      { "Ready", "Healthy" },
+    }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
@@ -63,7 +73,12 @@ data:
     end
 
     -- The first condition that is True determines the health status.
-    local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
+    local order = {
+      { "Paused", "Suspended" },
+      { "Stalled", "Degraded" },
+      { "Progressing", "Progressing" },
+      { "Ready", "Healthy" },
+    }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
@@ -85,7 +100,12 @@ data:
     end
 
     -- The first condition that is True determines the health status.
-    local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
+    local order = {
+      { "Paused", "Suspended" },
+      { "Stalled", "Degraded" },
+      { "Progressing", "Progressing" },
+      { "Ready", "Healthy" },
+    }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
@@ -107,7 +127,12 @@ data:
     end
 
     -- The first condition that is True determines the health status.
-    local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
+    local order = {
+      { "Paused", "Suspended" },
+      { "Stalled", "Degraded" },
+      { "Progressing", "Progressing" },
+      { "Ready", "Healthy" },
+    }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
@@ -129,7 +154,12 @@ data:
     end
 
     -- The first condition that is True determines the health status.
-    local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
+    local order = {
+      { "Paused", "Suspended" },
+      { "Stalled", "Degraded" },
+      { "Progressing", "Progressing" },
+      { "Ready", "Healthy" },
+    }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
@@ -151,7 +181,12 @@ data:
     end
 
     -- The first condition that is True determines the health status.
-    local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
+    local order = {
+      { "Paused", "Suspended" },
+      { "Stalled", "Degraded" },
+      { "Progressing", "Progressing" },
+      { "Ready", "Healthy" },
+    }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
@@ -173,7 +208,12 @@ data:
     end
 
     -- The first condition that is True determines the health status.
-    local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
+    local order = {
+      { "Paused", "Suspended" },
+      { "Stalled", "Degraded" },
+      { "Progressing", "Progressing" },
+      { "Ready", "Healthy" },
+    }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
@@ -195,7 +235,12 @@ data:
     end
 
     -- The first condition that is True determines the health status.
-    local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
+    local order = {
+      { "Paused", "Suspended" },
+      { "Stalled", "Degraded" },
+      { "Progressing", "Progressing" },
+      { "Ready", "Healthy" },
+    }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
@@ -217,7 +262,12 @@ data:
     end
 
     -- The first condition that is True determines the health status.
-    local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
+    local order = {
+      { "Paused", "Suspended" },
+      { "Stalled", "Degraded" },
+      { "Progressing", "Progressing" },
+      { "Ready", "Healthy" },
+    }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
@@ -239,7 +289,12 @@ data:
     end
 
     -- The first condition that is True determines the health status.
-    local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
+    local order = {
+      { "Paused", "Suspended" },
+      { "Stalled", "Degraded" },
+      { "Progressing", "Progressing" },
+      { "Ready", "Healthy" },
+    }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then

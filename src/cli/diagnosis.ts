@@ -1,4 +1,5 @@
-import type { KubeObject } from '../kube/object.ts';
+import { omitUndefined, type KubeObject } from '../kube/object.ts';
+import { isOperatingState } from '../machines/engine/machine/state-value.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 import { buildSuggestedAction, type SuggestedAction } from '../web/advice.ts';
 import {
@@ -9,7 +10,7 @@ import {
   type ResourceRef,
 } from '../web/root-cause.ts';
 import { findLastSpecWrite, findLastRotationRequest, type FieldManagerWrite } from '../web/history/managed-fields.ts';
-import { getStatusMessage, type ResourceSummary } from '../web/summary.ts';
+import { describeState, getStatusMessage, type ResourceSummary } from '../web/summary.ts';
 import { formatResourceKey } from '../web/keys.ts';
 import { collectUniqueWarnings } from '../web/warnings.ts';
 import { isControlledBy, groupOwnedResourcesByStep } from '../web/owned.ts';
@@ -27,6 +28,10 @@ export interface ResourceDiagnosis {
   readonly name: string;
   readonly health: ResourceSummary['health'];
   readonly state: string;
+  /** Set while a planned change is in progress and nothing has failed. */
+  readonly activity?: ResourceSummary['activity'];
+  readonly step?: ResourceSummary['step'];
+  readonly workflows?: ResourceSummary['workflows'];
   readonly since?: string;
   readonly available: ResourceSummary['available'];
   readonly message: string;
@@ -69,7 +74,7 @@ export function diagnoseResource(
     container: pod?.container,
     operator: getOperatorNamespace(cr),
   });
-  const { namespace, name, health, state, since, available, failures, retryAt } = summary;
+  const { namespace, name, health, state, activity, workflows, since, available, failures, retryAt } = summary;
   const wasReadyUntil = summary.ready === 'True' ? undefined : findReadyEndTime(rootEntry);
   const changed = findRecentChange(rootEntry, entries);
   return {
@@ -78,7 +83,7 @@ export function diagnoseResource(
     name,
     health,
     state,
-    ...(since === undefined ? {} : { since }),
+    ...omitUndefined({ since, activity, step: summary.step, workflows }),
     available,
     message: getStatusMessage(summary),
     steps: kind.stepNames.flatMap((step) => {
@@ -172,7 +177,7 @@ function findReadyEndTime({ cr, summary }: ResourceEntry): string | undefined {
   // Degraded state normally implies earlier readiness. However, a resource that is recreated over retained data starts
   // as Degraded.
   const isNew = Date.parse(since ?? '') - Date.parse(cr.metadata.creationTimestamp ?? '') < 5_000;
-  const hasBeenReady = status.state === 'Degraded' || status.machine.history.some(({ to }) => to === 'Ready');
+  const hasBeenReady = isOperatingState(status.state) || status.machine.history.some(({ to }) => to === 'Ready');
   return hasBeenReady && !isNew ? since : undefined;
 }
 
@@ -258,7 +263,8 @@ function buildSubtree(
 ): DependencyTree {
   const isRoot = seen.size === 0;
   const isCollapsed = !isRoot && (seen.has(entry) || entry.summary.ready === 'True');
-  const { kind, name, namespace, health, state, waitingFor, ready } = entry.summary;
+  const { kind, name, namespace, health, waitingFor, ready } = entry.summary;
+  const state = describeState(entry.summary);
   const isRepeated = seen.has(entry);
   seen.add(entry);
   const children = (isCollapsed ? [] : listComponentsAndDependencies(entry, entries)).flatMap(

@@ -1,7 +1,13 @@
 import { sanitizeForTerminal } from '../kube/sanitize.ts';
 import type { SuggestedAction } from '../web/advice.ts';
 import type { TimelineEntry } from '../web/history/activity.ts';
-import { isUnreadyOrOutdated, countReadyResources, getStatusMessage, type ResourceSummary } from '../web/summary.ts';
+import {
+  describeState,
+  isUnreadyOrOutdated,
+  countReadyResources,
+  getStatusMessage,
+  type ResourceSummary,
+} from '../web/summary.ts';
 import { formatResourceKey } from '../web/keys.ts';
 import { healthGlyphs, healthLabels, type ResourceHealth } from '../web/health.ts';
 import type { DependencyTree, ResourceDiagnosis } from './diagnosis.ts';
@@ -41,10 +47,10 @@ export function formatStatusTable(
   const rows = entries.map(({ summary }) => [
     ...(withNamespace ? [summary.namespace] : []),
     `${healthGlyphs[summary.health]} ${summary.kind}/${summary.name}`,
-    summary.state,
+    describeState(summary),
     ...(isAllReady ? [] : [availabilityLabels[summary.available]]),
     summary.since === undefined ? '' : `${formatDuration(now - Date.parse(summary.since))} ago`,
-    isUnreadyOrOutdated(summary) ? getStatusMessage(summary) : '',
+    isUnreadyOrOutdated(summary) || summary.activity !== undefined ? getStatusMessage(summary) : '',
   ]);
   const header = ['  RESOURCE', 'STATE', ...(isAllReady ? [] : ['AVAILABLE']), 'SINCE', 'MESSAGE'];
   return `${formatHeadline(entries)}\n\n${formatMessageTable([[...(withNamespace ? ['NAMESPACE'] : []), ...header], ...rows], isWide)}`;
@@ -62,11 +68,13 @@ function formatHeadline(entries: readonly ResourceEntry[]): string {
   if (known.length === 0)
     return `The current status of the custom resources is unknown. At the last status update, ${lastReady} of ${total} were Ready.`;
   const serving = known.filter((summary) => summary.ready !== 'True' && summary.available === 'True').length;
+  const changing = known.filter(({ activity }) => activity !== undefined).length;
   const scaledDown = known.filter(({ available }) => available === 'False').length;
   return [
     ready === total && total > 1
       ? `All ${total} resources are Ready.`
       : `${ready} of ${pluralize(total, 'resource')} ${total === 1 ? 'is' : 'are'} Ready.`,
+    ...(changing > 0 ? [`A planned change is in progress on ${pluralize(changing, 'resource')}.`] : []),
     ...(serving > 0 ? [`${pluralize(serving, 'resource')} can still serve requests despite not being Ready.`] : []),
     ...(known.length < total ? [`The status of ${pluralize(total - known.length, 'resource')} is unknown.`] : []),
     ...(ready === total && scaledDown > 0
@@ -87,7 +95,7 @@ export function formatMissingCapabilities(messages: readonly string[]): string {
 export function formatDiagnosis(diagnosis: ResourceDiagnosis, now: number): string {
   const steps = formatTable(
     diagnosis.steps.map(({ name, done, message }) => [
-      `  ${done ? healthGlyphs.done : healthGlyphs.failed} ${name}`,
+      `  ${healthGlyphs[done ? 'done' : diagnosis.activity === undefined ? 'failed' : 'active']} ${name}`,
       message === diagnosis.message ? '(see above)' : message,
     ]),
   );
@@ -117,7 +125,7 @@ export function formatRootCauses(
 }
 
 function formatDiagnosisHeader(
-  { health, kind, name, state, since, available, failures, retryAt }: ResourceDiagnosis,
+  { health, kind, name, since, available, failures, retryAt, ...rest }: ResourceDiagnosis,
   now: number,
 ): string {
   const duration = since === undefined ? '' : ` for ${formatDuration(now - Date.parse(since))}`;
@@ -126,7 +134,7 @@ function formatDiagnosisHeader(
     retryInMs === undefined ? '' : retryInMs > 0 ? `, next attempt in ${formatDuration(retryInMs)}` : ', retrying now';
   const availability = health !== 'done' && available === 'True' ? ', still available' : '';
   const attempts = failures > 0 ? ` (${pluralize(failures, 'failed attempt')}${retry})` : '';
-  return `${healthGlyphs[health]} ${kind}/${name}  ${healthLabels[health]}, in state ${state}${duration}${availability}${attempts}`;
+  return `${healthGlyphs[health]} ${kind}/${name}  ${healthLabels[health]}, in state ${describeState(rest)}${duration}${availability}${attempts}`;
 }
 
 const recoveryMessages = {
@@ -141,6 +149,7 @@ const recoveryMessages = {
 function formatDiagnosisDetails(diagnosis: ResourceDiagnosis, now: number): string {
   const { cause, root, pod, blocks, sameCause, advice } = diagnosis;
   const rows: DetailRow[] = [
+    ...(diagnosis.workflows ?? []).map(workflowDetailRow),
     ['Blocked by:', formatCauseChain(diagnosis)],
     ['Cause:', diagnosis.message.includes(cause?.message ?? '') ? undefined : cause?.message],
     ['Since:', root && formatTimeWithAge(root.since, now)],
@@ -184,6 +193,17 @@ function formatCauseChain({
 
 /** A label and its value. A row without a value is omitted. */
 type DetailRow = [string, string | undefined];
+
+function workflowDetailRow({
+  name,
+  state,
+  category,
+  step,
+  total,
+  message,
+}: NonNullable<ResourceDiagnosis['workflows']>[number]): DetailRow {
+  return [`${name}:`, `${state} (${category === 'fault' ? 'fault' : `step ${step} of ${total}`}). ${message}`];
+}
 
 function podDetailRows(pod: NonNullable<ResourceDiagnosis['pod']>, now: number): DetailRow[] {
   return [
@@ -350,7 +370,7 @@ export function formatStatusChanges(
   const formatName = ({ namespace, kind, name }: ResourceSummary): string =>
     `${withNamespace ? `${namespace}  ` : ''}${kind}/${name}`;
   const formatLine = ({ summary }: ResourceEntry): string =>
-    `${healthGlyphs[summary.health]} ${formatName(summary)}  ${summary.state}${summary.waitingFor === undefined ? '' : `  ${summary.waitingFor}`}`;
+    `${healthGlyphs[summary.health]} ${formatName(summary)}  ${describeState(summary)}${summary.waitingFor === undefined ? '' : `  ${summary.waitingFor}`}`;
   const previousLines = new Set(before.map(formatLine));
   const remainingKeys = new Set(after.map(({ summary }) => formatResourceKey(summary)));
   const lines = [
@@ -358,7 +378,7 @@ export function formatStatusChanges(
       .filter(({ summary }) => !remainingKeys.has(formatResourceKey(summary)))
       .map(({ summary }) => `  ${formatName(summary)}  deleted`),
     ...after.map(formatLine).filter((line) => !previousLines.has(line)),
-    ...(after.length > 0 && after.every(({ summary }) => summary.ready === 'True')
+    ...(after.length > 0 && after.every(({ summary }) => summary.ready === 'True' && summary.activity === undefined)
       ? [`  ${formatHeadline(after)}`]
       : []),
   ];

@@ -78,7 +78,7 @@ export function resourceDisplayName({ summary }: ResourceEntry): string {
 export function exitCodeForResources(entries: readonly ResourceEntry[]): number {
   const codes = entries.map(({ summary: { health, ready, stalled } }) => {
     if (stalled || health === 'failed' || health === 'actionRequired') return ExitCode.failing;
-    return ready === 'True' && health !== 'unknown' ? ExitCode.success : ExitCode.incomplete;
+    return ready === 'True' && health !== 'unknown' && health !== 'active' ? ExitCode.success : ExitCode.incomplete;
   });
   return Math.max(ExitCode.success, ...codes);
 }

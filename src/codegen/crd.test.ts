@@ -82,16 +82,24 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   const spec = rootSchema.properties?.['spec'] ?? {};
   const specFields = [...walkSchema(spec, 'spec')];
 
-  it('bounds every spec field and does not preserve unknown fields', () => {
+  it('bounds every spec field and preserves unknown fields only in the state value', () => {
     expect(specFields.length).toBeGreaterThan(10);
     expect(specFields.filter(([, schema]) => !isBounded(schema)).map(([path]) => path)).toEqual([]);
-    expect(JSON.stringify(crd)).not.toContain('preserve-unknown');
+    const preserving = [...walkSchema(rootSchema, '')].filter(
+      ([, schema]) => 'x-kubernetes-preserve-unknown-fields' in schema,
+    );
+    expect(preserving.map(([path]) => path)).toEqual(['.status.machine.value.*']);
   });
 
   it('bounds every string, list and map in the status, because other clients may write it', () => {
     const status = [...walkSchema(rootSchema.properties?.['status'] ?? {}, 'status')];
     const isNumber = ({ type }: Schema) => type === 'integer';
-    expect(status.filter(([, schema]) => !isNumber(schema) && !isBounded(schema)).map(([path]) => path)).toEqual([]);
+    // A field without a type must be bounded for every type.
+    const hasLimits = (schema: Schema) =>
+      (schema.type === undefined ? ['string', 'array', 'object'] : [schema.type]).every((type) =>
+        isBounded({ ...schema, type }),
+      );
+    expect(status.filter(([, schema]) => !isNumber(schema) && !hasLimits(schema)).map(([path]) => path)).toEqual([]);
   });
 
   it('uses only anchored patterns that RE2 supports', () => {
@@ -163,7 +171,15 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   it('has printer columns for readiness, state, blocker, kind-specific fields and age', () => {
     const shown = version.additionalPrinterColumns.filter((column) => column.priority === 0);
     const kindColumns = (kind.declaration.columns ?? []).filter((column) => column.priority !== 1);
-    const names = ['Ready', 'Available', 'State', 'Waiting-For', ...kindColumns.map((column) => column.name), 'Age'];
+    const names = [
+      'Ready',
+      'Available',
+      'State',
+      'Step',
+      'Waiting-For',
+      ...kindColumns.map((column) => column.name),
+      'Age',
+    ];
     expect(shown.map((column) => column.name)).toEqual(names);
   });
 

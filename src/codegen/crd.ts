@@ -113,6 +113,7 @@ function printerColumns(extra: readonly PrinterColumn[]): object[] {
     text('Ready', '.status.conditions[?(@.type=="Ready")].status'),
     text('Available', '.status.conditions[?(@.type=="Available")].status'),
     text('State', '.status.state'),
+    text('Step', '.status.step'),
     text('Waiting-For', '.status.waitingFor'),
     ...extra.map((column) => text(column.name, column.jsonPath, column.priority)),
     { name: 'Age', jsonPath: '.metadata.creationTimestamp', type: 'date', priority: 0 },

@@ -93,6 +93,10 @@ const attempt = object({
 
 const checkpoint = object({
   owner: internal(string(MAX_NAME_LENGTH), 'UID of the custom resource that this record of completed work belongs to.'),
+  provisioned: internal(
+    string(MAX_NAME_LENGTH),
+    'UID of this custom resource, once its first deployment has finished.',
+  ),
   dataID: internal(
     string(MAX_NAME_LENGTH),
     'Identifier of the volume or database that stores the data of this custom resource. The operator uses the identifier to detect that the volume or database was replaced.',
@@ -111,7 +115,7 @@ const checkpoint = object({
   ),
   digests: internal(
     map(string(MAX_NAME_LENGTH)),
-    'Hashes of the passwords and keys that the operator generated. The operator uses the hashes to detect a lost or modified Secret value.',
+    'Hashes of the passwords and keys that the operator generated, and of the workloads that it has rolled out. The operator uses the hashes to detect changes.',
   ),
   volumes: internal(
     map(string(MAX_NAME_LENGTH)),
@@ -143,13 +147,25 @@ const transition = object({
   ),
 });
 
+/**
+ * The state of one region: a name, or an object for a nested state. A CRD field can accept both only if it has no type.
+ * Each limit applies to the JSON type that it is defined for, so the size of the field is still bounded.
+ */
+const regionState = {
+  'x-kubernetes-preserve-unknown-fields': true,
+  maxLength: MAX_NAME_LENGTH,
+  maxProperties: 1,
+  additionalProperties: string(MAX_NAME_LENGTH),
+  maxItems: 0,
+};
+
 const machine = object({
   version: integer(
     'Internal. Version of the reconciliation logic (the state machine) with which the operator wrote this status.',
   ),
   value: internal(
-    { ...map(string(MAX_NAME_LENGTH)), maxProperties: 32 },
-    'XState state value, with the current state of the provisioning region and of each workflow. A nested state is a dotted path, such as Deleting.Stopped.',
+    { ...map(regionState), maxProperties: 32 },
+    'XState state value, with the current state of the provisioning region and of each workflow. Each entry is the name of a state, or an object for a nested state.',
   ),
   since: internal(
     string(MAX_NAME_LENGTH),
@@ -176,8 +192,8 @@ const machine = object({
     'Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.',
   ),
   history: internal(
-    { type: 'array', maxItems: 20, items: transition },
-    'Most recent changes of the reconciliation state, such as from Ready to Degraded.',
+    { type: 'array', maxItems: 200, items: transition },
+    'Most recent state changes, at most 20 for provisioning and for each workflow.',
   ),
 });
 
@@ -205,8 +221,9 @@ export function buildStatusSchema(kindFields: Properties): Schema {
       ),
       state: text(
         MAX_NAME_LENGTH,
-        'Current reconciliation state of this custom resource, such as Pending, Ready or Degraded.',
+        'Current state of this custom resource, such as Pending or Ready. Upgrading and Progressing mean that a planned change is in progress. Degraded means that something has failed.',
       ),
+      step: text(MAX_NAME_LENGTH, 'Progress of the current planned change, such as 2/5 Migrating.'),
       waitingFor: text(
         MAX_MESSAGE_LENGTH,
         'Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.',
@@ -220,7 +237,7 @@ export function buildStatusSchema(kindFields: Properties): Schema {
         type: 'array',
         maxItems: 20,
         description:
-          'Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. Brief interruptions and planned rollouts that keep the service available are usually omitted. An entry without endTime is ongoing.',
+          'Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. Brief interruptions and planned changes are omitted. An entry without endTime is ongoing.',
         items: outage,
       },
       workflows: {

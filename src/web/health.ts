@@ -1,6 +1,7 @@
-/** The health values of a resource. Each has its own icon, label and border, so the UI does not rely on color alone. */
-export const healthValues = ['active', 'done', 'waiting', 'failed', 'actionRequired', 'unknown', 'paused'] as const;
-export type ResourceHealth = (typeof healthValues)[number];
+import type { ResourceHealth } from '../machines/engine/status/health.ts';
+
+// Each health value has its own icon, label and border, so the UI does not rely on color alone.
+export { healthValues, type ResourceHealth } from '../machines/engine/status/health.ts';
 
 /** The character that represents each health value in terminal output. */
 export const healthGlyphs: Readonly<Record<ResourceHealth, string>> = {

@@ -1,7 +1,7 @@
 import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
-import type { WorkflowStatus } from '../machines/engine/workflow.ts';
+import type { WorkflowStatus } from '../machines/engine/status/workflow-status.ts';
 import type { OperatorView } from '../runtime/server/operator-view.ts';
 import { shortStateName, type DiagramLayout } from './diagram/geometry.ts';
 import { liveFrameId, type GraphEdge, type StateMachineGraph } from './diagram/graph.ts';

@@ -192,6 +192,7 @@ function applyAssumptions(
             : ({
                 progress,
                 healthy: progress === 'done',
+                isPlanned: progress === 'todo' || progress === 'working',
                 reason: 'Assumed',
                 message: `The preview assumes the progress '${progress}' for this step`,
               } satisfies StepStatus),
@@ -199,9 +200,9 @@ function applyAssumptions(
       }),
     ) as T;
   return {
+    ...input,
     lifecycle: lifecycle ?? input.lifecycle,
     steps: overrideSteps(input.steps),
     deletion: overrideSteps(input.deletion),
-    workflows: input.workflows,
   };
 }

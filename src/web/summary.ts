@@ -4,7 +4,8 @@ import { Annotation } from '../machines/engine/annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { workflowStates } from '../machines/engine/machine/state-value.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
-import { blockerCategories, type BlockerCategory } from '../machines/engine/status/blocker-category.ts';
+import { blockerCategories } from '../machines/engine/status/blocker-category.ts';
+import { assessHealth, healthValues } from '../machines/engine/status/health.ts';
 import {
   readStoredStatus,
   type StoredResource,
@@ -12,7 +13,6 @@ import {
 } from '../machines/engine/status/stored-status.ts';
 import { findLastSpecWrite } from './history/managed-fields.ts';
 import { formatResourceKey, parseResourceKey } from './keys.ts';
-import { healthValues, type ResourceHealth } from './health.ts';
 
 /** A one-row summary of a custom resource, derived only from its metadata and status. */
 export const ResourceSummary = z.object({
@@ -23,9 +23,28 @@ export const ResourceSummary = z.object({
   health: z
     .enum(healthValues)
     .describe(
-      'Overall health. done: Ready. active: work is in progress. waiting: blocked by another resource. failed: failing and retried automatically. actionRequired: needs manual intervention. paused: reconciliation is paused. unknown: the operator has not reconciled the current spec.',
+      'Overall health. done: Ready. active: the first deployment or a planned change is in progress. waiting: blocked by another resource. failed: failing and retried automatically. actionRequired: needs manual intervention. paused: reconciliation is paused. unknown: the operator has not reconciled the current spec.',
     ),
   state: z.string().describe('Current state of the state machine, such as DBSynced or Deleting.Stopped'),
+  activity: z
+    .enum(['Upgrading', 'Progressing'])
+    .optional()
+    .describe('Present while a planned change is in progress and nothing has failed'),
+  step: z.string().optional().describe('Progress of the planned change, such as 2/5 Migrating'),
+  workflows: z
+    .array(
+      z.object({
+        name: z.string(),
+        state: z.string(),
+        category: z.enum(['planned', 'fault']),
+        step: z.int(),
+        total: z.int(),
+        message: z.string(),
+      }),
+    )
+    .readonly()
+    .optional()
+    .describe('Workflows that are not idle'),
   workflowStates: z.array(z.string()).optional().describe('Current state of each workflow, such as Upgrade.Migrating'),
   since: z.string().optional().describe('Time when the resource entered this state, in RFC 3339 format'),
   ready: z.enum(['True', 'False', 'Unknown']),
@@ -77,16 +96,21 @@ export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?
   const isReconcileOverdue =
     now !== undefined && now - unreconciledSince(cr, reconciledGeneration, now) > reconcileGracePeriodMs;
   const controllerRef = getControllerRef(cr);
-  // Show a degraded, unavailable resource as failing. To do so, replace its `cause.needs` with `Retry`.
-  const needs = cause?.reason === 'Degraded' && available !== 'True' ? 'Retry' : cause?.needs;
+  const { step, workflows }: Partial<CustomResourceStatus> = status ?? {};
+  const { health, activity } = assessHealth(kind, {
+    ...status,
+    state: state ?? 'Pending',
+    isReady: ready === 'True',
+    isStalled: stalled,
+    isPaused: paused,
+    isRetrying: failures > 0,
+  });
   return {
     kind: kind.declaration.kind,
     namespace: metadata.namespace ?? '',
     name: metadata.name,
     uid: metadata.uid ?? '',
-    health: isReconcileOverdue
-      ? 'unknown'
-      : computeHealth({ ready: ready === 'True', needs, stalled, failures, paused }),
+    health: isReconcileOverdue ? 'unknown' : health,
     state: state ?? 'Pending',
     ready,
     available,
@@ -100,6 +124,9 @@ export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?
       since: status && stateSince(status, ready),
       waitingFor: waitingFor ?? readWaitingFor(cr),
       workflowStates: listWorkflowStates(kind, status),
+      activity,
+      step,
+      workflows,
       cause,
       retryAt,
       created: metadata.creationTimestamp,
@@ -168,20 +195,6 @@ function unreconciledSince(cr: KubeObject, reconciledGeneration: number, now: nu
   return firstSeenTimes.get(cr) ?? now;
 }
 
-function computeHealth(input: {
-  ready: boolean;
-  needs: BlockerCategory | undefined;
-  stalled: boolean;
-  failures: number;
-  paused: boolean;
-}): ResourceHealth {
-  if (input.paused) return 'paused';
-  if (input.ready) return 'done';
-  if (input.needs === 'Dependency') return 'waiting';
-  if (input.stalled || input.needs === 'UserAction') return 'actionRequired';
-  return input.failures > 0 || input.needs === 'Retry' ? 'failed' : 'active';
-}
-
 function readRawConditions(cr: StoredResource): readonly Condition[] {
   const { conditions } = cr.status ?? {};
   return Array.isArray(conditions) ? conditions : [];
@@ -201,14 +214,31 @@ export function getStatusMessage({
   health,
   generation,
   observedGeneration,
+  activity,
+  workflows,
 }: ResourceSummary): string {
   if (ready === 'Unknown') return waitingFor ?? 'The operator has not reconciled this resource yet';
   if (health === 'unknown' && observedGeneration < generation)
     return 'The spec changed, but the operator has not reconciled the change yet';
   return (
     waitingFor ??
+    (activity && workflows?.[0]?.message) ??
     (health === 'unknown' ? 'The resource was Ready when the operator last reconciled it' : 'The resource is Ready')
   );
+}
+
+/** Returns the state as `kubectl get` shows it, with the progress of a planned change: `Upgrading 2/5 Migrating`. */
+export function describeState({
+  state,
+  activity = state,
+  step,
+}: {
+  state: string;
+  activity?: string | undefined;
+  step?: string | undefined;
+}): string {
+  if (step === undefined) return activity;
+  return state === 'Degraded' ? `${state} (at ${step})` : `${activity} ${step}`;
 }
 
 /** Returns true if the resource is not Ready, or if the reconcile of its latest spec change is overdue. */
@@ -251,7 +281,7 @@ export function matchesFilter(summary: ResourceSummary, filter: ResourceFilter):
   const { kind, namespace, state, health, waitingOn, q } = filter;
   if (kind !== undefined && summary.kind.toLowerCase() !== kind.toLowerCase()) return false;
   if (namespace !== undefined && summary.namespace !== namespace) return false;
-  const isInState = summary.state === state || summary.state.startsWith(`${state}.`);
+  const isInState = [summary.state, summary.activity].includes(state) || summary.state.startsWith(`${state}.`);
   if (state !== undefined && !isInState && summary.workflowStates?.includes(state) !== true) return false;
   if (health !== undefined && summary.health !== health) return false;
   const [blockerKind = '', name = ''] = waitingOn?.split('/') ?? [];

@@ -208,7 +208,7 @@ describe('the HTTP API', () => {
     };
     const { status, body } = await requestPath(`/api/v1${keystone}/whatif`, previewRequest);
     expect(status).toBe(200);
-    expect(body).toMatchObject({ from: 'Ready', to: 'DBCreated' });
+    expect(body).toMatchObject({ from: 'Ready', to: 'Progressing' });
     expect(body['requests']).toContainEqual(
       expect.objectContaining({ verb: 'delete', object: 'Job/keystone-db-sync' }),
     );
@@ -404,15 +404,15 @@ describe('the web UI', () => {
   });
 
   it.each([
-    ['image: quay.io/openstack.kolla/keystone:new', 'Ready DBCreated DBSynced Deployed Bootstrapped Ready'],
-    ['release: "2025.2"', 'Ready DBSynced Deployed Bootstrapped Ready'],
+    ['image: quay.io/openstack.kolla/keystone:new', 'Ready Progressing DBSynced Deployed Bootstrapped Ready'],
+    ['release: "2025.2"', 'Ready Progressing Deployed Bootstrapped Ready'],
     ['deletionPolicy: Delete', 'Ready'],
   ])('previews the sequence of states for %s', async (spec, states) => {
     await startReadyKeystone();
     const { text } = await requestPath(`${keystone}/whatif?spec=${encodeURIComponent(spec)}`);
-    expect(pageMessageText(text, 'active').match(/\b(Ready|DBCreated|DBSynced|Deployed|Bootstrapped)\b/g)).toEqual(
-      states.split(' '),
-    );
+    expect(
+      pageMessageText(text, 'active').match(/\b(Ready|Progressing|DBCreated|DBSynced|Deployed|Bootstrapped)\b/g),
+    ).toEqual(states.split(' '));
   });
 
   it('previews what still blocks a resource whose state would not change', async () => {

@@ -48,7 +48,8 @@ const channelsAfterFault: Channels = {
 };
 
 describe.each(faultTestCases)('$fault of $component', (faultCase) => {
-  const { kind, object, reason, expectedText, fallbackState, durationMinutes = 4 } = faultCase;
+  const { kind, object, reason, expectedText, trigger, durationMinutes = 4 } = faultCase;
+  const isDuringChange = trigger === 'change-image';
   const times = { startedAt: 0, endedAt: 0, recoveredAt: 0 };
   const violations: string[] = [];
   let duringFault: DiagnosticOutput;
@@ -94,7 +95,7 @@ describe.each(faultTestCases)('$fault of $component', (faultCase) => {
   });
 
   it('keeps Ready false during the fault, and Available true exactly while a Pod is ready', () => {
-    expect(duringFault.columns).toMatchObject({ Ready: 'False', State: fallbackState ?? 'Degraded' });
+    expect(duringFault.columns).toMatchObject({ Ready: 'False', State: 'Degraded' });
     expect(violations).toEqual([]);
   });
 
@@ -104,16 +105,20 @@ describe.each(faultTestCases)('$fault of $component', (faultCase) => {
     expect(text).toContain(expectedText ?? duringFault.columns['Waiting-For']);
   });
 
-  it('is the only outage listed after recovery, unless a step had to run again', () => {
+  it('is the only outage listed after recovery', () => {
     const outages = afterFault.outages.map(({ kind, name, reason, startTime = '', endTime = '' }) => ({
       what: `${kind}/${name} ${reason}`,
       from: Date.parse(startTime),
       until: Date.parse(endTime),
     }));
     const what = expect.stringMatching(new RegExp(`^${object}.*${reason}$`)) as string;
-    expect(outages).toEqual(
-      fallbackState === undefined ? [{ what, from: near(times.startedAt), until: near(times.recoveredAt) }] : [],
-    );
+    // The planned change before and after a fault is not part of the outage.
+    const duringChange = expect.toSatisfy((time: number) => time > times.startedAt - 1000 && time <= times.recoveredAt);
+    expect(outages).toEqual([
+      isDuringChange
+        ? { what, from: duringChange, until: duringChange }
+        : { what, from: near(times.startedAt), until: near(times.recoveredAt) },
+    ]);
   });
 
   it.each(Object.keys(channelsAfterFault))(
@@ -130,7 +135,7 @@ describe.each(faultTestCases)('$fault of $component', (faultCase) => {
 
   it('is counted in the transition metrics, both leaving and returning to Ready', () => {
     const ownTransitions = afterFault.transitions.filter((transition) => transition.startsWith(`${kind} `));
-    expect(ownTransitions[0]).toBe(`${kind} Ready ${fallbackState ?? 'Degraded'}`);
+    expect(ownTransitions[0]).toBe(`${kind} Ready ${isDuringChange ? 'Progressing' : 'Degraded'}`);
     expect(ownTransitions.at(-1)).toMatch(/ Ready$/);
   });
 });

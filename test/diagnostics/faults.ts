@@ -19,11 +19,6 @@ export interface FaultTestCase {
    * message.
    */
   readonly expectedText?: string;
-  /**
-   * The earlier state that the resource returns to instead of `Degraded`. Set it if the fault makes a provisioning step
-   * run again. The history then shows a transition and no outage.
-   */
-  readonly fallbackState?: string;
   /** How long the fault lasts. Defaults to 4 minutes. */
   readonly durationMinutes?: number;
 }
@@ -90,7 +85,6 @@ export const faultTestCases: readonly FaultTestCase[] = [
     kind: 'RabbitMQ',
     object: 'PersistentVolumeClaim/data-cloud-rabbitmq-0',
     reason: 'VolumeLost',
-    fallbackState: 'SecretsReady',
   },
   {
     fault: 'quota-exceeded',
@@ -117,7 +111,6 @@ export const faultTestCases: readonly FaultTestCase[] = [
     kind: 'Placement',
     object: 'Job/cloud-placement-db-sync',
     reason: 'JobFailed',
-    fallbackState: 'DBCreated',
   },
   {
     fault: 'job-hang:cloud-glance-db-sync',
@@ -126,7 +119,6 @@ export const faultTestCases: readonly FaultTestCase[] = [
     kind: 'Glance',
     object: 'Job/cloud-glance-db-sync',
     reason: 'JobSlow',
-    fallbackState: 'DBCreated',
     durationMinutes: 12,
   },
 ];

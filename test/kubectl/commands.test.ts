@@ -38,7 +38,7 @@ afterAll(async () => {
 
 it('supports get with default, wide, YAML and name output', async () => {
   expect(await kubectl('get', 'keystone')).toMatch(
-    /^NAME +READY +AVAILABLE +STATE +WAITING-FOR +AGE\nkeystone +True +True +Ready +\d\w+\n$/,
+    /^NAME +READY +AVAILABLE +STATE +STEP +WAITING-FOR +AGE\nkeystone +True +True +Ready +\d\w+\n$/,
   );
   expect(await kubectl('get', 'keystone', '-o', 'wide')).toContain('http://keystone-api.openstack.svc:5000/v3');
   expect(await kubectl('get', 'all')).toMatch(/deployment\.apps\/keystone-api +1\/1/);

@@ -16,7 +16,7 @@ import {
   type MachineInput,
   type StepProgress,
 } from '../../src/machines/engine/machine/machine-input.ts';
-import { toMachineValue, toStoredValue } from '../../src/machines/engine/machine/state-value.ts';
+import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts';
 import { kindsByStepSequence, formatKindNames } from '../support/machines.ts';
 
 /** Yields every assignment of `values` to `names`. */
@@ -46,8 +46,13 @@ function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
     for (const lifecycle of lifecyclePhases) {
       if (lifecycle !== 'deleting') {
         yield { lifecycle, steps: stepStatuses, deletion: noDeletionProgress };
-        // For each step, add an input that marks the step as unhealthy. The machine ignores health until all steps are
-        // done, so only that case is tested.
+        if (lifecycle === 'live')
+          for (const isPlanned of [true, false]) {
+            const repeated = Object.entries(stepStatuses).map(([name, step]) => [name, { ...step, isPlanned }]);
+            yield { lifecycle, steps: Object.fromEntries(repeated), deletion: noDeletionProgress, isProvisioned: true };
+          }
+        // For each step, add an input that marks the step as unhealthy. During the first deployment, the machine ignores
+        // health until all steps are done, so only that case is tested.
         for (const name of kind.stepNames) {
           const unhealthy = { ...createStepStatus('done'), healthy: false };
           if (Object.values(steps).every((progress) => progress === 'done'))
@@ -79,7 +84,7 @@ function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
 function withUnfinishedAs(input: MachineInput, progress: StepProgress): MachineInput {
   const replace = (steps: MachineInput['steps']) =>
     Object.fromEntries(
-      Object.entries(steps).map(([name, step]) => [name, step.progress === 'done' ? step : createStepStatus(progress)]),
+      Object.entries(steps).map(([name, step]) => [name, step.progress === 'done' ? step : { ...step, progress }]),
     );
   return { ...input, steps: replace(input.steps), deletion: replace(input.deletion) as MachineInput['deletion'] };
 }
@@ -88,6 +93,7 @@ const statesOf = (kind: KindDefinition): string[] => [
   'Pending',
   ...kind.stepNames,
   'Ready',
+  'Progressing',
   'Degraded',
   'Paused',
   ...['Requested', ...deletionSteps].map((step) => `Deleting.${step}`),
@@ -111,7 +117,7 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
       for (const input of allMachineInputs(kind)) {
         const fromScratch = nextState(kind, undefined, input);
         for (const state of states) {
-          const first = nextState(kind, { version, value: toStoredValue(state) }, input);
+          const first = nextState(kind, { version, value: toMachineValue(state) }, input);
           decisions += 1;
           if (decisions % 7 === 0) {
             const uncached = nextStateFrom(getCompiledMachine(kind), toMachineValue(state), input);
@@ -141,7 +147,7 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
     });
 
     it('restores a nested state from the status as an XState state value', () => {
-      expect(toPersistedSnapshot(kind, { version, value: toStoredValue('Deleting.Stopped') })).toMatchObject({
+      expect(toPersistedSnapshot(kind, { version, value: toMachineValue('Deleting.Stopped') })).toMatchObject({
         value: { Provisioning: { Deleting: 'Stopped' } },
       });
     });

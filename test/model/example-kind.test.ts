@@ -126,7 +126,7 @@ describe('a workflow', () => {
     await book.release.Stopping();
     await book.until(() => ![firstJob, undefined].includes(book.jobUid()));
     await book.clock.advance(10_000);
-    expect(book.status()?.machine.value).toEqual({ Provisioning: 'Pending', Upgrade: 'Migrating' });
+    expect(book.status()?.machine.value).toEqual({ Provisioning: 'Progressing', Upgrade: 'Migrating' });
     expect(book.get(Builtin.Deployment, 'book-server')).toBeUndefined();
 
     book.release.Migrating();

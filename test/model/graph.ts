@@ -6,7 +6,6 @@ import {
   deletionSteps,
   createStepStatus,
   type MachineInput,
-  firstUnhealthyStep,
   type LifecyclePhase,
   lifecyclePhases,
   type StepProgress,
@@ -29,7 +28,7 @@ import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts
 export type InputChange =
   | { readonly field: 'step'; readonly step: string; readonly value: StepProgress }
   | { readonly field: 'lifecycle'; readonly value: LifecyclePhase }
-  | { readonly field: 'health'; readonly value: 'unhealthy' | 'healthy' }
+  | { readonly field: 'health'; readonly value: 'unhealthy' | 'changing' | 'healthy' }
   | { readonly field: 'deletion'; readonly step: DeletionStep; readonly value: StepProgress }
   | { readonly field: 'stored'; readonly value: string };
 
@@ -219,10 +218,11 @@ function initialInput(kind: KindDefinition, capabilities: FaultCapabilities): Ma
   };
 }
 
-function stateKey({ lifecycle, steps, deletion, failure }: MachineInput): unknown {
+function stateKey({ lifecycle, steps, deletion, failure, activeWorkflows }: MachineInput): unknown {
   return [
     lifecycle,
     failure !== undefined,
+    activeWorkflows?.length ?? 0,
     ...[...Object.values(steps), ...Object.values(deletion)].map(({ progress, message }) => [progress, message]),
   ];
 }
@@ -237,7 +237,7 @@ function stateKey({ lifecycle, steps, deletion, failure }: MachineInput): unknow
 function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input: MachineInput): ChangeEvent[] {
   const toEvent = (change: InputChange, timing: FaultTiming = 'before'): ChangeEvent => ({
     type: 'OBSERVED',
-    input: applyChange(input, change, timing),
+    input: withProvisioning(applyChange(input, change, timing)),
     change,
     timing,
   });
@@ -270,7 +270,8 @@ function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input
     ];
   };
   const allStepsDone = kind.stepNames.every((name) => progressOf(input, name) === 'done');
-  const isUnhealthy = firstUnhealthyStep(input) !== undefined;
+  if (input.activeWorkflows !== undefined) return [toEvent({ field: 'health', value: 'healthy' })];
+  const isUnhealthy = input.failure !== undefined;
   const hasNoStepFault = kind.stepNames.every((name) =>
     ['done', capabilities.initialProgress(name)].includes(progressOf(input, name)),
   );
@@ -287,7 +288,9 @@ function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input
           ...lifecycleChanges(input).map((to) => toEvent(to)),
         ];
       return [
-        ...(allStepsDone ? [toEvent({ field: 'health', value: 'unhealthy' })] : []),
+        ...(allStepsDone
+          ? (['unhealthy', 'changing'] as const).map((value) => toEvent({ field: 'health', value }))
+          : []),
         ...stepEvents(kind.stepNames, kind.stepNames.length, (step, progress) => ({
           field: 'step',
           step,
@@ -329,6 +332,23 @@ function isReverted(input: MachineInput, step: string): boolean {
   return (input.steps[step] ?? input.deletion[step as DeletionStep]).message === revertedMarker;
 }
 
+/** Records the end of the first deployment, as the checkpoint does. */
+function withProvisioning(input: MachineInput): MachineInput {
+  return Object.values(input.steps).every(({ progress }) => progress === 'done')
+    ? { ...input, isProvisioned: true }
+    : input;
+}
+
+/** Stands for any planned change in the model. The replay causes one with a rollout. */
+const plannedChange = {
+  name: 'Change',
+  state: 'Running',
+  category: 'planned',
+  step: 1,
+  total: 1,
+  message: '',
+} as const;
+
 function applyChange(input: MachineInput, change: InputChange, timing: FaultTiming): MachineInput {
   switch (change.field) {
     case 'lifecycle':
@@ -351,7 +371,9 @@ function applyChange(input: MachineInput, change: InputChange, timing: FaultTimi
       };
     case 'health': {
       const failure = { ...createStepStatus('done', 'unhealthy'), healthy: false };
-      return { ...input, failure: change.value === 'unhealthy' ? failure : undefined };
+      const { activeWorkflows: _, ...settled } = input;
+      if (change.value === 'changing') return { ...settled, activeWorkflows: [plannedChange] };
+      return { ...settled, failure: change.value === 'unhealthy' ? failure : undefined };
     }
     case 'stored':
       return input;
@@ -376,19 +398,17 @@ function selectCoveringPaths(candidates: readonly ModelPath[]): ModelPath[] {
   }
 }
 
-function coverageItems({ change, timing, transitions }: PathSegment): string[] {
-  return [
-    changeName(change, timing),
-    ...transitions.filter((transition) => alternativeTransition(change, transition) === undefined).map(transitionName),
-  ];
+function coverageItems(segment: PathSegment): string[] {
+  const { change, timing, transitions } = segment;
+  return [changeName(change, timing), ...(isRepeatedStep(segment) ? [] : transitions.map(transitionName))];
 }
 
 /**
- * Returns the name of an acceptable substitute for the expected transition, if any. A Ready resource that a dependency
- * blocks usually becomes `Degraded` first. `Degraded → X` may therefore replace `Ready → X`.
+ * Returns true if the segment makes a step incomplete after the first deployment. The model treats that as a fault. In
+ * the cluster, it is a planned change if the step merely runs again, and no client sees it if the repair is immediate.
  */
-export function alternativeTransition(change: InputChange, { from, to }: MachineTransition): string | undefined {
-  return change.value === 'blocked' && from === 'Ready' ? transitionName({ from: 'Degraded', to }) : undefined;
+export function isRepeatedStep({ change, expectedState }: PathSegment): boolean {
+  return change.field === 'step' && expectedState === 'Degraded';
 }
 
 function changeName(change: InputChange, timing: FaultTiming): string {
@@ -406,6 +426,8 @@ function findRestorePath(
 ): ModelPath | undefined {
   const from = transition.from === 'Deleting' ? 'Deleting.Requested' : transition.from;
   for (const origin of reachable.toSorted((a, b) => a.path.segments.length - b.path.segments.length)) {
+    // Of the changes that repeat a step, only a failure is certain to last.
+    if (origin.path.segments.some((segment) => isRepeatedStep(segment) && segment.change.value !== 'failed')) continue;
     const { state, transitions } = decideFrom(kind, from, origin.input);
     if (transitions[0] === undefined || transitionName(transitions[0]) !== transitionName(transition)) continue;
     const last: PathSegment = {

@@ -4,11 +4,13 @@ import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { nextState } from '../../src/machines/engine/machine/next-state.ts';
 import {
   deletionSteps,
-  firstUnhealthyStep,
+  findFault,
+  findPlannedChange,
   type StepProgress,
 } from '../../src/machines/engine/machine/machine-input.ts';
 import type { MachineTransition } from '../../src/machines/engine/machine/machine.ts';
 import type { ObservedState } from '../../src/machines/engine/observe.ts';
+import { isOperatingState } from '../../src/machines/engine/machine/state-value.ts';
 import { isOutageTransition } from '../../src/machines/engine/status/status.ts';
 import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
 import { isReady } from '../support/test-cluster.ts';
@@ -16,7 +18,7 @@ import type { ModelCluster } from './cluster.ts';
 import { isSameStepChange, type FaultCatalog } from './fault-catalog.ts';
 import {
   transitionName,
-  alternativeTransition,
+  isRepeatedStep,
   type InputChange,
   type PathSegment,
   type ModelPath,
@@ -27,14 +29,22 @@ import {
   ignoreNotFound,
   getLiveObject,
   restoreStoredState,
+  rewriteCheckpoint,
   type FaultTarget,
   type UndoFault,
 } from './tampering.ts';
-import { injectResourcePodFault, isCustomResource, isWorkload, type InjectableFault } from './faults.ts';
+import {
+  injectResourcePodFault,
+  isCustomResource,
+  isWorkload,
+  withoutCheckpointEntry,
+  type InjectableFault,
+} from './faults.ts';
 import { observeLiveCluster } from './observed.ts';
 import {
   buildCustomResource,
   hasDeletionPolicy,
+  kindOfManagedResource,
   mergeSpecs,
   testResourceName,
   defaultDependenciesOf,
@@ -144,13 +154,15 @@ class PathReplayer {
     await this.#waitFor(`settled in ${state}`, () => this.#isSettledIn(state, isBlocked));
   }
 
-  async replaySegment({ change, timing, expectedState, transitions }: PathSegment): Promise<void> {
+  async replaySegment(segment: PathSegment): Promise<void> {
+    const { change, timing, expectedState, transitions } = segment;
     const { cluster, kind } = this.#target;
     this.log.push(describeChange(change));
     const before = cluster.transitions.length;
     const includesTransition = (names: readonly string[], transition: MachineTransition): boolean =>
-      names.includes(transitionName(transition)) || names.includes(alternativeTransition(change, transition) ?? '');
+      names.includes(transitionName(transition));
     const isPersistent = await this.#applyChange(change, timing);
+    if (isRepeatedStep(segment)) return await this.#awaitRepeatedStep(change, isPersistent, before);
     const hasMachineTransitions = () => {
       const taken = this.transitionsSince(before);
       return transitions.every((transition) => includesTransition(taken, transition));
@@ -174,6 +186,17 @@ class PathReplayer {
       if (unrecorded.length > 0)
         throw new Error(`status.machine.history does not contain ${unrecorded.map(transitionName).join(', ')}`);
     }
+  }
+
+  /** Waits for the effect of a change that repeats a step. The resource must not return to the state of a step. */
+  async #awaitRepeatedStep(change: InputChange, isPersistent: boolean, before: number): Promise<void> {
+    const states = change.value === 'failed' || change.value === 'blocked' ? ['Degraded'] : ['Degraded', 'Progressing'];
+    if (isPersistent)
+      await this.#waitFor(`settled in ${states.join(' or ')}`, () =>
+        states.some((state) => this.#isSettledIn(state, (observedState) => hasTakenEffect(observedState, change))),
+      );
+    const regression = this.transitionsSince(before).find((name) => !name.split(' → ').every(isOperatingState));
+    if (regression !== undefined) throw new Error(`the resource took the transition ${regression}`);
   }
 
   /**
@@ -232,6 +255,7 @@ class PathReplayer {
         return true;
       case 'health':
         if (change.value === 'healthy') await this.#releaseStep('health');
+        else if (change.value === 'changing') this.#registerUndo('health', await holdRollout(this.#target));
         else
           this.#registerUndo(
             'health',
@@ -340,6 +364,20 @@ function firstResourceWithPods(kind: KindDefinition) {
   return resource;
 }
 
+/**
+ * Starts a rollout that does not finish until the returned function is called. The rollout belongs to the first
+ * workload of the resource, or of its first component.
+ */
+async function holdRollout(target: FaultTarget): Promise<UndoFault> {
+  const resource = firstResourceWithPods(target.kind);
+  const kind = kindOfManagedResource(resource, target.cluster.kinds);
+  if (kind !== undefined) return await holdRollout({ ...target, kind, name: `${target.name}-${resource.id}` });
+  await target.cluster.stopOperator();
+  const undo = await injectResourcePodFault(target, resource, 'neverReady');
+  await rewriteCheckpoint(target, resource, (checkpoint) => withoutCheckpointEntry(checkpoint, resource));
+  return undo;
+}
+
 function hasTakenEffect({ machineInput }: ObservedState, change: InputChange): boolean {
   const hasProgress = (found: { readonly progress: StepProgress } | undefined): boolean =>
     'step' in change && found?.progress === change.value;
@@ -347,7 +385,8 @@ function hasTakenEffect({ machineInput }: ObservedState, change: InputChange): b
     case 'lifecycle':
       return machineInput.lifecycle === change.value;
     case 'health':
-      return (firstUnhealthyStep(machineInput) === undefined) === (change.value === 'healthy');
+      if (findFault(machineInput) !== undefined) return change.value === 'unhealthy';
+      return change.value === (findPlannedChange(machineInput) === undefined ? 'healthy' : 'changing');
     case 'step':
       return hasProgress(machineInput.steps[change.step]);
     case 'deletion':

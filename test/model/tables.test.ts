@@ -14,7 +14,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('$na
   it.each(
     rows.map((row) => ({
       ...row,
-      input: JSON.stringify([row.doneUpTo, row.override, row.lifecycle, row.deletionDoneUpTo]),
+      input: JSON.stringify([row.doneUpTo, row.override, row.lifecycle, row.deletionDoneUpTo, row.isProvisioned]),
     })),
   )('settles in $expectedState from $storedState with $input', (row) => {
     const { state, transitions } = nextStateFrom(

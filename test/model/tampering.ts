@@ -7,7 +7,7 @@ import {
   type ObjectMeta,
   type ResourceType,
 } from '../../src/kube/object.ts';
-import { toStoredValue, type PersistedState } from '../../src/machines/engine/machine/state-value.ts';
+import { toMachineValue, type PersistedState } from '../../src/machines/engine/machine/state-value.ts';
 import { Annotation, Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
 import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
@@ -232,7 +232,7 @@ export async function restoreStoredState(target: FaultTarget, state: string): Pr
   await cluster.stopOperator();
   const cr = getCustomResource(target);
   const status = cr['status'] as { machine?: PersistedState };
-  const restored = { ...status, machine: { ...status.machine, value: toStoredValue(state, status.machine?.value) } };
+  const restored = { ...status, machine: { ...status.machine, value: toMachineValue(state, status.machine?.value) } };
   await cluster.client.replace(kind.type, { ...cr, status: restored }, { subresource: 'status' });
   await cluster.startOperator();
 }

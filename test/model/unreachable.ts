@@ -25,15 +25,13 @@ export const reviewedUnreachableTransitions: Readonly<Record<string, readonly st
     // This transition is unreachable because Memcached stores no data, so its `Removed` deletion step is always done.
     'Deleting.Removed → Deleting.CleanedUp',
   ],
-  // These transitions are unreachable because Neutron's `NodesReady` step is always done. It has no objects with the
+  // This transition is unreachable because Neutron's `NodesReady` step is always done. It has no objects with the
   // default spec, which the model tests use.
-  Neutron: ['NodesReady → Bootstrapped', 'Ready → Bootstrapped', 'Degraded → Bootstrapped'],
+  Neutron: ['NodesReady → Bootstrapped'],
   OpenStackControlPlane: [
     ...unreachableWithoutCleanUp,
-    // These transitions are unreachable because the `PublicEndpointsReady` step is always done. It has no objects with
+    // This transition is unreachable because the `PublicEndpointsReady` step is always done. It has no objects with
     // the default spec, which the model tests use.
     'PublicEndpointsReady → CoreServicesReady',
-    'Ready → CoreServicesReady',
-    'Degraded → CoreServicesReady',
   ],
 };

@@ -42,6 +42,8 @@ import type { InvariantChecker, InvariantContext } from './invariant-context.ts'
  * - I17 (members): Cluster members are removed one at a time, and only while all other members are ready.
  * A cluster scales up only after its first Pod runs in clustered mode.
  * - I18 (releases): The services of a control plane change their release one at a time, in order.
+ * - I19 (status): The Progressing and Degraded conditions match the state. A planned change without faults never reports
+ * Degraded or an outage, and never returns a deployed resource to the state of a step.
  *
  * Liveness (L1, L3), the final state and the object counts are checked at the end of a run.
  */

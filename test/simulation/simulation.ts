@@ -67,6 +67,7 @@ export async function runSimulation(
   const size = options.size ?? 1;
   const log: string[] = [];
   let isUserWriting = false;
+  let hasPodOverrides = false;
   const injectedUids = new Set<string>();
   const seenUids = new Set<string>();
   const invariantContext: InvariantContext = {
@@ -79,6 +80,7 @@ export async function runSimulation(
     isInjected: ({ metadata: { uid = '' } }) => injectedUids.has(uid),
     ignoreGenerations: workload.ignoreGenerations === true,
     hasDrift: workload.hasDrift === true,
+    hasPodOverrides: () => hasPodOverrides,
     faultCount: () => network.faults.length,
     reportViolation,
   };
@@ -151,6 +153,7 @@ export async function runSimulation(
   });
   const ctx = createScenarioContext(world, clock, kinds, runAsUser, {
     snapshotEtcd,
+    onPodOverride: () => void (hasPodOverrides = true),
     onInjected: (uid) => void injectedUids.add(uid),
     check: (description, isTrue) => void (isTrue || reportViolation('assertion', description)),
     operator: {
@@ -229,9 +232,13 @@ function createScenarioContext(
   {
     snapshotEtcd,
     onInjected,
+    onPodOverride,
     check,
     operator,
-  }: Pick<ScenarioContext, 'snapshotEtcd' | 'check' | 'operator'> & { readonly onInjected: (uid: string) => void },
+  }: Pick<ScenarioContext, 'snapshotEtcd' | 'check' | 'operator'> & {
+    readonly onInjected: (uid: string) => void;
+    readonly onPodOverride: () => void;
+  },
 ): ScenarioContext {
   const userClient = world.client({ manager: 'kubectl' });
   const find = (type: ResourceType, name: string) =>
@@ -283,11 +290,13 @@ function createScenarioContext(
     },
     check,
     operator,
-    setPodBehavior: (target, behavior) =>
-      world.overridePodBehavior(
+    setPodBehavior: (target, behavior) => {
+      if (Object.keys(behavior).some((field) => !field.endsWith('Ms'))) onPodOverride();
+      return world.overridePodBehavior(
         ({ metadata }) => [metadata.name, metadata.labels?.[Label.component]].includes(target),
         behavior,
-      ),
+      );
+    },
     waitForReady: async (...ids) =>
       waitFor(`${ids.join(', ')} is Ready`, () => ids.every((id) => isReady(resource(id)))),
     waitForDeletion: async (...ids) =>

@@ -17,6 +17,10 @@ export interface TransitionTableRow {
   readonly override?: readonly [step: string, is: StepProgress];
   /** Marks the first step as unhealthy. */
   readonly isUnhealthy?: true;
+  /** Marks every step that is not healthy as part of a planned change. Otherwise, such a step has a fault. */
+  readonly isPlanned?: true;
+  /** Set if the first deployment has finished. */
+  readonly isProvisioned?: true;
   readonly lifecycle?: LifecyclePhase;
   /** The last deletion step that is done. */
   readonly deletionDoneUpTo?: string;
@@ -35,15 +39,19 @@ export function machineInputForRow(
     Object.fromEntries(
       names.map((name, index) => [
         name,
-        row.override?.[0] === name
-          ? createStepStatus(row.override[1])
-          : createStepStatus(index <= names.indexOf(last) ? 'done' : 'todo'),
+        {
+          ...createStepStatus(
+            row.override?.[0] === name ? row.override[1] : index <= names.indexOf(last) ? 'done' : 'todo',
+          ),
+          isPlanned: row.isPlanned === true,
+        },
       ]),
     );
   const steps = statusesUpTo(kind.stepNames, row.doneUpTo);
   const first = steps[kind.stepNames[0] ?? ''];
   return {
     lifecycle: row.lifecycle ?? 'live',
+    isProvisioned: row.isProvisioned === true,
     steps:
       row.isUnhealthy === true && first !== undefined
         ? { ...steps, [kind.stepNames[0] ?? '']: { ...first, healthy: false } }

@@ -354,24 +354,43 @@ const novaRows: readonly TransitionTableRow[] = [
 ];
 
 /**
- * Adds test cases for the `Degraded` state to `rows`. `Degraded` has the same outgoing transitions as `Ready`, and
- * returns to `Ready` when all steps are healthy.
+ * Adds the test cases for the states that follow the first deployment: `Ready`, `Progressing` and `Degraded`.
+ *
+ * A row of `rows` in which a step of a Ready resource is incomplete describes a resource without a record of its first
+ * deployment, which restarts at `Pending`. With that record, the resource never enters the state of a step.
  */
-function withDegraded(rows: readonly TransitionTableRow[], last: string): readonly TransitionTableRow[] {
-  const regressions = rows.filter(
-    ({ storedState, doneUpTo, override }) => storedState === 'Ready' && (doneUpTo !== last || override !== undefined),
-  );
+function withOperatingStates(rows: readonly TransitionTableRow[], steps: readonly string[]): TransitionTableRow[] {
+  const last = steps.at(-1) ?? '';
+  const operating = ['Ready', 'Progressing', 'Degraded'];
+  const isRegression = ({ storedState, doneUpTo, override }: TransitionTableRow): boolean =>
+    storedState === 'Ready' && (doneUpTo !== last || override !== undefined);
+  const regressions = rows.filter(isRegression).map(({ transitionCount: _, ...row }) => row);
   const lifecycleChanges = rows.filter(
     ({ storedState, lifecycle }) => storedState === 'Ready' && lifecycle !== undefined,
   );
+  const healthRows = (storedState: string): TransitionTableRow[] =>
+    (
+      [
+        { expectedState: 'Ready', doneUpTo: last },
+        { expectedState: 'Progressing', doneUpTo: last, isUnhealthy: true, isPlanned: true },
+        { expectedState: 'Degraded', doneUpTo: last, isUnhealthy: true },
+        { expectedState: 'Progressing', doneUpTo: '', isProvisioned: true, isPlanned: true },
+        { expectedState: 'Degraded', doneUpTo: '', isProvisioned: true },
+      ] as const
+    ).map((row) => ({ ...row, storedState, transitionCount: row.expectedState === storedState ? 0 : 1 }));
   return [
-    ...rows,
-    { storedState: 'Ready', doneUpTo: last, isUnhealthy: true, expectedState: 'Degraded', transitionCount: 1 },
-    { storedState: 'Degraded', doneUpTo: last, isUnhealthy: true, expectedState: 'Degraded' },
-    { storedState: 'Degraded', doneUpTo: last, expectedState: 'Ready', transitionCount: 1 },
-    ...[...new Set([...regressions, ...lifecycleChanges])].map((row): TransitionTableRow => ({
-      ...row,
-      storedState: 'Degraded',
+    ...rows.filter((row) => !isRegression(row)),
+    ...operating.flatMap((storedState) => [
+      ...healthRows(storedState),
+      ...[...regressions, ...lifecycleChanges].map((row) => ({ ...row, storedState })),
+    ]),
+    ...['Pending', ...steps].map((storedState): TransitionTableRow => ({
+      storedState,
+      doneUpTo: '',
+      isProvisioned: true,
+      isPlanned: true,
+      expectedState: 'Progressing',
+      transitionCount: 1,
     })),
   ];
 }
@@ -399,9 +418,9 @@ const baseTables: Readonly<Record<string, readonly TransitionTableRow[]>> = {
 };
 
 /**
- * The expected transitions of each state machine, including those of `Degraded`. The key is the machine's step names,
+ * The expected transitions of each state machine, including those after the first deployment. The key is the machine's step names,
  * joined by spaces.
  */
 export const transitionTables: Readonly<Record<string, readonly TransitionTableRow[]>> = Object.fromEntries(
-  Object.entries(baseTables).map(([steps, rows]) => [steps, withDegraded(rows, steps.split(' ').at(-1) ?? '')]),
+  Object.entries(baseTables).map(([steps, rows]) => [steps, withOperatingStates(rows, steps.split(' '))]),
 );

@@ -5,7 +5,7 @@ import { chromium, type Browser, type BrowserContext, type Page } from 'playwrig
 import { Registry } from '@prometheus-io/client';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { buildCrd } from '../../src/codegen/crd.ts';
-import { toStoredValue } from '../../src/machines/engine/machine/state-value.ts';
+import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts';
 import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
@@ -281,7 +281,7 @@ export function fakeViewWithMemcacheds(count: number): OperatorView {
         ],
         machine: {
           version: 1,
-          value: toStoredValue(state),
+          value: toMachineValue(state),
           since: '2026-01-01T00:00:00.000Z',
           checkpoint: {},
           history: [],

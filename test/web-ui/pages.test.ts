@@ -159,7 +159,7 @@ it('writes nothing for a what-if preview', async () => {
   await page.locator('textarea').fill('image: quay.io/openstack.kolla/keystone:new');
   await page.locator('main form button').click();
   await page.getByText('Job/keystone-db-sync', { exact: false }).first().waitFor();
-  expect(await page.locator('#preview').textContent()).toContain('DBCreated');
+  expect(await page.locator('#preview').textContent()).toContain('Progressing');
   expect(frozen.world.api.store.version).toBe(before);
   await context.close();
 });

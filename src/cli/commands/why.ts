@@ -41,7 +41,9 @@ export const whyCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
       return exitCodeForResources([entry]);
     }
     const roots = new Set(
-      all.filter(({ summary }) => isUnreadyOrOutdated(summary)).map((entry) => findRootCauseEntry(entry, all)),
+      all
+        .filter(({ summary }) => isUnreadyOrOutdated(summary) || summary.activity !== undefined)
+        .map((entry) => findRootCauseEntry(entry, all)),
     );
     const causes = await Promise.all([...roots].map((root) => diagnose(root, all, client)));
     // Sort before merging, so that the most urgent diagnosis represents each group. Sort again afterwards, because

@@ -11,11 +11,19 @@ export interface Checkpoint {
    * recreated and adopted the existing data.
    */
   readonly owner?: string;
+  /**
+   * The UID of the custom resource, once all of its steps have been complete at the same time. From then on, an
+   * incomplete step is a planned change or a fault, not a part of the first deployment.
+   */
+  readonly provisioned?: string;
   /** The inputs of each Job's last successful run, by resource ID. */
   readonly jobs: Readonly<Record<string, JobInputs>>;
   /** The image of each workload's last completed rollout, by resource ID. */
   readonly completed: Readonly<Record<string, string>>;
-  /** Maps `<secret>/<key>` to the digest of the generated value. */
+  /**
+   * Maps `<secret>/<key>` to the digest of the generated value, and `rollout:<workload>` to the digest of the manifest
+   * whose rollout completed last.
+   */
   readonly digests: Readonly<Record<string, string>>;
   /**
    * Identifies the database contents, so that the operator can detect when they are replaced. It is the UID of the
@@ -56,6 +64,7 @@ export function applyCheckpointPatches(checkpoint: Checkpoint, ...patches: reado
   const next = { ...checkpoint };
   for (const patch of patches) {
     if (patch.owner !== undefined) next.owner = patch.owner;
+    if (patch.provisioned !== undefined) next.provisioned = patch.provisioned;
     if (patch.dataID !== undefined) next.dataID = patch.dataID;
     if (patch.release !== undefined) next.release = patch.release;
     next.jobs = mergeEntries(next.jobs, patch.jobs);
@@ -68,9 +77,15 @@ export function applyCheckpointPatches(checkpoint: Checkpoint, ...patches: reado
   return next;
 }
 
+/** Returns true if the first deployment of the custom resource has finished. */
+export function isProvisioned({ provisioned }: Checkpoint, { metadata }: { metadata: { uid?: string } }): boolean {
+  return provisioned !== undefined && provisioned === metadata.uid;
+}
+
 /** A partial update of a `Checkpoint`. */
 export interface CheckpointPatch {
   readonly owner?: string | undefined;
+  readonly provisioned?: string | undefined;
   readonly dataID?: string | undefined;
   readonly release?: string | undefined;
   readonly jobs?: Readonly<Record<string, JobInputs | undefined>>;
@@ -242,6 +257,7 @@ function parseCheckpoint(value: unknown): Checkpoint {
     : {};
   return {
     ...pickString(value, 'owner'),
+    ...pickString(value, 'provisioned'),
     ...pickString(value, 'dataID'),
     ...pickString(value, 'release'),
     jobs,

@@ -224,7 +224,7 @@ export function defineKind<
         `Invalid kind definition in the operator's source code: in ${declaration.kind}, steps.${name}.order.after must name a step that is declared before ${name}`,
       );
   }
-  const reservedNames = ['Provisioning', 'Pending', 'Ready', 'Degraded', 'Paused', 'Deleting'];
+  const reservedNames = ['Provisioning', 'Pending', 'Ready', 'Progressing', 'Degraded', 'Paused', 'Deleting'];
   const passwordRotation = definePasswordRotation(managedResources);
   const workflows = [...(plan.workflows ?? []), ...(passwordRotation ? [passwordRotation.workflow] : [])];
   const allNames = [...reservedNames, ...names, ...workflows.map(({ name }) => name)];

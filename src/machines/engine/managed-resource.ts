@@ -165,8 +165,11 @@ export interface Observation {
    * The time at which the workload's last interruption started. Undefined if the object no longer records that time.
    */
   readonly interruptedAt?: number | undefined;
-  /** True if a requested change is being rolled out. */
-  readonly rollingOut?: boolean;
+  /**
+   * True if the resource is unhealthy for a reason other than a planned change. It is implied by `warning`, `stalled`
+   * and the health `failed`. See `isFault` in `status/faults.ts`.
+   */
+  readonly isFault?: boolean;
   /** True if Pods have disappeared unexpectedly. */
   readonly podsLost?: boolean;
   /**
@@ -175,8 +178,8 @@ export interface Observation {
    */
   readonly nonBlocking?: boolean;
   /**
-   * True if the object is being added to a running deployment, and nothing depends on it yet. Its step reports any other
-   * unhealthy object first.
+   * True if the object is being added to a running deployment, and nothing depends on it yet. Its faults are not
+   * outages, and any other fault is reported first.
    */
   readonly isBeingAdded?: boolean;
   /**

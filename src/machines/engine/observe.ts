@@ -19,6 +19,7 @@ import {
   applyCheckpointPatches,
   invalidateForNewData,
   invalidateJobRun,
+  isProvisioned,
   type JobInputs,
   type Checkpoint,
   type CheckpointPatch,
@@ -32,13 +33,14 @@ import {
   type StepStatus,
 } from './machine/machine-input.ts';
 import { nextWorkflowState } from './machine/next-state.ts';
-import { evaluateWorkflowGuards, observeWorkflow, type WorkflowStatus } from './workflow.ts';
+import { evaluateWorkflowGuards, isUpgrading, observeWorkflow } from './workflow.ts';
 import { selectorLabels } from './ownership.ts';
 import { completeOwnershipTransfer, trackMissingDependencies } from './recreation.ts';
 import type { CustomResource } from './custom-resource.ts';
 import { gatePasswordRotation } from './password-rotation.ts';
 import type { RenderContext } from './render-context.ts';
-import { dependencyNotReady, type ServiceAvailability } from './status/dependencies.ts';
+import { findUnreadyDependency, type ServiceAvailability } from './status/dependencies.ts';
+import { createFaultClassifier } from './status/fault-classifier.ts';
 import { computeAvailability } from './status/availability.ts';
 import type { ClusterSnapshot, RenderInputs } from './cluster-snapshot.ts';
 import { collectActions, type ObservedResource } from './action-gates.ts';
@@ -70,8 +72,6 @@ export interface ObservedState {
    * must then repeat the observation with the new checkpoint.
    */
   readonly hasWorkflowProgress?: boolean;
-  /** The workflows that are not idle, in declaration order. */
-  readonly activeWorkflows?: readonly WorkflowStatus[];
 }
 
 /**
@@ -99,9 +99,10 @@ export function observeCustomResource(
   const deletion = lifecycle === 'deleting' ? planDeletion(kind, scope, snapshot) : noDeletion;
   for (const [step, stepActions] of Object.entries(deletion.actions)) actions.set(step, stepActions);
   const all = [...observations, ...deletion.observations];
+  const isEveryStepDone = Object.values(steps).every(({ progress }) => progress === 'done');
   const nextCheckpoint = applyCheckpointPatches(
     checkpoint,
-    { owner: cr.metadata.uid },
+    { owner: cr.metadata.uid, provisioned: isEveryStepDone ? cr.metadata.uid : undefined },
     deletion.checkpointPatch ?? {},
     ...all.map((observation) => observation.checkpointPatch ?? {}),
   );
@@ -109,12 +110,18 @@ export function observeCustomResource(
     ...(kind.plan.conditions?.({ ...scope, checkpoint: nextCheckpoint }) ?? []),
     ...observations.flatMap(({ condition }) => condition ?? []),
   ];
-  const { workflows, hasWorkflowProgress } = observeWorkflows(kind, scope, snapshot, nextCheckpoint);
+  const { hasWorkflowProgress, ...workflowInput } = observeWorkflows(kind, scope, snapshot, nextCheckpoint);
   const requeueTimes = [...all, ...conditions].flatMap(({ requeueAt }) => requeueAt ?? []);
   return {
-    machineInput: { lifecycle, steps, deletion: deletion.steps, workflows },
+    machineInput: {
+      lifecycle,
+      steps,
+      deletion: deletion.steps,
+      // Only a deployed resource can be upgraded. This covers the loss of a checkpoint that has no copy in a Secret.
+      isProvisioned: isProvisioned(nextCheckpoint, cr) || isUpgrading(kind.plan, workflowInput.activeWorkflows),
+      ...workflowInput,
+    },
     hasWorkflowProgress,
-    activeWorkflows: (kind.plan.workflows ?? []).flatMap((workflow) => observeWorkflow(workflow, scope) ?? []),
     actions,
     checkpoint: nextCheckpoint,
     attempts: updateAttempts(observedResources, snapshot.attempts),
@@ -147,8 +154,10 @@ function observeWorkflows(
 ) {
   const { workflows } = kind.plan;
   if (workflows === undefined) return { hasWorkflowProgress: false };
-  const next = createRenderContext(kind, scope.cr, snapshot, nextCheckpoint);
+  const isUnchanged = JSON.stringify(nextCheckpoint) === JSON.stringify(scope.checkpoint);
+  const next = isUnchanged ? scope : createRenderContext(kind, scope.cr, snapshot, nextCheckpoint);
   return {
+    activeWorkflows: workflows.flatMap((workflow) => observeWorkflow(workflow, scope) ?? []),
     workflows: Object.fromEntries(
       workflows.map((workflow) => [workflow.name, evaluateWorkflowGuards(workflow, scope)]),
     ),
@@ -182,9 +191,10 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
   const observedResources: ObservedResource[] = [];
   const steps: Record<string, StepStatus> = {};
   const locks = new JobLocks(expandInstances(kind.managedResources, scope), scope);
+  const classifyFault = createFaultClassifier(kind, scope);
   let hasIncompleteStep = false;
   for (const [name, step] of Object.entries(kind.plan.steps)) {
-    const dependencyStatus = findUnreadyDependency(scope, step.dependsOn ?? []);
+    const dependencyStatus = findUnreadyDependency(kind.plan.dependencies, scope, step.dependsOn ?? []);
     const isCreationBlocked = dependencyStatus !== undefined || (step.order === 'sticky' && hasIncompleteStep);
     const stepResources = step.resources.flatMap((declared) =>
       expandInstances([declared], scope).map((managed) => {
@@ -195,7 +205,7 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
           managed,
           suppressCreation(observed, isCreationBlocked),
         );
-        const observation = locks.guard(managed, gated);
+        const observation = classifyFault(managed, locks.guard(managed, gated));
         return { declarationId: declared.id, managed, observation };
       }),
     );
@@ -328,15 +338,6 @@ function withTermination(step: StepStatus, terminationStatus: StepStatus | undef
   return terminationStatus === undefined
     ? step
     : { ...terminationStatus, progress: step.progress === 'done' ? 'done' : 'blocked' };
-}
-
-function findUnreadyDependency(scope: RenderContext<unknown>, dependencies: readonly string[]): StepStatus | undefined {
-  for (const dependency of dependencies) {
-    if (!scope.hasDependency(dependency)) continue;
-    const status = dependencyNotReady(scope.dependency(dependency));
-    if (status !== undefined) return status;
-  }
-  return undefined;
 }
 
 function updateAttempts(

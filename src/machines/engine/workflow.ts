@@ -1,6 +1,7 @@
 import type { WorkflowGuardResults } from './machine/machine-input.ts';
 import type { RenderContext } from './render-context.ts';
 import { truncateMessage } from './status/truncate.ts';
+import type { WorkflowProgress, WorkflowStateCategory, WorkflowStatus } from './status/workflow-status.ts';
 
 /**
  * A multi-stage operation on a running resource, such as an upgrade. It is a parallel region of the kind's state
@@ -26,31 +27,6 @@ export interface Workflow<Spec, State extends string = string, GuardName extends
 
 /** `Upgrading` describes a change of the software version, and `Progressing` describes any other planned change. */
 export type WorkflowActivity = 'Upgrading' | 'Progressing';
-
-/**
- * The meaning of a workflow state for the health of the resource.
- *
- * - `idle`: the workflow has nothing to do.
- * - `planned`: a requested change is in progress.
- * - `fault`: something has failed, for example a cluster has lost its quorum.
- */
-export type WorkflowStateCategory = 'idle' | 'planned' | 'fault';
-
-/** The progress of a workflow. `step` is the number of the current step, and `total` is the number of steps. */
-export interface WorkflowProgress {
-  readonly step: number;
-  readonly total: number;
-  /** One sentence without a final period. It appears in the status, so it must not contain Secret data. */
-  readonly message?: string | undefined;
-}
-
-/** An entry of `status.workflows`, which describes a workflow that is not idle. */
-export interface WorkflowStatus extends WorkflowProgress {
-  readonly name: string;
-  readonly state: string;
-  readonly category: Exclude<WorkflowStateCategory, 'idle'>;
-  readonly message: string;
-}
 
 /**
  * A pure predicate on the observed cluster. All guards are evaluated in every state, so a guard must not throw if an
@@ -145,4 +121,25 @@ function positionOf(workflow: Workflow<never>, state: string): WorkflowProgress 
   };
   const step = longestPathsFrom(names[0] ?? state).get(state) ?? 0;
   return { step, total: step - weight(state) + Math.max(...longestPathsFrom(state).values()) };
+}
+
+interface WorkflowDeclarations {
+  readonly workflows?: readonly Pick<Workflow<never>, 'name' | 'activity'>[];
+}
+
+/** Returns the workflow whose progress represents the resource: a running upgrade, or else the first planned workflow. */
+export function findLeadingWorkflow(
+  { workflows = [] }: WorkflowDeclarations,
+  active: readonly WorkflowStatus[] = [],
+): (WorkflowStatus & { readonly activity: WorkflowActivity }) | undefined {
+  const planned = active.flatMap((status) => {
+    const activity = workflows.find(({ name }) => name === status.name)?.activity;
+    return status.category === 'planned' && activity !== undefined ? [{ ...status, activity }] : [];
+  });
+  return planned.find(({ activity }) => activity === 'Upgrading') ?? planned[0];
+}
+
+/** Returns true if a workflow with the activity `Upgrading` is in a planned state. */
+export function isUpgrading(plan: WorkflowDeclarations, active: readonly WorkflowStatus[] | undefined): boolean {
+  return findLeadingWorkflow(plan, active)?.activity === 'Upgrading';
 }

@@ -207,7 +207,7 @@ function explainWaitingPod<Spec>(
     reason: 'RollingOut',
     message: `Node/${node} is moving from the node group '${runningGroup}' to '${group}'`,
     warning: false,
-    rollingOut: true,
+    isFault: false,
     requeueAt: Math.min(observation.requeueAt ?? Infinity, overlapAt, scope.now + overlapGraceMs),
   };
 }

@@ -240,7 +240,7 @@ function findBlocker<Spec>(
 
 /** Marks a postponed workload as incomplete. The status reports the problem of `blocker`, because that is the cause. */
 function withBlocker(observation: Observation, message: string, blocker: Observation | undefined): Observation {
-  const waiting = { ...observation, health: 'progressing', completed: false, rollingOut: true } as const;
+  const waiting = { ...observation, health: 'progressing', completed: false } as const;
   if (blocker === undefined) return { ...waiting, reason: 'Waiting', message };
   const { reason, involvedObject, stalled = false, warning = false } = blocker;
   return { ...waiting, reason, message: `${message}: ${blocker.message}`, involvedObject, stalled, warning };

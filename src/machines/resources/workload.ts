@@ -1,9 +1,9 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { isSameImage } from '../../kube/difference.ts';
 import { Builtin, type KubeObject, type ResourceType, type WithPodTemplate, type Workload } from '../../kube/object.ts';
-import { Annotation, Label, MANAGED_BY } from '../engine/annotations.ts';
+import { Annotation, KubernetesLabel, Label, MANAGED_BY } from '../engine/annotations.ts';
 import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
-import { isSameInputValue } from '../engine/checkpoint.ts';
+import { isProvisioned, isSameInputValue } from '../engine/checkpoint.ts';
 import { buildManagedObject, selectorLabels } from '../engine/ownership.ts';
 import type { RenderContext, CachedPod, Cached } from '../engine/render-context.ts';
 import {
@@ -25,6 +25,8 @@ import {
   findRecentlyCrashedPod,
   podReadinessTimes,
   findPodFailure,
+  isPodReady,
+  isPodTerminating,
 } from './pods.ts';
 import {
   deploymentRolloutStatus,
@@ -255,7 +257,10 @@ function assessWorkloadHealth<Spec, T extends Workload>(
       completed: true,
       reason: 'Available',
       message: `${workloadRef}: ${rollout.message}`,
-      checkpointPatch: { completed: { [options.id]: image } },
+      checkpointPatch: {
+        completed: { [options.id]: image },
+        digests: { [rolloutKey(options.id)]: appliedDigest(live) },
+      },
     };
   }
   // Forget a completed rollout once the workload gets another image. If the image change is reverted, the rollout must
@@ -263,18 +268,59 @@ function assessWorkloadHealth<Spec, T extends Workload>(
   const isCompletionStale =
     completedImage !== undefined && !isSameImage(completedImage, workloadImage(live)) && !isDesiredUnchanged;
   const isCompleted = completedImage === image && !isCompletionStale;
-  const isLost = isCompleted && !rollout.rolling && isDegradedByPodDeletion(pods, specReplicas(live));
+  const isChanging = !isCompleted || isRolloutRequested(scope, options.id, live, rollout.rolling, pods);
+  const isLost = !isChanging && !rollout.rolling && isDegradedByPodDeletion(pods, specReplicas(live));
   const { detail, ...problem } = diagnoseRollout(scope, type, live, { ...rollout, pods }, isCompleted);
   return {
     health: 'progressing',
     completed: isCompleted,
-    reason: isCompleted && !rollout.rolling ? 'Degraded' : 'RollingOut',
+    reason: isChanging ? 'RollingOut' : 'Degraded',
     message: `${workloadRef}: ${rollout.message}${detail === undefined ? '' : `; ${detail}`}`,
     ...problem,
     ...(isCompletionStale ? { checkpointPatch: { completed: { [options.id]: undefined } } } : {}),
-    ...(rollout.rolling ? { rollingOut: true } : {}),
+    ...(isChanging ? checkRolloutDeadline(scope, { ...rollout, pods }, problem) : { isFault: true }),
     ...(isLost ? { podsLost: true } : {}),
   };
+}
+
+const rolloutKey = (id: string): string => `rollout:${id}`;
+const appliedDigest = ({ metadata }: KubeObject): string | undefined => metadata.annotations?.[Annotation.applied];
+
+/**
+ * Returns true if a change explains why a workload is incomplete. The status of a workload cannot tell: the last Pod of
+ * a rollout and the replacement of a lost Pod look the same. The manifest is therefore compared with the last one that
+ * was rolled out. A restart that a user requested keeps the manifest, but has surplus Pods or Pods of two revisions.
+ */
+function isRolloutRequested<Spec>(
+  { checkpoint }: RenderContext<Spec>,
+  id: string,
+  live: WithPodTemplate & KubeObject,
+  isRolling: boolean,
+  pods: readonly CachedPod[],
+): boolean {
+  const rolledOut = checkpoint.digests[rolloutKey(id)];
+  if (rolledOut === undefined) return isRolling;
+  if (!isSameInputValue(rolledOut, appliedDigest(live))) return true;
+  const revisions = new Set(pods.map(({ metadata }) => metadata.labels?.[KubernetesLabel.revision]));
+  return isRolling && (revisions.size > 1 || pods.filter(isPodReady).length >= specReplicas(live));
+}
+
+/** A Pod that stays unready this long during a rollout is a fault. This is the default deadline of a Deployment. */
+const rolloutDeadlineMs = 600_000;
+
+/** Reports a fault if a rollout has failed, or is overdue on a running resource. Otherwise returns the time of the next check. */
+function checkRolloutDeadline<Spec>(
+  { checkpoint, cr, now }: RenderContext<Spec>,
+  { pods = [], failed }: RolloutStatus,
+  { requeueAt = Infinity }: RolloutProblem,
+): Pick<Observation, 'isFault' | 'requeueAt'> {
+  if (failed !== undefined) return { isFault: true };
+  const unreadySince = pods
+    .filter((pod) => !isPodReady(pod) && !isPodTerminating(pod))
+    .map((pod) => podReadinessTimes(pod).since ?? (Date.parse(pod.metadata.creationTimestamp ?? '') || now));
+  if (unreadySince.length === 0 || !isProvisioned(checkpoint, cr)) return {};
+  const deadline = Math.min(...unreadySince) + rolloutDeadlineMs;
+  return deadline <= now ? { isFault: true } : { requeueAt: Math.min(deadline, requeueAt) };
 }
 
 /** The cause of an incomplete rollout. `detail` is appended to the replica counts in the message. */

@@ -1,6 +1,11 @@
 import { isApiError } from '../../kube/errors.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import { toStoredValue, type PersistedState } from '../../machines/engine/machine/state-value.ts';
+import {
+  isOperatingState,
+  provisioningState,
+  toMachineValue,
+  type PersistedState,
+} from '../../machines/engine/machine/state-value.ts';
 import type { NotReadyCause, StoredResource } from '../../machines/engine/status/stored-status.ts';
 import type { ReconcileContext } from './context.ts';
 import type { ReconcileResult } from './reconcile-state.ts';
@@ -35,12 +40,15 @@ export async function reportInvalidSpec(
     previousConditions.some(({ reason }) => reason === 'InvalidSpec')
   )
     return { result: 'done' };
-  const otherConditions = previousConditions.filter(({ type }) => !['Ready', 'Stalled', 'Reconciling'].includes(type));
+  const replacedTypes = ['Ready', 'Stalled', 'Reconciling', 'Progressing', 'Degraded'];
+  const otherConditions = previousConditions.filter(({ type }) => !replacedTypes.includes(type));
+  const state = provisioningState(previousStatus.machine?.value);
+  const degraded = isOperatingState(state) ? [condition('Degraded', 'True')] : [];
   const status = {
     ...previousStatus,
     observedGeneration: generation,
-    conditions: [condition('Ready', 'False'), condition('Stalled', 'True'), ...otherConditions],
-    ...(previousStatus.state === 'Ready'
+    conditions: [condition('Ready', 'False'), condition('Stalled', 'True'), ...degraded, ...otherConditions],
+    ...(state === 'Ready' || state === 'Progressing'
       ? { state: 'Degraded', machine: toDegradedState(previousStatus.machine, timestamp) }
       : {}),
     waitingFor: message,
@@ -69,5 +77,5 @@ export async function reportInvalidSpec(
 
 function toDegradedState(machine: unknown, since: string): object {
   const stored = machine as Partial<PersistedState> | undefined;
-  return { ...stored, value: toStoredValue('Degraded', stored?.value), since };
+  return { ...stored, value: toMachineValue('Degraded', stored?.value), since };
 }

@@ -89,6 +89,8 @@ const commonStatusFields: readonly string[] = [
   'conditions',
   'observedGeneration',
   'state',
+  'step',
+  'workflows',
   'waitingFor',
   'cause',
   'outages',
@@ -116,7 +118,7 @@ export function classifyChangeForDependents(
   return messageFingerprint(old) === messageFingerprint(updated) ? 'none' : 'messageOnly';
 }
 
-const healthConditions = ['Ready', 'Available', 'Stalled'];
+const healthConditions = ['Ready', 'Available', 'Stalled', 'Degraded'];
 
 /**
  * Serializes a custom resource for change detection. The result has only the fields that affect decisions of its owner
@@ -134,7 +136,7 @@ function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string
   );
   // Select the kind-specific conditions. Their messages are compared too, because an owner may copy these conditions
   // into its own status.
-  const generic = [...healthConditions, 'Reconciling', ...kind.stepNames];
+  const generic = [...healthConditions, 'Reconciling', 'Progressing', ...kind.stepNames];
   const specific = (status.conditions ?? []).filter(({ type }) => !generic.includes(type));
   // Include whether `observedGeneration` has caught up, because owners and dependents report a spec change as pending
   // until then.
@@ -148,6 +150,7 @@ function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string
     ownerReferences,
     isObserved,
     health,
+    status.workflows?.map(({ name, state }) => [name, state]),
     specific.map(({ type, status: value, message }) => [type, value, message]),
     Object.entries(status).filter(([name]) => !commonStatusFields.includes(name)),
   ]);
@@ -155,6 +158,6 @@ function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string
 
 /** Serializes the state and the Ready message, which owners and dependents copy into their own status. */
 function messageFingerprint(cr: StoredResource): string {
-  const { state, conditions = [] } = cr.status ?? {};
-  return JSON.stringify([state, conditions.find(({ type }) => type === 'Ready')?.message]);
+  const { state, step, conditions = [] } = cr.status ?? {};
+  return JSON.stringify([state, step, conditions.find(({ type }) => type === 'Ready')?.message]);
 }

@@ -2,8 +2,8 @@ import type { KubeObject, ObjectRef } from '../../kube/object.ts';
 import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { Checkpoint } from '../../machines/engine/checkpoint.ts';
-import type { PersistedState } from '../../machines/engine/machine/state-value.ts';
-import { isOutageTransition, type ActionFailure } from '../../machines/engine/status/status.ts';
+import { isOperatingState, type PersistedState } from '../../machines/engine/machine/state-value.ts';
+import type { ActionFailure } from '../../machines/engine/status/status.ts';
 import {
   readStoredStatus,
   type ReconcileTrigger,
@@ -92,14 +92,22 @@ export class ReconcileState {
     this.machineState = this.initialMachineState;
   }
 
-  /** Appends transitions to the history. Drops a Ready/Degraded pair that occurs within one reconcile. */
+  /**
+   * Appends transitions to the history. Consecutive transitions among Ready, Progressing and Degraded are merged,
+   * because no client can see a state that ends within one reconcile.
+   */
   appendTransitions(transitions: readonly TransitionRecord[]): void {
     for (const transition of transitions) {
       const index = this.transitions.findLastIndex(({ workflow }) => workflow === undefined);
       const last = this.transitions[index];
-      if (last !== undefined && isOutageTransition(last) && isOutageTransition(transition))
-        this.transitions.splice(index, 1);
-      else this.transitions.push(transition);
+      const isMerged = last !== undefined && isHealthTransition(last) && isHealthTransition(transition);
+      if (isMerged) this.transitions.splice(index, 1);
+      const from = isMerged ? last.from : transition.from;
+      if (from !== transition.to) this.transitions.push({ ...transition, from });
     }
   }
+}
+
+function isHealthTransition({ from, to }: TransitionRecord): boolean {
+  return isOperatingState(from) && isOperatingState(to);
 }

@@ -106,19 +106,19 @@ describe('eventsForStatusChange', () => {
     expect(outageEnd.transitions).toMatchObject([{ from: 'Degraded', to: 'Ready' }]);
   });
 
-  it('reports recovery only when the resource is Ready, even if it was available earlier', () => {
+  it('reports the end of an outage once, even if a planned change continues', () => {
     const outage: Outage = { startTime: at, kind: 'Pod', name: 'p', reason: 'RollingOut', message: 'one of three' };
     const finishedOutage = { outages: [{ ...outage, endTime: '2026-01-01T00:10:00Z' }] };
-    const serving = status({ state: 'Degraded', ...finishedOutage });
+    const serving = status({ state: 'Progressing', ...finishedOutage });
     expect(
-      eventsForStatusChange(keystone, status({ state: 'Degraded', outages: [outage] }), serving, []).transitions,
-    ).toEqual([]);
-    expect(
-      eventsForStatusChange(keystone, serving, status(finishedOutage), [transition('Degraded', 'Ready')]),
+      eventsForStatusChange(keystone, status({ state: 'Degraded', outages: [outage] }), serving, []),
     ).toMatchObject({
-      transitions: [{ from: 'Degraded', to: 'Ready' }],
-      events: [{ reason: 'Ready' }],
+      transitions: [],
+      events: [{ type: 'Normal', reason: 'Recovered' }],
     });
+    expect(
+      eventsForStatusChange(keystone, serving, status(finishedOutage), [transition('Progressing', 'Ready')]),
+    ).toMatchObject({ transitions: [{ from: 'Progressing', to: 'Ready' }], events: [{ reason: 'Ready' }] });
     const old = { outages: [{ ...outage, endTime: '2025-12-31T23:50:00Z' }] };
     const planned = eventsForStatusChange(keystone, status({ state: 'Degraded', ...old }), status(old), [
       transition('Degraded', 'Ready'),

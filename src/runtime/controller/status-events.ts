@@ -1,7 +1,8 @@
 import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { isOperatingState, provisioningState } from '../../machines/engine/machine/state-value.ts';
 import { isOutageTransition } from '../../machines/engine/status/status.ts';
-import type { TransitionRecord, CustomResourceStatus, Outage } from '../../machines/engine/status/stored-status.ts';
+import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
 
 /** The transitions and Kubernetes Events to report after one status update. */
 export interface StatusEvents {
@@ -38,13 +39,24 @@ export function eventsForStatusChange(
  */
 function transitionEvent(
   kind: KindDefinition,
-  { cause, state }: CustomResourceStatus,
+  { cause, state, step, workflows = [] }: CustomResourceStatus,
   transitions: readonly TransitionRecord[],
 ): EventSpec {
   const [from, to] = [transitions[0]?.from ?? '', transitions.at(-1)?.to ?? ''];
-  const message = `${from} → ${to}: ${transitions.map(({ reason }) => reason).join('; ')}`;
-  const order = ['Pending', ...kind.stepNames, 'Ready', 'Degraded'];
-  const isRegression = order.indexOf(to) >= 0 && order.indexOf(to) < order.indexOf(from);
+  const reasons = transitions.map(({ reason }) => reason).join('; ');
+  const message = `${from} → ${to}: ${reasons}`;
+  const workflow = workflows.find(({ name }) => name === transitions[0]?.workflow);
+  if (workflow !== undefined) {
+    const type = workflow.category === 'fault' ? 'Warning' : 'Normal';
+    const position = type === 'Normal' ? ` (step ${workflow.step} of ${workflow.total})` : '';
+    return { type, reason: workflow.state, message: `${from} → ${to}${position}: ${reasons}` };
+  }
+  if (to === 'Progressing')
+    return { type: 'Normal', reason: state, message: `${from} → ${state} (${step}): ${reasons}` };
+  const order = ['Pending', ...kind.stepNames, 'Progressing', 'Ready', 'Degraded'];
+  const isRegression =
+    (to === 'Degraded' && from === 'Progressing') ||
+    (to !== 'Ready' && order.includes(to) && order.indexOf(to) < order.indexOf(from));
   if (!isRegression || cause === undefined || state === 'Paused')
     return { type: 'Normal', reason: to.split('.').at(-1) ?? to, message };
   const isWarning = cause.needs === 'UserAction' || cause.needs === 'Retry';
@@ -53,39 +65,34 @@ function transitionEvent(
 
 function outageEvents(
   before: CustomResourceStatus | undefined,
-  { outages = [], state }: CustomResourceStatus,
+  { outages = [], state, machine }: CustomResourceStatus,
 ): StatusEvents {
   const [previous, latest] = [before?.outages?.at(-1), outages.at(-1)];
   const isUnchanged = (['startTime', 'endTime', 'count'] as const).every((key) => previous?.[key] === latest?.[key]);
-  if (latest === undefined || (isUnchanged && !(state === 'Ready' && endedWhileDegraded(before, latest))))
-    return { transitions: [], events: [] };
+  if (latest === undefined || isUnchanged) return { transitions: [], events: [] };
   const { startTime, endTime, reason, message, kind, name } = latest;
   const causeText = `${kind}/${name}: ${reason}`;
   if (endTime === undefined) {
-    const transition = { at: startTime ?? '', from: 'Ready', to: 'Degraded', reason: message };
+    // A fault during a planned change is already in the history.
+    const last = machine.history.findLast(({ workflow }) => workflow === undefined);
+    const from =
+      last?.from === 'Progressing' && last.to === 'Degraded' && last.at === machine.since ? last.from : 'Ready';
     const availabilityNote = latest.remainedAvailable === true ? ' (still available)' : '';
     return {
-      transitions: [transition],
-      events: [{ type: 'Warning', reason, message: `Ready → Degraded${availabilityNote}: ${message}` }],
+      transitions: from === 'Ready' ? [{ at: startTime ?? '', from, to: 'Degraded', reason: message }] : [],
+      events: [{ type: 'Warning', reason, message: `${from} → Degraded${availabilityNote}: ${message}` }],
     };
   }
   if (reason === 'Unobserved') return { transitions: [], events: [{ type: 'Warning', reason, message }] };
-  if (state !== 'Ready') return { transitions: [], events: [] };
+  if (!isOperatingState(provisioningState(machine.value))) return { transitions: [], events: [] };
   const recoveryMessage = `The custom resource recovered from an outage that lasted from ${startTime ?? 'an unknown time'} to ${endTime} (${causeText})`;
+  if (state !== 'Ready' || before?.state === 'Progressing')
+    return { transitions: [], events: [{ type: 'Normal', reason: 'Recovered', message: recoveryMessage }] };
   const transition = { at: endTime, from: 'Degraded', to: 'Ready', reason: recoveryMessage };
   return {
     transitions: [transition],
     events: [{ type: 'Normal', reason: 'Ready', message: `Degraded → Ready: ${recoveryMessage}` }],
   };
-}
-
-/**
- * Returns true if an outage ended while the resource was still Degraded in its previous status. The recovery from such
- * an outage is still unreported.
- */
-function endedWhileDegraded(before: CustomResourceStatus | undefined, { endTime }: Outage): boolean {
-  if (before?.state !== 'Degraded' || endTime === undefined) return false;
-  return Date.parse(endTime) >= Math.floor(Date.parse(before.machine.since) / 1000) * 1000;
 }
 
 /**

@@ -36,7 +36,7 @@ export async function updateStatus(
   const sign = (completed: Checkpoint['completed']): string => signCompletedImages(effectContext.digest, cr, completed);
   const status = buildStatus(kind, cr, observed, decision, clock.now(), transitions, failure, sign);
   const hasChanged = !isDeepStrictEqual(status, cr['status']);
-  const outageRecordTime = nextOutageCheckTime(kind, cr, observed, decision, status, clock.now(), failure);
+  const outageRecordTime = nextOutageCheckTime(cr, observed, decision, status, clock.now(), failure);
   const isMessageOnly =
     hasChanged && isMessageOnlyChange(cr['status'], status, kind.declaration.aggregatedStatusFields);
   // Delay a status write that changes only messages. At the start of an outage, messages change rapidly. The write then

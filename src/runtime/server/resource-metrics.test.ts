@@ -14,10 +14,12 @@ const condition = (type: string, status: string) => ({ type, status, lastTransit
 
 it('reports the state, conditions and unavailable time of each resource', () => {
   const down = {
+    state: 'Degraded',
     conditions: [condition('Ready', 'False'), condition('Available', 'False'), condition('DBSynced', 'True')],
     machine: { version: 1, value: { Provisioning: 'Degraded' }, attempts: { 'db-sync': { key: 'k', failures: 2 } } },
   };
   const up = {
+    state: 'Ready',
     conditions: [condition('Available', 'True')],
     machine: { version: 1, value: { Provisioning: 'Ready' } },
   };
@@ -38,8 +40,27 @@ it('reports the state, conditions and unavailable time of each resource', () => 
   ]);
 });
 
+it('reports the progress of a workflow, and no outage during a planned change', () => {
+  const upgrading = {
+    state: 'Upgrading',
+    conditions: [condition('Available', 'False'), condition('Progressing', 'True')],
+    workflows: [{ name: 'Upgrade', state: 'Migrating', category: 'planned', step: 2, total: 5, message: '' }],
+    machine: { version: 1, value: { Provisioning: 'Progressing', Upgrade: 'Migrating' } },
+  };
+  const a = 'kind="Keystone",namespace="cloud",name="a"';
+  expect(renderResourceMetrics(keystones, () => [keystone('a', upgrading)], now).split('\n')).toEqual(
+    expect.arrayContaining([
+      'openstack_operator_resources{kind="Keystone",state="Upgrading"} 1',
+      `openstack_operator_resource_condition{${a},condition="Progressing"} 1`,
+      `openstack_operator_resource_unavailable_seconds{${a}} 0`,
+      `openstack_operator_workflow_step{${a},workflow="Upgrade",state="Migrating",category="planned"} 2`,
+      `openstack_operator_workflow_steps{${a},workflow="Upgrade",state="Migrating",category="planned"} 5`,
+    ]),
+  );
+});
+
 it('produces valid output for arbitrary text in a status', () => {
-  const malformed = { machine: { version: 1, value: { Provisioning: 'Re"ady\n# TYPE x' } } };
+  const malformed = { state: 'Re"ady\n# TYPE x' };
   expect(renderResourceMetrics(keystones, () => [keystone('a', malformed)], now)).toContain(
     'state="Re_ady_# TYPE x"} 1\n',
   );

@@ -8,6 +8,8 @@ export const conditionTypesInMetrics = new Set([
   'Ready',
   'Available',
   'Stalled',
+  'Progressing',
+  'Degraded',
   'ComputesAvailable',
   'ChassisAvailable',
   'CertificateExpiring',
@@ -19,7 +21,7 @@ const resourceLabels = ['kind', 'namespace', 'name'];
 /** The help text and labels of the gauges that report custom resource statuses. */
 export const resourceMetricDefinitions = {
   openstack_operator_resources: {
-    help: 'Number of custom resources in each state (status.state), such as Ready or Degraded.',
+    help: 'Number of custom resources in each state (status.state), such as Ready, Upgrading or Degraded.',
     labelNames: ['kind', 'state'],
   },
   openstack_operator_resource_condition: {
@@ -33,6 +35,14 @@ export const resourceMetricDefinitions = {
   openstack_operator_resource_job_failures: {
     help: 'Number of consecutive failures of a Job.',
     labelNames: [...resourceLabels, 'job'],
+  },
+  openstack_operator_workflow_step: {
+    help: 'Number of the current step of a workflow, such as an upgrade. An idle workflow has no series.',
+    labelNames: [...resourceLabels, 'workflow', 'state', 'category'],
+  },
+  openstack_operator_workflow_steps: {
+    help: 'Number of steps of a workflow. An idle workflow has no series.',
+    labelNames: [...resourceLabels, 'workflow', 'state', 'category'],
   },
   openstack_operator_nodes: {
     help: 'Number of compute or network nodes that a custom resource manages, including unreachable nodes.',
@@ -65,6 +75,8 @@ export function renderResourceMetrics(
     openstack_operator_resource_condition: [],
     openstack_operator_resource_unavailable_seconds: [],
     openstack_operator_resource_job_failures: [],
+    openstack_operator_workflow_step: [],
+    openstack_operator_workflow_steps: [],
     openstack_operator_nodes: [],
     openstack_operator_nodes_ready: [],
     openstack_operator_node_unreachable: [],
@@ -75,7 +87,7 @@ export function renderResourceMetrics(
     for (const cr of listResources(definition)) {
       const { namespace = '', name } = cr.metadata;
       const status = readStoredStatus(cr);
-      const state = status?.state.split('.')[0] ?? 'Pending';
+      const state = reportedState(cr);
       states.set(state, (states.get(state) ?? 0) + 1);
       const resource = `kind="${kind}",namespace="${namespace}",name="${name}"`;
       const conditions = status?.conditions ?? [];
@@ -95,6 +107,9 @@ export function renderResourceMetrics(
         lines.openstack_operator_resource_job_failures.push(
           `{${resource},job="${sanitizeLabelValue(job)}"} ${failures}`,
         );
+      const workflows = workflowSeries(resource, status);
+      lines.openstack_operator_workflow_step.push(...workflows.map(({ labels, step }) => `${labels} ${step}`));
+      lines.openstack_operator_workflow_steps.push(...workflows.map(({ labels, total }) => `${labels} ${total}`));
       const nodes = nodesOf(cr);
       if (nodes === undefined) continue;
       lines.openstack_operator_nodes.push(`{${resource}} ${nodes.total}`);
@@ -111,6 +126,18 @@ export function renderResourceMetrics(
       return header + values.map((value) => `${metric}${value}\n`).join('');
     })
     .join('');
+}
+
+function reportedState({ status }: StoredResource): string {
+  return typeof status?.state === 'string' ? status.state : 'Pending';
+}
+
+function workflowSeries(resource: string, status: StoredResource['status']) {
+  return (status?.workflows ?? []).map(({ name = '', state = '', category = '', step = 0, total = 0 }) => ({
+    labels: `{${resource},workflow="${sanitizeLabelValue(name)}",state="${sanitizeLabelValue(state)}",category="${category}"}`,
+    step,
+    total,
+  }));
 }
 
 function nodesOf(cr: StoredResource) {

@@ -1,4 +1,5 @@
 import type { KubeObject } from '../../kube/object.ts';
+import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
 import { readStoredStatus, type Outage } from '../../machines/engine/status/stored-status.ts';
 import { getRecordedOutages } from './outages.ts';
 
@@ -49,7 +50,7 @@ export function buildAvailabilitySpans(cr: KubeObject, now: number): Availabilit
   let wasReady = false;
   const lifecycleSpans = all.map(({ at, to }, index): AvailabilitySpan => {
     const until = all[index + 1]?.at ?? now;
-    if (to === 'Ready' || to === 'Degraded') wasReady = true;
+    if (isOperatingState(to)) wasReady = true;
     const [phase, description] =
       to === 'Ready' || to === 'Degraded'
         ? (['available', 'available'] as const)

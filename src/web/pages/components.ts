@@ -30,8 +30,8 @@ export function isDown({ available, state }: ResourceSummary): boolean {
   return available === 'False' && state === 'Degraded';
 }
 
-export function getStatusLabel({ health }: ResourceSummary): string {
-  return healthLabels[health];
+export function getStatusLabel({ health, activity }: ResourceSummary): string {
+  return health === 'active' && activity !== undefined ? activity : healthLabels[health];
 }
 
 export function capitalize(text: string): string {
@@ -152,7 +152,7 @@ export function renderResourceRow(summary: ResourceSummary): Html {
     renderResourceLink(summary),
     summary.namespace,
     renderResourceBadge(summary),
-    html`<span class="mono">${summary.state}</span>`,
+    html`<span class="mono">${summary.activity ?? summary.state}</span>`,
     summary.waitingFor ?? '',
     renderTimestamp(summary.since),
   ];

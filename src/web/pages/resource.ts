@@ -5,6 +5,7 @@ import { abortSignalForRequest, listVisibleChildren, requireVisibleResource, typ
 import { diagnoseResource, type ResourceDiagnosis } from '../diagnosis.ts';
 import { html, type Html } from '../html.ts';
 import { getOwnedCustomKinds } from '../owned.ts';
+import { describeState } from '../summary.ts';
 import { getResourceWarnings } from '../warnings.ts';
 import {
   renderElapsedSince,
@@ -103,7 +104,8 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, href 
       ${renderOutageBadge(summary)}
       <ul class="meta">
         <li>
-          <span class="mono" id="state">${summary.state}</span> ${renderElapsedSince(summary.since, context.view.now())}
+          <span class="mono" id="state">${describeState(summary)}</span>
+          ${renderElapsedSince(summary.since, context.view.now())}
         </li>
         ${summary.available === 'True' && html`<li>Available</li>`}
         ${owner && authorizer.canView(owner.kind, namespace) && html`<li>Part of <a href="${resourcePagePath({ ...owner, namespace })}">${owner.name}</a></li>`}

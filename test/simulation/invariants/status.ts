@@ -1,11 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeObject } from '../../../src/kube/object.ts';
+import { Annotation, Label } from '../../../src/machines/engine/annotations.ts';
+import { API_GROUP } from '../../../src/machines/engine/custom-resource.ts';
+import type { StoreEvent } from '../../../src/sandbox/store/store.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
 import {
   descendantStates,
   transitionsOf as outgoingTransitionsOf,
 } from '../../../src/machines/engine/machine/machine.ts';
-import { provisioningState } from '../../../src/machines/engine/machine/state-value.ts';
+import { isOperatingState, provisioningState } from '../../../src/machines/engine/machine/state-value.ts';
 import { getCompiledMachine } from '../../../src/machines/engine/machine/next-state.ts';
 import {
   getPath,
@@ -25,12 +28,14 @@ interface StatusCondition {
 }
 
 /**
- * Checks invariants I8 (a resource reports Ready only when it is ready) and I13 (state changes follow the transitions
- * of the state machine).
+ * Checks invariants I8 (a resource reports Ready only when it is ready), I13 (state changes follow the transitions
+ * of the state machine) and I19 (a planned change is not reported as a failure).
  */
 export function createStatusChecker(ctx: InvariantContext): InvariantChecker {
   const verifier = createReadinessVerifier(ctx);
   const transitionsByKind = new Map<string, Set<string>>();
+  let hasUserDisrupted = false;
+  const isFaultFree = (): boolean => !hasUserDisrupted && !ctx.hasPodOverrides() && ctx.faultCount() === 0;
 
   function transitionsOf(kind: KindDefinition): Set<string> {
     const cached = transitionsByKind.get(kind.declaration.kind);
@@ -64,7 +69,9 @@ export function createStatusChecker(ctx: InvariantContext): InvariantChecker {
   }
 
   return {
-    onObjectChanged: ({ type, object, previous }, request) => {
+    onObjectChanged: (event, request) => {
+      const { type, object, previous } = event;
+      hasUserDisrupted ||= ctx.isUserWrite() && !isPlannedChange(event);
       verifier.recordChange(object, request !== undefined);
       if (object.kind === 'Pod') verifier.recordPodChange(object);
       if (object.kind === 'Pod' && ctx.isUserWrite()) verifier.recordPodDisruption();
@@ -78,6 +85,8 @@ export function createStatusChecker(ctx: InvariantContext): InvariantChecker {
       if (reportsReady(object)) verifier.recordReady(object);
       if (request === undefined) return;
       checkTransitions(kind, previous, object);
+      const misreport = findMisreportedChange(previous, object, isFaultFree());
+      if (misreport !== undefined) ctx.reportViolation('I19', `${formatKindAndName(object)} ${misreport}`);
       if (reportsReady(object) && !reportsReady(previous)) {
         const problem = verifier.findUnreadyReason(kind, object);
         if (problem !== undefined)
@@ -88,6 +97,37 @@ export function createStatusChecker(ctx: InvariantContext): InvariantChecker {
         ctx.reportViolation('I8', `${formatKindAndName(object)} has observed a generation that does not exist yet`);
     },
   };
+}
+
+/**
+ * Returns true if a user's write is a supported way to request a change. That is a new or edited custom resource, or a
+ * new or edited Secret that the operator does not manage. A pause or any other write can cause a fault.
+ */
+function isPlannedChange({ type, object, previous }: StoreEvent): boolean {
+  const { deletionTimestamp, annotations, labels } = object.metadata;
+  if (type === 'DELETED' || deletionTimestamp !== undefined) return false;
+  if (!object.apiVersion.startsWith(`${API_GROUP}/`)) {
+    const isUserSecret = object.kind === 'Secret' && labels?.[Label.managedBy] === undefined;
+    return isUserSecret || (type === 'ADDED' && ['Namespace', 'CustomResourceDefinition'].includes(object.kind));
+  }
+  const isStatusKept = previous === undefined || isDeepStrictEqual(previous['status'], object['status']);
+  return isStatusKept && annotations?.[Annotation.paused] === undefined;
+}
+
+/** Describes how a new status misreports a planned change or a fault. Returns undefined if the status is correct. */
+function findMisreportedChange(before: KubeObject, after: KubeObject, isFaultFree: boolean): string | undefined {
+  const [from, to] = [before, after].map((cr) => provisioningState(getPath(cr, 'status', 'machine', 'value')));
+  const isTrue = (name: string) => conditionsOf(after).some(({ type, status }) => type === name && status === 'True');
+  for (const state of ['Progressing', 'Degraded'])
+    if ((to === state) !== isTrue(state)) return `is in ${to}, which contradicts its ${state} condition`;
+  if (to === 'Progressing' && isTrue('Stalled')) return 'is stalled, but reports a planned change';
+  if (to === 'Degraded' && isTrue('Ready')) return 'is Degraded and Ready';
+  if (!isFaultFree) return undefined;
+  const cause = String(getPath(after, 'status', 'waitingFor'));
+  if (to === 'Degraded' || getPath(after, 'status', 'outages') !== undefined)
+    return `reports a failure during a planned change: ${cause}`;
+  const isRunning = isOperatingState(to) || to === 'Paused' || after.metadata.deletionTimestamp !== undefined;
+  return isOperatingState(from) && !isRunning ? `moved backward from ${from} to ${to}: ${cause}` : undefined;
 }
 
 /** Returns true if the Ready condition is True for the current generation. */
@@ -119,17 +159,22 @@ function areReadyOrDegraded(left: string, right: string): boolean {
 interface HistoryEntry {
   readonly from: string;
   readonly to: string;
+  readonly workflow?: string;
 }
 
 /**
- * Returns the history entries that were appended. The history is bounded, so its oldest entries may have been dropped.
+ * Returns the history entries that were appended. The history of each region is bounded, so its oldest entries may have been dropped.
  */
 function newHistoryEntries(before: KubeObject, after: KubeObject): readonly HistoryEntry[] {
-  const old = (getPath(before, 'status', 'machine', 'history') ?? []) as HistoryEntry[];
-  const current = (getPath(after, 'status', 'machine', 'history') ?? []) as HistoryEntry[];
-  for (let dropped = 0; dropped < old.length; dropped++) {
-    const kept = old.slice(dropped);
-    if (isDeepStrictEqual(kept, current.slice(0, kept.length))) return current.slice(kept.length);
-  }
-  return current;
+  const [old = [], current = []] = [before, after].map(
+    (cr) => (getPath(cr, 'status', 'machine', 'history') ?? []) as HistoryEntry[],
+  );
+  return [...Map.groupBy(current, ({ workflow }) => workflow)].flatMap(([region, entries]) => {
+    const oldEntries = old.filter(({ workflow }) => workflow === region);
+    for (let dropped = 0; dropped < oldEntries.length; dropped++) {
+      const kept = oldEntries.slice(dropped);
+      if (isDeepStrictEqual(kept, entries.slice(0, kept.length))) return entries.slice(kept.length);
+    }
+    return entries;
+  });
 }

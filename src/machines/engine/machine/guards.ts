@@ -1,5 +1,11 @@
 import type { Workflow } from '../workflow.ts';
-import { firstUnhealthyStep, type LifecyclePhase, type MachineInput, type StepStatus } from './machine-input.ts';
+import {
+  findFault,
+  findPlannedChange,
+  type LifecyclePhase,
+  type MachineInput,
+  type StepStatus,
+} from './machine-input.ts';
 
 /**
  * A named condition on the observed cluster state. The same `evaluate` function decides a state transition and produces
@@ -34,8 +40,11 @@ export const deletionRequested = lifecycleGuard('deletion requested', 'deleting'
 export const notBeingDeleted = lifecycleGuard('not being deleted', 'deleting', false);
 export const pauseRequested = lifecycleGuard('pause requested', 'paused', true);
 export const resumed = lifecycleGuard('resumed', 'live', true);
-export const allHealthy = healthGuard('all healthy', true);
-export const componentUnhealthy = healthGuard('component unhealthy', false);
+export const allHealthy = healthGuard('all healthy', 'healthy');
+export const plannedChange = healthGuard('planned change', 'changing');
+export const faultDetected = healthGuard('fault detected', 'faulty');
+export const stepRepeats = incompleteStepGuard('provisioned earlier', true);
+export const neverProvisioned = incompleteStepGuard('never provisioned', false);
 
 /**
  * Returns a guard that is satisfied if the reconcile step is done. Evaluating it throws if the machine input has no
@@ -102,18 +111,40 @@ function lifecycleGuard(name: string, phase: LifecyclePhase, isExpected: boolean
   };
 }
 
-function healthGuard(name: string, isExpected: boolean): Guard {
+/** Exactly one of the three health guards is satisfied for any input. A fault takes precedence over a planned change. */
+function healthGuard(name: string, expected: 'healthy' | 'changing' | 'faulty'): Guard {
   return {
     name,
     evaluate: (input) => {
-      const [step, status] = firstUnhealthyStep(input) ?? ['steps'];
+      const fault = findFault(input);
+      const [source, status] = fault ?? findPlannedChange(input) ?? ['steps'];
+      const value = fault !== undefined ? 'faulty' : status !== undefined ? 'changing' : 'healthy';
       return {
-        satisfied: (status === undefined) === isExpected,
-        path: `${step}.healthy`,
-        value: String(status === undefined),
-        expected: String(isExpected),
+        satisfied: value === expected,
+        path: `${source}.health`,
+        value,
+        expected,
         message: status?.message ?? 'All steps are complete and healthy',
         ...involvedObjectField(status),
+      };
+    },
+  };
+}
+
+/** Returns a guard that is satisfied if a step is incomplete, either after or during the first deployment. */
+function incompleteStepGuard(name: string, isExpected: boolean): Guard {
+  const describe = (isProvisioned: boolean) => (isProvisioned ? 'being repeated' : 'in their first run');
+  return {
+    name,
+    evaluate: ({ steps, isProvisioned = false }) => {
+      const incomplete = Object.values(steps).find(({ progress }) => progress !== 'done');
+      return {
+        satisfied: incomplete !== undefined && isProvisioned === isExpected,
+        path: 'steps',
+        value: incomplete === undefined ? 'done' : describe(isProvisioned),
+        expected: describe(isExpected),
+        message: incomplete?.message ?? 'All steps are complete',
+        ...involvedObjectField(incomplete),
       };
     },
   };

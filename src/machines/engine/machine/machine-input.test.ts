@@ -102,7 +102,7 @@ describe('aggregateStep', () => {
       reason: 'Isfailed',
     },
     {
-      observations: [observation('lost')],
+      observations: [observation('lost', false, { isFault: true })],
       dependency: unreadyDependency,
       progress: 'lost',
       healthy: false,
@@ -123,7 +123,7 @@ describe('aggregateStep', () => {
       reason: 'Isprogressing',
     },
     {
-      observations: [observation('progressing', true)],
+      observations: [observation('progressing', true, { isFault: true })],
       dependency: unreadyDependency,
       progress: 'done',
       healthy: false,
@@ -191,13 +191,13 @@ describe('aggregateStep', () => {
     );
   });
 
-  it('reports the message of an incomplete resource or of the dependency', () => {
+  it('reports the message of an incomplete resource, a fault or the dependency', () => {
     fc.assert(
       fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
         const status = aggregateStep(observations, dependency);
         if (status.progress === 'done') return;
         const candidates = [
-          ...observations.filter((each) => !each.completed),
+          ...observations.filter((each) => !each.completed || each.health === 'failed'),
           ...(dependency === undefined ? [] : [dependency]),
         ];
         expect(candidates.map((each) => each.message)).toContain(status.message);
@@ -205,9 +205,21 @@ describe('aggregateStep', () => {
     );
   });
 
-  it('ignores completed resources when it reports on an incomplete step', () => {
-    const status = aggregateStep([observation('failed', true), observation('absent')], undefined);
-    expect(status).toMatchObject({ progress: 'todo', involvedObject: { name: 'absent' } });
+  it('reports a completed resource of an incomplete step only if it has a fault', () => {
+    const report = (health: Health) => aggregateStep([observation(health, true), observation('absent')], undefined);
+    expect(report('progressing')).toMatchObject({ progress: 'todo', involvedObject: { name: 'absent' } });
+    expect(report('failed')).toMatchObject({ progress: 'todo', involvedObject: { name: 'failed' } });
+  });
+
+  it('is planned if and only if it is unhealthy, and neither a resource nor the dependency has a fault', () => {
+    const dependencies = fc.constantFrom(undefined, unreadyDependency, { ...unreadyDependency, isPlanned: true });
+    fc.assert(
+      fc.property(observationLists, dependencies, (observations, dependency) => {
+        const { healthy, isPlanned = false } = aggregateStep(observations, dependency);
+        const hasFault = dependency === unreadyDependency || observations.some(({ health }) => health === 'failed');
+        expect(isPlanned).toBe(!healthy && !hasFault);
+      }),
+    );
   });
 
   it('is stalled only if the most severe observation is stalled', () => {

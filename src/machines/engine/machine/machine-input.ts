@@ -1,4 +1,6 @@
 import type { Observation } from '../managed-resource.ts';
+import { isFault } from '../status/faults.ts';
+import type { WorkflowStatus } from '../status/workflow-status.ts';
 
 /** The progress of a step. Guards use this value to decide whether the step is complete. */
 export type StepProgress = 'todo' | 'working' | 'done' | 'failed' | 'lost' | 'blocked';
@@ -27,8 +29,10 @@ export interface StepStatus {
    */
   readonly warning?: boolean;
   readonly since?: number;
-  readonly rollingOut?: boolean;
+  /** True if the step is not healthy only because of a planned change. Any other unhealthy step has a fault. */
+  readonly isPlanned?: boolean;
   readonly podsLost?: boolean;
+  readonly isBeingAdded?: boolean;
   /** True if the step is blocked because its namespace is being deleted. */
   readonly namespaceTerminating?: boolean;
 }
@@ -50,6 +54,10 @@ export interface MachineInput {
   readonly lifecycle: LifecyclePhase;
   readonly steps: Readonly<Record<string, StepStatus>>;
   readonly deletion: Readonly<Record<DeletionStep, StepStatus>>;
+  /** True if the first deployment has finished. The machine then no longer returns to the state of a step. */
+  readonly isProvisioned?: boolean;
+  /** The workflows that are not idle, in declaration order. */
+  readonly activeWorkflows?: readonly WorkflowStatus[];
   /** The error from an action of the current reconcile, if one failed. */
   readonly failure?: StepStatus | undefined;
   /**
@@ -70,13 +78,39 @@ export const deletionNotStarted: MachineInput['deletion'] = {
   Removed: createStepStatus('todo'),
 };
 
+/** A status that keeps a resource from being Ready, with the name of the step or workflow that reports it. */
+export type NamedStatus = readonly [name: string, status: StepStatus];
+
 /**
- * Returns the name and status of the first reconcile step that is done but unhealthy. If an action of the current
- * reconcile failed, returns that failure instead, under the name `failure`.
+ * Returns the most relevant fault: a failed action (under the name `failure`), then the first step with a fault, and
+ * then the first workflow in a fault state. Incomplete steps come before completed ones.
  */
-export function firstUnhealthyStep({ steps, failure }: MachineInput): readonly [string, StepStatus] | undefined {
+export function findFault({ steps, failure, activeWorkflows = [] }: MachineInput): NamedStatus | undefined {
   if (failure !== undefined) return ['failure', failure];
-  return Object.entries(steps).find(([, step]) => step.progress === 'done' && !step.healthy);
+  const step =
+    findUnhealthyStep(steps, ({ isPlanned, isBeingAdded }) => isPlanned !== true && isBeingAdded !== true) ??
+    findUnhealthyStep(steps, ({ isPlanned }) => isPlanned !== true);
+  const workflow = activeWorkflows.find(({ category }) => category === 'fault');
+  if (step !== undefined || workflow === undefined) return step;
+  const message = `The ${workflow.name} workflow is in the state ${workflow.state}: ${workflow.message}`;
+  return [workflow.name, { progress: 'failed', healthy: false, reason: 'WorkflowFault', message, warning: true }];
+}
+
+/** Returns the first step that is being changed, or else the first workflow in a planned state. */
+export function findPlannedChange({ steps, activeWorkflows = [] }: MachineInput): NamedStatus | undefined {
+  const step = findUnhealthyStep(steps, ({ isPlanned }) => isPlanned === true);
+  const workflow = activeWorkflows.find(({ category }) => category === 'planned');
+  if (step !== undefined || workflow === undefined) return step;
+  return [workflow.name, { progress: 'working', healthy: false, reason: workflow.state, message: workflow.message }];
+}
+
+/** Returns the first incomplete step that matches, or else the first completed step that is unhealthy and matches. */
+export function findUnhealthyStep(
+  steps: MachineInput['steps'],
+  matches: (step: StepStatus) => boolean = () => true,
+): NamedStatus | undefined {
+  const unhealthy = Object.entries(steps).filter(([, step]) => !step.healthy && matches(step));
+  return unhealthy.find(([, { progress }]) => progress !== 'done') ?? unhealthy[0];
 }
 
 const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 'ready'] as const;
@@ -86,17 +120,36 @@ const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 're
  *
  * The step is done when all required objects are complete. The object in the worst state provides the reason and
  * message. `dependencyStatus` describes the first unready dependency. That dependency blocks an incomplete step, and
- * makes a completed step unhealthy.
+ * makes a completed step unhealthy. A planned change never hides a fault in the same step.
  */
 export function aggregateStep(
   observations: readonly Observation[],
   dependencyStatus: StepStatus | undefined,
 ): StepStatus {
   const blocking = observations.filter((observation) => observation.nonBlocking !== true);
+  const status = combineObservations(blocking, dependencyStatus);
+  if (status === undefined) {
+    const messages = observations.filter(({ isUnneeded }) => isUnneeded !== true).map(({ message }) => message);
+    const message = messages.join('; ') || 'This step has nothing to create for the current spec';
+    return { progress: 'done', healthy: true, reason: 'Done', message };
+  }
+  if (status.isPlanned !== true && status.isBeingAdded !== true) return status;
+  const faults = blocking.filter(isFault);
+  const fault = mostSevere(faults.filter(({ isBeingAdded }) => isBeingAdded !== true)) ?? mostSevere(faults);
+  if (fault !== undefined) return { ...statusDetails(fault), progress: status.progress, healthy: false };
+  const hasDependencyFault = dependencyStatus !== undefined && dependencyStatus.isPlanned !== true;
+  return hasDependencyFault ? { ...dependencyStatus, progress: status.progress } : status;
+}
+
+/** Returns the status of a step, or undefined if the step is done and healthy. */
+function combineObservations(
+  blocking: readonly Observation[],
+  dependencyStatus: StepStatus | undefined,
+): StepStatus | undefined {
   const incomplete = mostSevere(blocking.filter((observation) => !observation.completed));
   if (incomplete === undefined) {
     const pending = blocking.filter(({ health, action }) => health !== 'ready' || action !== undefined);
-    const unhealthy = mostSevere(pending.filter(({ isBeingAdded }) => isBeingAdded !== true)) ?? mostSevere(pending);
+    const unhealthy = mostSevere(pending);
     if (unhealthy !== undefined && unhealthy.health !== 'ready')
       return { ...statusDetails(unhealthy), progress: 'done', healthy: false };
     if (dependencyStatus !== undefined) return { ...dependencyStatus, progress: 'done', healthy: false };
@@ -110,15 +163,7 @@ export function aggregateStep(
         message: `${unhealthy.message}${why}`,
       };
     }
-    const messages = observations
-      .filter((observation) => observation.isUnneeded !== true)
-      .map((observation) => observation.message);
-    return {
-      progress: 'done',
-      healthy: true,
-      reason: 'Done',
-      message: messages.join('; ') || 'This step has nothing to create for the current spec',
-    };
+    return undefined;
   }
   if (incomplete.health === 'failed' || incomplete.health === 'lost')
     return { ...statusDetails(incomplete), progress: incomplete.health, healthy: false };
@@ -156,7 +201,8 @@ function statusDetails(observation: Observation): Omit<StepStatus, 'progress' | 
     ...(since === undefined || observation.available === true ? {} : { since }),
     ...(observation.stalled === true ? { stalled: true } : {}),
     ...(observation.warning === true || observation.health === 'failed' ? { warning: true } : {}),
-    ...(observation.rollingOut === true ? { rollingOut: true } : {}),
+    ...(isFault(observation) ? {} : { isPlanned: true }),
+    ...(observation.isBeingAdded === true ? { isBeingAdded: true } : {}),
     ...(observation.podsLost === true ? { podsLost: true } : {}),
   };
 }

@@ -1,25 +1,20 @@
-import {
-  assign,
-  fromPromise,
-  setup,
-  type AnyActorLogic,
-  type AnyStateNode,
-  type MetaObject,
-  type StateNodeConfig,
-} from 'xstate';
+import { assign, setup, type AnyActorLogic, type AnyStateNode, type MetaObject, type StateNodeConfig } from 'xstate';
 import type { KindDefinition, ReconcileStep } from '../kind.ts';
-import { effectVerbs, type EffectVerb, type ManagedResourceVerb } from '../managed-resource.ts';
+import { effectVerbs, type ManagedResourceVerb } from '../managed-resource.ts';
 import type { Workflow } from '../workflow.ts';
 import {
   allHealthy,
-  componentUnhealthy,
   deletionRequested,
+  faultDetected,
+  neverProvisioned,
   notBeingDeleted,
   pauseRequested,
+  plannedChange,
   resumed,
   stateNoLongerApplies,
   stepComplete,
   stepIncomplete,
+  stepRepeats,
   workflowGuard,
   type Guard,
 } from './guards.ts';
@@ -69,7 +64,7 @@ type ActionParams = { storeInput: undefined; recordTransition: MachineTransition
 type StateConfig = StateNodeConfig<
   MachineContext,
   ObservedEvent,
-  { [Verb in EffectVerb]: { src: Verb; logic: AnyActorLogic; id: string } }[EffectVerb],
+  { src: string; logic: AnyActorLogic; id: string },
   { [Type in keyof ActionParams]: { type: Type; params: ActionParams[Type] } }[keyof ActionParams],
   { type: string; params: undefined },
   never,
@@ -83,7 +78,8 @@ type StateConfig = StateNodeConfig<
 interface State {
   readonly description: string;
   readonly tags?: string[];
-  readonly effects?: readonly MachineEffect[];
+  /** `after` lists the steps that must be done before the effect runs, unless the state already implies that. */
+  readonly effects?: readonly (MachineEffect & { readonly after?: readonly string[] })[];
   /**
    * The state's outgoing transitions, each to a sibling state. The machine takes the first one whose guard is
    * satisfied.
@@ -114,18 +110,6 @@ export function buildWorkflowMachine(workflow: Workflow<never>): CompiledMachine
   return compile(workflow.name, 1, { [workflow.name]: workflowRegion(workflow) });
 }
 
-/**
- * Placeholder logic for every actor, because XState warns about actors without logic. `provide` must replace the
- * placeholder, which fails if it runs.
- */
-const unbound = fromPromise(() =>
-  Promise.reject(new Error('Report this bug in the operator: an action of the state machine has no implementation')),
-);
-const unboundActors = Object.fromEntries(effectVerbs.map((verb) => [verb, unbound])) as Record<
-  EffectVerb,
-  typeof unbound
->;
-
 function compile(id: string, version: number, regions: Readonly<Record<string, State>>) {
   const guards = new Map<string, Guard>();
   const toConfigs = (states: Readonly<Record<string, State>>, parent: readonly string[]): Record<string, StateConfig> =>
@@ -142,6 +126,7 @@ function compile(id: string, version: number, regions: Readonly<Record<string, S
       const invoke = effects?.map((effect) => ({
         id: effect.resource === undefined ? effect.verb : `${effect.verb}:${effect.resource}`,
         src: effect.verb,
+        ...(effect.after && { input: { after: effect.after } }),
       }));
       return {
         ...rest,
@@ -154,12 +139,13 @@ function compile(id: string, version: number, regions: Readonly<Record<string, S
   const machine = setup<
     MachineContext,
     ObservedEvent,
-    Record<EffectVerb, AnyActorLogic>,
-    Record<string, EffectVerb>,
+    Record<string, AnyActorLogic>,
+    Record<string, string>,
     ActionParams,
     Record<string, undefined>
   >({
-    actors: unboundActors,
+    // This layer performs no I/O, so it only names its actors. The operator supplies their logic with `provide`.
+    actors: {},
     guards: mapValues(
       Object.fromEntries(guards),
       ({ evaluate }) =>
@@ -186,44 +172,65 @@ function compile(id: string, version: number, regions: Readonly<Record<string, S
   return { machine, guards };
 }
 
+const healthTransitions = [
+  { target: 'Degraded', guard: faultDetected },
+  { target: 'Progressing', guard: plannedChange },
+  { target: 'Ready', guard: allHealthy },
+];
+
 /**
  * Builds the provisioning region of a kind's machine. The reconcile steps form a chain of states between Pending and
  * Ready.
  *
- * - Pending → SecretsReady → … → Ready ⇄ Degraded
+ * - Pending → SecretsReady → … → Ready: the first deployment
+ * - Ready ⇄ Progressing ⇄ Degraded ⇄ Ready: all later operation, even if a step must run again
  * - Paused ⇄ Pending
  * - any state → Deleting.Requested → … → Deleting.Removed
  */
 function provisioningRegion(kind: KindDefinition): State {
   const { stepNames, plan } = kind;
   const chain = stepChain('Pending', stepNames, (step) => plan.steps[step]?.completeWhen);
-  const liveState = (description: string, doneCount: number, next: { target: string; guard?: Guard }): State => ({
+  const liveState = (description: string, effects: State['effects'] = [], next: State['transitions'] = []): State => ({
     description,
     tags: ['live'],
-    effects: [{ verb: 'addFinalizer' }, ...resourceEffects(kind, doneCount), { verb: 'saveCheckpoint' }],
+    effects: [{ verb: 'addFinalizer' }, ...effects, { verb: 'saveCheckpoint' }],
     transitions: [
       { target: 'Deleting', guard: deletionRequested },
       { target: 'Paused', guard: pauseRequested },
-      ...chain.backward.slice(0, doneCount),
-      next,
+      ...next,
     ],
   });
+  const orderedEffects = resourceEffects(kind);
+  const effectsAfter = (doneCount: number): MachineEffect[] =>
+    orderedEffects.flatMap(({ after = [], ...effect }) => (after.length <= doneCount ? [effect] : []));
   const stepStates = chain.names.map((name, index) => {
     const description = plan.steps[name]?.description ?? 'Initial state. The first step is not complete yet.';
-    return [name, liveState(description, index, chain.forward[index] ?? { target: 'Ready' })] as const;
+    const transitions = [
+      { target: 'Progressing', guard: stepRepeats },
+      ...chain.backward.slice(0, index),
+      chain.forward[index] ?? { target: 'Ready' },
+    ];
+    return [name, liveState(description, effectsAfter(index), transitions)] as const;
   });
+  const operatingState = (name: string, description: string, effects: State['effects']): State =>
+    liveState(description, effects, [
+      { target: 'Pending', guard: neverProvisioned },
+      ...healthTransitions.filter(({ target }) => target !== name),
+    ]);
   return {
     description: 'Creates, updates and deletes the objects of the custom resource.',
     states: {
       ...Object.fromEntries(stepStates),
-      Ready: liveState('All steps are complete and healthy.', stepNames.length, {
-        target: 'Degraded',
-        guard: componentUnhealthy,
-      }),
-      Degraded: liveState(
-        'All steps are complete, but a component is unhealthy or is being updated.',
-        stepNames.length,
-        { target: 'Ready', guard: allHealthy },
+      Ready: operatingState('Ready', 'All steps are complete and healthy.', effectsAfter(stepNames.length)),
+      Progressing: operatingState(
+        'Progressing',
+        'A planned change, such as an upgrade or a rollout, is in progress, and nothing has failed.',
+        orderedEffects,
+      ),
+      Degraded: operatingState(
+        'Degraded',
+        'The first deployment has finished, but something has failed.',
+        orderedEffects,
       ),
       Paused: {
         description: 'Reconciliation is paused. The operator still reports status, but changes no objects.',
@@ -289,16 +296,16 @@ function deletingState(): State {
   };
 }
 
-/**
- * Returns the actors to invoke once the first `doneCount` reconcile steps are done. The actors cover the done steps and
- * the next step. They also cover any later step whose `order` allows an early start.
- */
-function resourceEffects({ stepNames, plan }: KindDefinition, doneCount: number): MachineEffect[] {
-  const canStartEarly = (order: ReconcileStep<unknown>['order'] = 'sequential'): boolean =>
-    typeof order === 'object' ? stepNames.slice(0, doneCount).includes(order.after) : order !== 'sequential';
-  return Object.values(plan.steps)
-    .filter(({ order }, index) => index <= doneCount || canStartEarly(order))
-    .flatMap(({ resources }) => resources.map(({ verb, id }) => ({ verb, resource: id })));
+/** Returns the actors of all steps. Each lists the steps that must be done first, according to its step's `order`. */
+function resourceEffects({ stepNames, plan }: KindDefinition): NonNullable<State['effects']> {
+  const prerequisites = (index: number, order: ReconcileStep<unknown>['order'] = 'sequential'): readonly string[] => {
+    if (typeof order === 'object') return stepNames.slice(0, stepNames.indexOf(order.after) + 1);
+    return order === 'sequential' ? stepNames.slice(0, index) : [];
+  };
+  return Object.values(plan.steps).flatMap(({ order, resources }, index) => {
+    const after = prerequisites(index, order);
+    return resources.map(({ verb, id }) => ({ verb, resource: id, ...(after.length > 0 && { after }) }));
+  });
 }
 
 /**
@@ -351,13 +358,15 @@ export function transitionsOf({ path, always = [] }: AnyStateNode): MachineTrans
   return always.map(({ target, guard }) => describeTransition(path, target?.[0]?.path ?? path, guard));
 }
 
-/** Returns the actors that a state invokes. */
-export function effectsOf({ invoke }: AnyStateNode): MachineEffect[] {
-  // The cast is needed because XState does not type the invocations of a state node. It is safe because `compile`
-  // builds each invocation from a `MachineEffect`.
-  return invoke.map(
-    ({ id, src }) => ({ verb: src, ...(id !== src && { resource: id.slice(id.indexOf(':') + 1) }) }) as MachineEffect,
-  );
+/** Returns the actors that a state invokes. If `steps` is given, omits those that must wait for an incomplete step. */
+export function effectsOf({ invoke }: AnyStateNode, steps?: MachineInput['steps']): MachineEffect[] {
+  return invoke.flatMap(({ id, src, input }): MachineEffect[] => {
+    const after = input instanceof Object && 'after' in input && Array.isArray(input.after) ? input.after : [];
+    if (steps !== undefined && after.some((step: string) => steps[step]?.progress !== 'done')) return [];
+    const verb = effectVerbs.find((candidate) => candidate === src);
+    if (verb === 'addFinalizer' || verb === 'removeFinalizer' || verb === 'saveCheckpoint') return [{ verb }];
+    return verb === undefined ? [] : [{ verb, resource: id.slice(verb.length + 1) }];
+  });
 }
 
 function mapValues<T, U>(record: Readonly<Record<string, T>>, map: (value: T, key: string) => U): Record<string, U> {

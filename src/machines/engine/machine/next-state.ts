@@ -70,7 +70,7 @@ export function nextStateFrom(machine: KindMachine, from: MachineValue, input: M
     value,
     state: provisioningState(value) ?? '',
     transitions: context.transitions ?? [],
-    effects: getStateNodes(machine.root, value).flatMap(effectsOf),
+    effects: getStateNodes(machine.root, value).flatMap((state) => effectsOf(state, input.steps)),
   };
 }
 

@@ -22,12 +22,9 @@ export function toMachineValue(state: string, base: MachineValue = {}): MachineV
   return { ...base, [PROVISIONING]: nested === undefined ? name : { [name]: nested } };
 }
 
-/**
- * Returns the state value to store in the status. A nested state becomes a dotted path, such as `Deleting.Stopped`. The
- * reason is that a CRD field cannot accept both strings and objects.
- */
-export function toStoredValue(state: string, base: MachineValue = {}): MachineValue {
-  return { ...base, [PROVISIONING]: state };
+/** Returns true for the provisioning states that follow the first deployment: Ready, Progressing and Degraded. */
+export function isOperatingState(state: string | undefined): boolean {
+  return state === 'Ready' || state === 'Progressing' || state === 'Degraded';
 }
 
 /** Returns the provisioning state, such as `Deleting.Stopped`. Returns undefined if `value` is not a state value. */

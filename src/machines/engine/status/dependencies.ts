@@ -1,5 +1,7 @@
 import type { StepStatus } from '../machine/machine-input.ts';
-import type { ResolvedDependency } from '../render-context.ts';
+import { isOperatingState, provisioningState } from '../machine/state-value.ts';
+import type { RenderContext, ResolvedDependency } from '../render-context.ts';
+import type { StoredResource } from './stored-status.ts';
 import type { KubeObject } from '../../../kube/object.ts';
 
 /** Whether a custom resource is serving its clients, even if parts of it are being updated or are missing. */
@@ -16,33 +18,76 @@ export interface ServiceAvailability {
   readonly interruptedAt?: number;
 }
 
-/** Returns a blocked status if the dependency is not Ready at its current generation. Otherwise returns undefined. */
-export function dependencyNotReady(dependency: ResolvedDependency): StepStatus | undefined {
+/**
+ * Returns a blocked status if the dependency is not Ready at its current generation. Otherwise returns undefined.
+ *
+ * @param isDeploymentPlanned False if the caller relies on a running dependency. Its first deployment, for example after
+ * a deletion, then counts as a fault.
+ */
+export function dependencyNotReady(
+  dependency: ResolvedDependency,
+  isDeploymentPlanned = false,
+): StepStatus | undefined {
   const involvedObject = { kind: dependency.kind, name: dependency.name };
   const objectName = `${dependency.kind}/${dependency.name}`;
-  const blocked = (message: string, since?: number): StepStatus => ({
+  const blocked = (message: string, isPlanned = false, since = NaN): StepStatus => ({
     progress: 'blocked',
     healthy: false,
     reason: 'DependencyNotReady',
     message,
     involvedObject,
-    ...(since === undefined || Number.isNaN(since) ? {} : { since }),
+    ...(Number.isNaN(since) ? {} : { since }),
+    ...(isPlanned ? { isPlanned } : {}),
   });
   if (dependency.object === undefined) return blocked(`${objectName} does not exist`);
-  const status = dependency.object.status ?? {};
-  if (dependency.object.metadata.deletionTimestamp !== undefined)
+  const { metadata, status = {} } = dependency.object;
+  if (metadata.deletionTimestamp !== undefined)
     return blocked(`${objectName} is being deleted${status.waitingFor === undefined ? '' : `: ${status.waitingFor}`}`);
   const ready = status.conditions?.find(({ type }) => type === 'Ready');
-  const generation = dependency.object.metadata.generation ?? 0;
-  if (ready === undefined) return blocked(`${objectName} has not been reconciled yet`);
-  if ((ready.observedGeneration ?? 0) < generation) return blocked(`${objectName} is being updated`);
-  if (ready.status === 'True') return undefined;
-  const since = Date.parse(ready.lastTransitionTime ?? '');
-  // Use a fixed message for a Degraded dependency. The dependency's own message changes often, and quoting it would
-  // rewrite the status of every dependent resource each time.
-  if (status.state === 'Degraded')
-    return blocked(`${objectName} is ${status.cause?.reason === 'RollingOut' ? 'being updated' : 'Degraded'}`, since);
-  return blocked(`${objectName} is not Ready: ${ready.message ?? 'no reason given'}`, since);
+  if (ready === undefined) return blocked(`${objectName} has not been reconciled yet`, true);
+  const isCurrent = (ready.observedGeneration ?? 0) >= (metadata.generation ?? 0);
+  if (isCurrent && ready.status === 'True') return undefined;
+  const isPlanned = hasOnlyPlannedChanges(status, isDeploymentPlanned);
+  if (!isCurrent) return blocked(`${objectName} is being updated`, isPlanned);
+  return blocked(
+    `${objectName} is ${describeProblem(status, ready.message)}`,
+    isPlanned,
+    Date.parse(ready.lastTransitionTime ?? ''),
+  );
+}
+
+type DependencyStatus = NonNullable<StoredResource['status']>;
+
+function hasOnlyPlannedChanges({ machine, cause }: DependencyStatus, isDeploymentPlanned: boolean): boolean {
+  const state = provisioningState(machine?.value);
+  if (isOperatingState(state)) return state !== 'Degraded';
+  return isDeploymentPlanned && cause?.needs !== 'Retry' && cause?.needs !== 'UserAction';
+}
+
+/** The kinds of objects whose problems have a stable message. */
+const quotedCauseKinds = new Set(['Job', 'Secret', 'PersistentVolumeClaim']);
+
+/**
+ * Describes why a dependency is not Ready. Messages about Pods and rollouts are not quoted after the first deployment.
+ * They change often, and each change would rewrite the status of every dependent resource.
+ */
+function describeProblem({ state, cause }: DependencyStatus, message = 'no reason given'): string {
+  if (state === 'Progressing') return 'being updated';
+  if (state === 'Upgrading') return 'being upgraded';
+  if (state !== 'Degraded') return `not Ready: ${message}`;
+  return quotedCauseKinds.has(cause?.kind ?? '') ? `Degraded: ${message}` : 'Degraded';
+}
+
+/** Returns the status of the first named dependency that has a fault, or else of the first one that is not Ready. */
+export function findUnreadyDependency(
+  declared: Readonly<Record<string, { readonly critical?: true }>> | undefined,
+  scope: RenderContext<unknown>,
+  names: readonly string[],
+): StepStatus | undefined {
+  const unready = names
+    .filter(scope.hasDependency)
+    .flatMap((name) => dependencyNotReady(scope.dependency(name), declared?.[name]?.critical !== true) ?? []);
+  return unready.find(({ isPlanned }) => isPlanned !== true) ?? unready[0];
 }
 
 /**

@@ -48,17 +48,17 @@ describe('an outage', () => {
     expect(updateOutages([], outageInput(100, 0, { blocker }))).toHaveLength(1);
   });
 
-  it('is not recorded during a requested rollout while the service is available', () => {
-    const availability = { available: true, reason: 'Serving', message: 'm' };
-    const blocker = { reason: 'RollingOut', message: 'm', involvedObject, rollingOut: true };
-    expect(updateOutages([], outageInput(900, 800, { blocker, availability }))).toEqual([]);
-    expect(updateOutages([], outageInput(900, 800, { blocker }))).toHaveLength(1);
+  const rollout = { isDegraded: false, isProgressing: true, wasReady: false };
+
+  it('is not recorded during a planned change', () => {
+    expect(updateOutages([], outageInput(900, 800, rollout))).toEqual([]);
+    expect(outageRecordingTime([], outageInput(900, 800, rollout))).toBeUndefined();
   });
 
-  it('ends when the service is available again, even if the rollout continues', () => {
+  it('lasts during a rollout that repairs the fault, until the service is available again', () => {
+    expect(updateOutages([ongoing], outageInput(300, 200, rollout))).toEqual([ongoing]);
     const availability = { available: true, reason: 'Serving', message: 'm', since: start + 130_000 };
-    const blocker = { reason: 'RollingOut', message: 'm', involvedObject, rollingOut: true };
-    expect(updateOutages([ongoing], outageInput(300, 200, { blocker, availability }))).toEqual([
+    expect(updateOutages([ongoing], outageInput(300, 200, { ...rollout, availability }))).toEqual([
       { ...ongoing, endTime: time(130) },
     ]);
   });

@@ -6,6 +6,7 @@ import { truncateMessage } from './truncate.ts';
 /** The state of a custom resource in one reconcile, as needed to update its outages. */
 export interface OutageInput {
   readonly isDegraded: boolean;
+  readonly isProgressing?: boolean;
   /** True if the resource was Ready in the previous reconcile. */
   readonly wasReady: boolean;
   /** The time at which the machine entered its current state (RFC 3339). */
@@ -40,7 +41,6 @@ export function outageRecordingTime(outages: readonly Outage[], input: OutageInp
   // The deletion of a namespace is intentional, so it is not an outage.
   if (blocker?.namespaceTerminating === true) return undefined;
   if (blocker?.podsLost === true) return now;
-  if (isPlanned(input)) return undefined;
   return outageStartTime(input, since) + (availability.available ? minOutageWhileAvailableMs : minOutageMs);
 }
 
@@ -50,7 +50,8 @@ export function updateOutages(recorded: readonly Outage[], input: OutageInput): 
   const finished = ongoing === undefined ? recorded : recorded.slice(0, -1);
   const { isDegraded, now, availability } = input;
   if (ongoing !== undefined) {
-    if (isDegraded && (ongoing.remainedAvailable === true || !isPlanned(input)))
+    // A rollout that repairs a fault does not end the outage until the service is available again.
+    if (isDegraded || (input.isProgressing === true && !availability.available))
       return [...finished, updateOngoing(ongoing, input)];
     const from = ongoing.startTime === undefined ? 0 : Date.parse(ongoing.startTime);
     const until =
@@ -60,11 +61,6 @@ export function updateOutages(recorded: readonly Outage[], input: OutageInput): 
   if (!isDegraded) return input.wasReady ? withUnobservedOutage(recorded, input) : recorded;
   const recordAt = outageRecordingTime(recorded, input);
   return recordAt === undefined || recordAt > now ? recorded : startOutage(recorded, input);
-}
-
-/** Returns true if the service is available and a requested rollout is all that keeps it from being Ready. */
-function isPlanned({ availability, blocker }: OutageInput): boolean {
-  return availability.available && blocker?.rollingOut === true && blocker.podsLost !== true;
 }
 
 function findOngoing(outages: readonly Outage[]): Outage | undefined {

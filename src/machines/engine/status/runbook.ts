@@ -166,6 +166,14 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   CertificateExpired: certificateRenewal,
   RenewalOverdue: certificateRenewal,
 
+  // Problems with workflows
+  WorkflowFault: {
+    description:
+      'A workflow, such as an upgrade, is in a state that reports a fault. The condition message names the workflow and describes the problem. The field `status.workflows` lists all active workflows.',
+    commands: [describeResourceCommand],
+    docsPage: 'concepts/state-machines.md',
+  },
+
   // Problems with Jobs
   JobFailed: {
     description:

@@ -219,9 +219,9 @@ describe('conditions', () => {
     });
     expect(status.waitingFor).toBe(blocked.message);
     expect(status.state).toBe('Deleting');
-    expect(status.machine.value).toEqual({ Provisioning: 'Deleting.Requested' });
+    expect(status.machine.value).toEqual({ Provisioning: { Deleting: 'Requested' } });
     expect(
-      findReadinessBlocker(keystone, {
+      findReadinessBlocker({
         ...observed,
         machineInput: { ...machineInput, deletion: deletionSteps('done') },
       }),

@@ -1,10 +1,11 @@
-import type { KubeObject } from '../../../kube/object.ts';
+import { omitUndefined, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../annotations.ts';
 import type { KindDefinition, ConditionInput } from '../kind.ts';
 import { type Checkpoint } from '../checkpoint.ts';
 import { evaluateGuard, type MachineDecision } from '../machine/next-state.ts';
-import { toStoredValue } from '../machine/state-value.ts';
-import type { StepStatus } from '../machine/machine-input.ts';
+import { findFault, findUnhealthyStep, type MachineInput, type StepStatus } from '../machine/machine-input.ts';
+import { findLeadingWorkflow } from '../workflow.ts';
+import { assessHealth, type HealthAssessment } from './health.ts';
 import type { ObservedState } from '../observe.ts';
 import { outageRecordingTime, updateOutages, type OutageInput } from './outages.ts';
 import { classifyBlocker } from './blocker-category.ts';
@@ -32,6 +33,7 @@ export function failureToStepStatus({ reason, message, terminal }: ActionFailure
   return { progress: 'failed', healthy: false, reason, message, warning: true, ...(terminal ? { stalled: true } : {}) };
 }
 
+/** The number of history entries that are kept for each region, so that one workflow cannot displace another's. */
 const maxHistoryLength = 20;
 
 /**
@@ -51,14 +53,31 @@ export function buildStatus(
   const previous = readStoredStatus(cr);
   const generation = cr.metadata.generation ?? 0;
   const at = new Date(now).toISOString();
-  const blocker = findReadinessBlocker(kind, observed, failure);
-  const desiredConditions = buildConditions(kind, observed, blocker, failure);
+  const blocker = findReadinessBlocker(observed, failure);
   const hasMoved =
     previous?.state !== decision.state || takenTransitions.some(({ workflow }) => workflow === undefined);
   const since = hasMoved ? at : (previous?.machine.since ?? at);
   const cause = blocker === undefined ? undefined : buildCause(cr, blocker, previous?.cause, now);
   const outageInput = buildOutageInput(cr, observed, decision, now, since, blocker);
-  const { activeWorkflows: workflows = [] } = observed;
+  const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
+  const stalled = stalledCondition(observed.machineInput, failure);
+  const health = assessHealth(kind, {
+    state: decision.state,
+    workflows,
+    ...(cause && { cause }),
+    isReady: blocker === undefined,
+    isStalled: stalled.status === 'True',
+    isPaused: lifecycle === 'paused',
+    isRetrying: Object.keys(observed.attempts).length > 0,
+  });
+  const progress = describeProgress(kind, observed.machineInput, health, blocker);
+  const desiredConditions = buildConditions(
+    kind,
+    observed,
+    blocker,
+    stalled,
+    healthCondition(health, progress, blocker),
+  );
   const outages = updateOutages(previous?.outages ?? [], outageInput);
   return {
     conditions: desiredConditions.map(({ requeueAt: _, ...condition }) => {
@@ -72,27 +91,79 @@ export function buildStatus(
       };
     }),
     observedGeneration: generation,
-    state: decision.state.split('.')[0] ?? decision.state,
-    ...(blocker === undefined ? {} : { waitingFor: truncateMessage(blocker.message) }),
-    ...(cause === undefined ? {} : { cause }),
-    ...(outages.length === 0 ? {} : { outages }),
-    ...(workflows.length === 0 ? {} : { workflows }),
+    state: health.label,
+    ...omitUndefined({
+      step: progress?.step,
+      waitingFor: blocker && truncateMessage(blocker.message),
+      cause,
+      outages: omitIfEmpty(outages),
+      workflows: omitIfEmpty(workflows),
+    }),
     ...observed.kindStatus,
     machine: {
       version: kind.plan.version,
-      value: toStoredValue(decision.state, decision.value),
+      value: decision.value,
       since,
       ...servingAndRetryFields(observed),
       checkpoint: observed.checkpoint,
       ...(sign === undefined || Object.keys(observed.checkpoint.completed).length === 0
         ? {}
         : { signature: sign(observed.checkpoint.completed) }),
-      history: [
+      history: limitHistory([
         ...(previous?.machine.history ?? []),
         ...takenTransitions.filter((transition) => !isOutageTransition(transition)),
-      ].slice(-maxHistoryLength),
+      ]),
     },
   };
+}
+
+function omitIfEmpty<T>(items: readonly T[]): readonly T[] | undefined {
+  return items.length === 0 ? undefined : items;
+}
+
+function limitHistory(history: readonly TransitionRecord[]): TransitionRecord[] {
+  const regions = [...Map.groupBy(history, ({ workflow }) => workflow).values()];
+  const kept = new Set(regions.flatMap((entries) => entries.slice(-maxHistoryLength)));
+  return history.filter((entry) => kept.has(entry));
+}
+
+/** The progress of a planned change. `step` is the value of `status.step`, such as `2/5 Migrating`. */
+interface ChangeProgress {
+  readonly step: string;
+  readonly message: string;
+}
+
+/**
+ * Returns the progress of the leading workflow, even if a fault holds it up. A change without a workflow counts the
+ * steps of the kind.
+ */
+function describeProgress(
+  kind: KindDefinition,
+  { activeWorkflows, steps }: MachineInput,
+  { activity, label }: HealthAssessment,
+  blocker: Blocker | undefined,
+): ChangeProgress | undefined {
+  if (activity === undefined && label !== 'Degraded') return undefined;
+  const workflow = findLeadingWorkflow(kind.plan, activeWorkflows);
+  if (workflow !== undefined) {
+    const { name, state, step, total, message } = workflow;
+    return { step: `${step}/${total} ${state}`, message: `${name}, step ${step} of ${total}: ${message}` };
+  }
+  if (activity === undefined || blocker === undefined) return undefined;
+  const [step, total] = [kind.stepNames.indexOf(findUnhealthyStep(steps)?.[0] ?? '') + 1, kind.stepNames.length];
+  return { step: `${step}/${total}`, message: `Step ${step} of ${total}: ${blocker.message}` };
+}
+
+/** Returns the Progressing or the Degraded condition. Each is present only while it is true. */
+function healthCondition(
+  { activity, label }: HealthAssessment,
+  progress: ChangeProgress | undefined,
+  blocker: Blocker | undefined,
+): ConditionInput | undefined {
+  if (activity !== undefined && progress !== undefined)
+    return { type: 'Progressing', status: 'True', reason: activity, message: progress.message };
+  if (label !== 'Degraded' || blocker === undefined) return undefined;
+  return { type: 'Degraded', status: 'True', reason: blocker.reason, message: blocker.message };
 }
 
 /**
@@ -120,7 +191,6 @@ export function isOutageTransition({ from, to }: Pick<TransitionRecord, 'from' |
  * Returns undefined if the state is intentional or an outage is already open.
  */
 export function nextOutageCheckTime(
-  kind: KindDefinition,
   cr: KubeObject,
   observed: ObservedState,
   decision: MachineDecision,
@@ -134,7 +204,7 @@ export function nextOutageCheckTime(
     decision,
     now,
     status.machine.since,
-    findReadinessBlocker(kind, observed, failure),
+    findReadinessBlocker(observed, failure),
   );
   return outageRecordingTime(status.outages ?? [], outageInput);
 }
@@ -150,7 +220,8 @@ function buildOutageInput(
   const previous = readStoredStatus(cr);
   const previousAvailableSince = Date.parse(previous?.machine.servingSince ?? '');
   return {
-    isDegraded: decision.state === 'Degraded',
+    isDegraded: decision.state === 'Degraded' && blocker?.isBeingAdded !== true,
+    isProgressing: decision.state === 'Progressing',
     wasReady: previous?.state === 'Ready',
     since,
     now,
@@ -173,36 +244,45 @@ function buildCause(cr: KubeObject, blocker: Blocker, previous: NotReadyCause | 
 /** The step status or action failure that prevents a resource from being Ready. */
 type Blocker = Pick<StepStatus, 'reason' | 'message'> & Partial<StepStatus>;
 
-/** Returns the first problem that prevents the resource from being Ready, or from being deleted. */
-export function findReadinessBlocker(
-  kind: KindDefinition,
-  observed: ObservedState,
-  failure?: ActionFailure,
-): Blocker | undefined {
+/**
+ * Returns the first problem that prevents the resource from being Ready, or from being deleted. After the first
+ * deployment, a fault takes precedence over a planned change.
+ */
+export function findReadinessBlocker(observed: ObservedState, failure?: ActionFailure): Blocker | undefined {
   if (observed.machineInput.lifecycle === 'deleting') {
     const incomplete = Object.values(observed.machineInput.deletion).find((step) => step.progress !== 'done');
     return failure === undefined ? incomplete : failureToStepStatus(failure);
   }
-  const steps = kind.stepNames.map((name) => observed.machineInput.steps[name]);
-  const incomplete =
-    steps.find((step) => step !== undefined && step.progress !== 'done') ??
-    steps.find((step) => step?.healthy === false);
+  const { steps, isProvisioned } = observed.machineInput;
+  const fault = isProvisioned === true ? findFault({ ...observed.machineInput, failure: undefined }) : undefined;
+  const [, incomplete] = fault ?? findUnhealthyStep(steps) ?? [];
   if (observed.machineInput.lifecycle === 'paused' && incomplete !== undefined) {
     return { reason: 'Paused', message: `Reconciliation is paused; ${incomplete.message}` };
   }
   return failure === undefined ? incomplete : failureToStepStatus(failure);
 }
 
+function stalledCondition(
+  { lifecycle, steps, deletion }: MachineInput,
+  failure: ActionFailure | undefined,
+): ConditionInput {
+  const stalledStep = Object.values(lifecycle === 'deleting' ? deletion : steps).find(
+    ({ stalled }) => stalled === true,
+  );
+  const stalledBy = stalledStep ?? (failure?.terminal === true ? failure : undefined);
+  return stalledBy === undefined
+    ? { type: 'Stalled', status: 'False', reason: 'NotStalled', message: 'No user action is required' }
+    : { type: 'Stalled', status: 'True', reason: stalledBy.reason, message: stalledBy.message };
+}
+
 function buildConditions(
   kind: KindDefinition,
   observed: ObservedState,
   blocker: Blocker | undefined,
-  failure: ActionFailure | undefined,
+  stalled: ConditionInput,
+  health: ConditionInput | undefined,
 ): ConditionInput[] {
-  const { lifecycle, steps } = observed.machineInput;
-  const stalledBy = Object.values(lifecycle === 'deleting' ? observed.machineInput.deletion : steps).find(
-    (step) => step.stalled === true,
-  );
+  const { lifecycle } = observed.machineInput;
   const ready: ConditionInput =
     lifecycle === 'deleting'
       ? {
@@ -214,17 +294,13 @@ function buildConditions(
       : blocker === undefined
         ? { type: 'Ready', status: 'True', reason: 'Ready', message: 'All components are up to date and healthy' }
         : { type: 'Ready', status: 'False', reason: blocker.reason, message: blocker.message };
-  const stalled: ConditionInput =
-    stalledBy !== undefined
-      ? { type: 'Stalled', status: 'True', reason: stalledBy.reason, message: stalledBy.message }
-      : failure?.terminal === true
-        ? { type: 'Stalled', status: 'True', reason: failure.reason, message: failure.message }
-        : { type: 'Stalled', status: 'False', reason: 'NotStalled', message: 'No user action is required' };
-  // Following the kstatus convention, the Reconciling condition is present only while it is true.
-  const isReconciling = blocker !== undefined && lifecycle === 'live' && stalled.status === 'False';
-  const reconciling: ConditionInput[] = isReconciling
-    ? [{ type: 'Reconciling', status: 'True', reason: blocker.reason, message: blocker.message }]
-    : [];
+  // Following the kstatus convention, the Reconciling condition is present only while it is true. It is also true while
+  // a workflow runs on a Ready resource, so that GitOps tools wait for the workflow.
+  const work = blocker ?? health;
+  const reconciling: ConditionInput[] =
+    work !== undefined && lifecycle === 'live' && stalled.status === 'False'
+      ? [{ type: 'Reconciling', status: 'True', reason: work.reason, message: work.message }]
+      : [];
   const paused: ConditionInput[] =
     lifecycle === 'paused'
       ? [
@@ -252,6 +328,7 @@ function buildConditions(
   return [
     ready,
     available,
+    ...(health === undefined ? [] : [health]),
     ...reconciling,
     stalled,
     ...paused,

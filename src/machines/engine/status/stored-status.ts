@@ -2,7 +2,7 @@ import type { CommonSpec } from '../custom-resource.ts';
 import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { readCheckpoint, type Checkpoint } from '../checkpoint.ts';
 import { provisioningState, type PersistedState } from '../machine/state-value.ts';
-import type { WorkflowStatus } from '../workflow.ts';
+import type { WorkflowStatus } from './workflow-status.ts';
 import type { BlockerCategory } from './blocker-category.ts';
 
 /** The field `status.machine`: the state that the machine resumes from, and its recent history. */
@@ -71,7 +71,10 @@ export type ReconcileTrigger =
 export interface CustomResourceStatus {
   readonly conditions: readonly Condition[];
   readonly observedGeneration: number;
+  /** The state as users see it, such as `Ready` or `Upgrading`. `readStoredStatus` returns the machine's state instead. */
   readonly state: string;
+  /** The progress of a planned change, such as `2/5 Migrating`. */
+  readonly step?: string;
   /**
    * A human-readable description of what prevents the resource from being Ready. `cause` is the machine-readable form.
    */

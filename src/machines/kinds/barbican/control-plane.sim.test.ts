@@ -92,7 +92,10 @@ describe('Barbican in a control plane', () => {
     await deploy(spec);
     await cluster.apply('OpenStackControlPlane', 'cloud', { ...spec, barbican: {} });
     await cluster.clock.advance(60_000);
-    expect(controlPlane()?.['status']).toMatchObject({ state: 'Degraded', cause: { name: 'cloud-barbican-public' } });
+    expect(controlPlane()?.['status']).toMatchObject({
+      state: 'Progressing',
+      cause: { name: 'cloud-barbican-public' },
+    });
   });
 
   it('keeps the initial deployment incomplete until it has started', async () => {

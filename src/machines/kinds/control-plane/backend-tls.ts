@@ -155,7 +155,13 @@ function assessPolicyHealth(policy: KubeObject): HealthResult {
     rejection === undefined
       ? 'no Gateway has accepted the BackendTLSPolicy yet'
       : `the Gateway did not accept the BackendTLSPolicy: ${rejection.reason}: ${rejection.message}`;
-  return { health: 'progressing', completed: true, reason: 'PolicyNotAccepted', message: `${policyLabel}: ${detail}` };
+  return {
+    health: 'progressing',
+    completed: true,
+    reason: 'PolicyNotAccepted',
+    message: `${policyLabel}: ${detail}`,
+    isFault: rejection !== undefined,
+  };
 }
 
 /** Returns the current `Accepted` conditions that Gateways have reported for a route or a policy. */

@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
 import { parseSpec, type KindDefinition } from '../../engine/kind.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import { isOperatingState } from '../../engine/machine/state-value.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady, dependencyUnavailable } from '../../engine/status/dependencies.ts';
@@ -72,30 +73,15 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
           ...observed,
           checkpointPatch: { completed: { [component.id]: undefined }, jobOutputs: { [key]: undefined } },
         };
-      // `status.phase` leaves Ready while a service is being added, so the checkpoint remembers the addition.
-      const isAdded = component.isOptionalService && !observed.completed && scope.cr.status?.['phase'] === 'Ready';
-      const jobOutputs = { [key]: currentComponentRelease(scope, component), ...(isAdded && { [addedKey]: 'true' }) };
-      const observation = {
-        ...(component.isOptionalService ? asAddition(scope, observed, isAdded) : observed),
-        checkpointPatch: { ...observed.checkpointPatch, jobOutputs },
-      };
+      const jobOutputs = { [key]: currentComponentRelease(scope, component) };
+      const observation = { ...observed, checkpointPatch: { ...observed.checkpointPatch, jobOutputs } };
       const holdReason = observation.health === 'ready' ? component.holdReason?.(scope) : undefined;
       if (holdReason === undefined) return observation;
-      return { ...observation, health: 'progressing', reason: 'Waiting', message: holdReason, rollingOut: true };
+      return { ...observation, health: 'progressing', reason: 'Waiting', message: holdReason };
     },
   };
 }
 
-/**
- * Reports an incomplete object of an optional service as a planned rollout, once a service has been added after the
- * initial deployment. An incomplete step would move the control plane back to provisioning, where it records no outages.
- */
-export function asAddition(scope: RenderContext<unknown>, observed: Observation, isAdded = false): Observation {
-  const isBeingAdded = !observed.completed && (isAdded || addedKey in scope.checkpoint.jobOutputs);
-  return isBeingAdded ? { ...observed, completed: true, rollingOut: true, isBeingAdded } : observed;
-}
-
-const addedKey = 'service-added';
 const releaseKey = (id: string): string => `${id}-release`;
 
 /**
@@ -143,7 +129,13 @@ function assessComponentHealth<Spec>(
 ): HealthResult {
   const { kind, metadata } = live;
   const dependency = { kind, name: metadata.name, object: live };
-  const notReady = dependencyNotReady(dependency);
+  const { conditions = [], cause, state } = readStoredStatus(live) ?? {};
+  // The control plane keeps its checkpoint only in its status. If the status is lost, the components show the progress.
+  const isRecovered =
+    (scope.statusCheckpoint === undefined && isOperatingState(state)) ||
+    conditions.some(({ type, reason }) => type === 'Progressing' && reason === 'Upgrading');
+  const wasReady = scope.checkpoint.completed[id] === 'Ready' || isRecovered;
+  const notReady = dependencyNotReady(dependency, !wasReady);
   const available = dependencyUnavailable(dependency) === undefined;
   if (notReady === undefined) {
     const message = `${kind}/${metadata.name} is Ready`;
@@ -156,23 +148,19 @@ function assessComponentHealth<Spec>(
       checkpointPatch: { completed: { [id]: 'Ready' } },
     };
   }
-  const { conditions = [], cause, outages = [] } = readStoredStatus(live) ?? {};
   const isStalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
   const needsAttention = cause?.needs === 'Retry' || cause?.needs === 'UserAction';
-  const hasOpenOutage = outages.length > 0 && outages.at(-1)?.endTime === undefined;
-  const wasReady = scope.checkpoint.completed[id] === 'Ready';
   return {
     health: 'progressing',
     completed: wasReady,
     reason: 'NotReady',
     message: notReady.message,
-    ...(wasReady || !isOptionalService ? { available } : {}),
+    ...(wasReady || !isOptionalService ? { available } : { isBeingAdded: true }),
     since: notReady.since,
     ...(isStalled ? { stalled: true } : {}),
     ...(needsAttention ? { warning: true } : {}),
-    // Report a planned rollout if the component is available but not Ready. Skip this if the component has an ongoing
-    // outage, because the control plane must record that outage too.
-    ...(available && !hasOpenOutage ? { rollingOut: true } : {}),
+    ...(notReady.isPlanned === true ? {} : { isFault: true }),
+    ...(isRecovered ? { checkpointPatch: { completed: { [id]: 'Ready' } } } : {}),
   };
 }
 
@@ -191,6 +179,7 @@ export function getComponentStatus<Spec>(
     name,
     ready: isReady,
     state: status.state ?? 'Pending',
+    ...(status.step === undefined ? {} : { step: status.step.slice(0, 64) }),
     ...(release === undefined || kind.plan.api === undefined ? {} : { release: release.slice(0, 16) }),
     ...(isReady || status.waitingFor === undefined ? {} : { waitingFor: status.waitingFor.slice(0, 300) }),
   };
@@ -203,7 +192,12 @@ export const componentStatusSchema = z.object({
   state: z
     .string()
     .max(64)
-    .describe('Current reconciliation state of the component, such as Pending, Ready or Degraded.'),
+    .describe('Current reconciliation state of the component, such as Pending, Ready, Upgrading or Degraded.'),
+  step: z
+    .string()
+    .max(64)
+    .optional()
+    .describe('Progress of the planned change of the component, such as 2/5 Migrating.'),
   release: z.string().max(16).optional().describe('OpenStack release that the service runs or is being upgraded to.'),
   waitingFor: z.string().max(304).optional().describe('Message that explains why the component is not Ready.'),
 });

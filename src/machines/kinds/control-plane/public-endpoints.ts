@@ -5,11 +5,9 @@ import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
-import { isOpenStackService } from '../../openstack/service-descriptor.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { routeBackendWeights } from './backend-tls.ts';
-import { asAddition } from './component-resource.ts';
 import {
   exposureIdentity,
   isExposureSlotOwned,
@@ -87,13 +85,19 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
           checkpointPatch: { completed: { [id]: OPEN } },
         };
       const wasReady = scope.checkpoint.completed[id] === OPEN;
-      return { ...problem, health: 'progressing', completed: wasReady, message: `${objectName}: ${problem.message}` };
+      // The backend is unavailable while its API changes. If the API has a fault, its own custom resource reports that.
+      const isFault = wasReady && problem.reason !== 'BackendUnavailable';
+      return {
+        ...problem,
+        health: 'progressing',
+        completed: wasReady,
+        isFault,
+        message: `${objectName}: ${problem.message}`,
+      };
     },
   });
-  const isOptionalService = isOpenStackService(api.kind) && api.kind.service.controlPlane.isRequired !== true;
   return {
     ...endpointResource,
-    ...(isOptionalService && { observe: (scope) => asAddition(scope, endpointResource.observe(scope)) }),
     watches: (scope) => {
       const name = requiredSecret(scope, slot);
       return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];

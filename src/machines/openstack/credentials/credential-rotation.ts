@@ -144,9 +144,10 @@ function writesSecret(observation: Observation | undefined): boolean {
 function findBlocker<Spec>(scope: RenderContext<Spec>, requested: readonly RotatableCredential<Spec>[]) {
   if (requested.length === 0) return undefined;
   const dependencies = ['database', 'cache', 'identity', 'messaging'].filter(scope.hasDependency).map(scope.dependency);
-  return [...requested.map(({ blocker }) => blocker?.(scope)), ...dependencies.map(dependencyNotReady)].find(
-    (problem) => problem !== undefined,
-  );
+  return [
+    ...requested.map(({ blocker }) => blocker?.(scope)),
+    ...dependencies.map((dependency) => dependencyNotReady(dependency)),
+  ].find((problem) => problem !== undefined);
 }
 
 /** Returns an object that can still need the old credential, or undefined if that credential can be revoked. */

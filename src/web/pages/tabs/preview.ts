@@ -112,7 +112,9 @@ function renderPreviewHeadline({ from, to, steps, transitions }: ChangePreview, 
   const [start, target] = [stages.indexOf(from), stages.indexOf(to)];
   const direction = start < 0 || target < 0 ? '' : target < start ? 'back ' : 'forward ';
   const blockedStep = steps.find(({ progress }) => progress === 'blocked');
-  const remainingStates = target < 0 || onward.length === 0 ? [] : stages.slice(target + 1);
+  const firstChanged = to === 'Progressing' ? stages.indexOf(steps.find(({ healthy }) => !healthy)?.name ?? '') : -1;
+  const next = target < 0 || onward.length === 0 ? firstChanged : target + 1;
+  const remainingStates = next < 0 ? [] : stages.slice(next);
   const continuation =
     blockedStep !== undefined
       ? ` and then be blocked: ${blockedStep.message}`

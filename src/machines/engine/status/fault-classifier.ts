@@ -1,0 +1,35 @@
+import { isProvisioned } from '../checkpoint.ts';
+import type { KindDefinition } from '../kind.ts';
+import type { ManagedResource, Observation } from '../managed-resource.ts';
+import type { RenderContext } from '../render-context.ts';
+import { dependencyNotReady, dependencyUnavailable } from './dependencies.ts';
+
+const deletionDeadlineMs = 60_000;
+
+/**
+ * Returns a function that corrects `isFault` with the facts that one managed resource does not know:
+ *
+ * - A Job that has failed has a fault until a retry succeeds.
+ * - The operator deletes an object to replace it, but a deletion that does not finish is a fault.
+ * - Pods may be unready while a planned change stops a critical dependency, such as the only database server.
+ */
+export function createFaultClassifier(kind: KindDefinition, scope: RenderContext<unknown>) {
+  const isDependencyRestarting = (): boolean =>
+    Object.entries(kind.plan.dependencies ?? {}).some(([name, { critical }]) => {
+      if (critical !== true || !scope.hasDependency(name)) return false;
+      const dependency = scope.dependency(name);
+      return dependencyUnavailable(dependency) !== undefined && dependencyNotReady(dependency)?.isPlanned === true;
+    });
+  return ({ id, type, name }: ManagedResource<unknown>, observation: Observation): Observation => {
+    const { completed, jobInputs, reason, podsLost } = observation;
+    if (reason === 'Terminating' && isProvisioned(scope.checkpoint, scope.cr)) {
+      const live = scope.lookup.get(type, { namespace: scope.namespace, name: name(scope) });
+      const deadline = (Date.parse(live?.metadata.deletionTimestamp ?? '') || scope.now) + deletionDeadlineMs;
+      return { ...observation, ...(deadline <= scope.now ? { isFault: true } : { requeueAt: deadline }) };
+    }
+    if (!completed && jobInputs !== undefined && scope.attempts[id]?.key === jobInputs)
+      return { ...observation, isFault: true };
+    const isExpected = reason === 'Degraded' && podsLost !== true && isDependencyRestarting();
+    return isExpected ? { ...observation, isFault: false, reason: 'DependencyNotReady' } : observation;
+  };
+}

@@ -1,0 +1,17 @@
+import type { Observation } from '../managed-resource.ts';
+import { runbookByReason } from './runbook.ts';
+
+/** The reasons that report a fault, although the operator may recover from it without user action. */
+const faultReasons = new Set(['VolumeLost', 'NamespaceUnknown']);
+
+/**
+ * Returns true if something has failed or needs user action. Any other object that is not ready is part of a planned
+ * change: it is being created or updated, or it is waiting for its turn.
+ */
+export function isFault(observation: Observation): boolean {
+  const { health, reason, action, warning, stalled } = observation;
+  if (health === 'ready') return false;
+  if (health === 'failed' || warning === true || stalled === true || observation.isFault === true) return true;
+  if (action !== undefined && 'isRecreation' in action && action.isRecreation === true) return true;
+  return faultReasons.has(reason) || runbookByReason[reason]?.requiresUserAction === true;
+}

@@ -1,0 +1,44 @@
+import type { KindDefinition } from '../kind.ts';
+import { findLeadingWorkflow, type WorkflowActivity } from '../workflow.ts';
+import type { CustomResourceStatus } from './stored-status.ts';
+
+/** The health values of a resource. `unknown` is for readers of a status that is out of date. */
+export const healthValues = ['active', 'done', 'waiting', 'failed', 'actionRequired', 'unknown', 'paused'] as const;
+export type ResourceHealth = (typeof healthValues)[number];
+
+/** What is known about a resource. `state` is its provisioning state, such as `Ready` or `Deleting.Stopped`. */
+export interface HealthInput extends Partial<Pick<CustomResourceStatus, 'workflows' | 'cause'>> {
+  readonly state: string;
+  readonly isReady: boolean;
+  readonly isStalled: boolean;
+  readonly isPaused: boolean;
+  /** True if a Job has failed and no retry has succeeded yet. */
+  readonly isRetrying: boolean;
+}
+
+export interface HealthAssessment {
+  /** The word that names the state for users. It is stored in `status.state`. */
+  readonly label: string;
+  /** Set while a planned change is in progress and nothing has failed. */
+  readonly activity?: WorkflowActivity;
+  readonly health: ResourceHealth;
+}
+
+/**
+ * Returns the health of a custom resource. The status (and therefore `kubectl get`, the metrics and GitOps tools), the
+ * CLI and the web UI all get it from this function.
+ */
+export function assessHealth({ plan }: KindDefinition, input: HealthInput): HealthAssessment {
+  const { state, workflows, isPaused } = input;
+  if (state !== 'Progressing') return { label: state.split('.')[0] ?? state, health: healthWithoutChange(input) };
+  const activity = findLeadingWorkflow(plan, workflows)?.activity ?? 'Progressing';
+  return { label: activity, activity, health: isPaused ? 'paused' : 'active' };
+}
+
+function healthWithoutChange({ state, cause, isReady, isStalled, isPaused, isRetrying }: HealthInput): ResourceHealth {
+  if (isPaused) return 'paused';
+  if (isReady) return 'done';
+  if (cause?.needs === 'Dependency') return 'waiting';
+  if (isStalled || cause?.needs === 'UserAction') return 'actionRequired';
+  return state === 'Degraded' || isRetrying || cause?.needs === 'Retry' ? 'failed' : 'active';
+}
