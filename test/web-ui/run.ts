@@ -18,10 +18,10 @@ const glance = '/resources/Glance/openstack/cloud-glance';
 /** The pictures of the documentation, each with its theme. */
 const docsPictures: Readonly<Record<string, 'light' | 'dark'>> = {
   overview: 'light',
-  'control-plane': 'light',
-  resource: 'light',
+  topology: 'light',
+  diagram: 'light',
   upgrade: 'dark',
-  timeline: 'light',
+  waterfall: 'light',
   playground: 'light',
 };
 
@@ -70,7 +70,7 @@ async function captureOutage(): Promise<void> {
       statusOf('Keystone', 'cloud-keystone')?.cause?.reason === 'CrashLoopBackOff',
   );
   await capture('overview', '/');
-  await capture('control-plane', cloud);
+  await capture('topology', cloud);
   await capture('control-plane-summary', `${cloud}/summary`);
   await capture('degraded', keystone);
   for (const tab of ['summary', 'resources', 'events', 'yaml']) await capture(tab, `${keystone}/${tab}`);
@@ -95,7 +95,7 @@ async function captureUpgrade(spec: object): Promise<void> {
   harness.world.faults.clear();
   harness.world.faults.inject('job-fail:cloud-glance-db-sync');
   await waitUntil('the migration fails', () => statusOf('Glance', 'cloud-glance')?.cause?.reason === 'JobFailed');
-  await capture('resource', glance);
+  await capture('diagram', glance);
 }
 
 async function captureErrorStates(): Promise<void> {
@@ -122,7 +122,7 @@ try {
     await waitUntilReady(name);
   }
   await capture('healthy', '/');
-  await capture('timeline', `${cloud}/timeline`);
+  await capture('waterfall', `${cloud}/timeline`);
   await captureOutage();
   await captureUpgrade(spec);
   await captureErrorStates();
