@@ -81,7 +81,7 @@ export function renderHtmlDocument(page: WebPage, shell: Shell): string {
         ${streamQuery !== undefined && html` data-stream-query="${streamQuery}"`}
       >
         <a class="skip" href="#main">Skip to main content</a>
-        ${isSignIn ? html`<header>${brand}</header>` : html`${renderSidebar(brand, links, section, shell)}${renderTopBar(page, section, shell)}`}
+        ${isSignIn ? html`<header>${brand}</header>` : html`${renderSidebar(brand, links, section, section?.label === title ? shell : { ...shell, query: {} })}${renderTopBar(page, section, shell)}`}
         <div id="stale" role="alert"></div>
         <main id="main" tabindex="-1">${body}</main>
         <div id="announcer" class="visually-hidden" role="status"></div>
@@ -89,6 +89,7 @@ export function renderHtmlDocument(page: WebPage, shell: Shell): string {
     </html> `.text;
 }
 
+/** Renders the navigation bar. Its links and its filter keep the parameters in `shell.query`. */
 function renderSidebar(brand: Html, links: readonly NavLink[], section: NavLink | undefined, shell: Shell): Html {
   const { namespace } = shell.query;
   return html`<aside class="sidebar" aria-label="Navigation">
