@@ -34,6 +34,7 @@ function subscribeToChanges(): void {
     source.addEventListener('open', () => {
       lastEventAt = Date.now();
       document.body.dataset['connection'] = 'live';
+      staleBanner?.replaceChildren();
       if (liveIndicator !== null) liveIndicator.textContent = 'Live';
     });
     source.addEventListener('resource', ({ data }: MessageEvent<string>) => {
@@ -61,7 +62,8 @@ function subscribeToChanges(): void {
   if (liveIndicator !== null) liveIndicator.textContent = 'Connecting';
   connect();
   setInterval(() => {
-    if (staleBanner !== null && document.body.dataset['connection'] === 'lost')
+    // Do not show the banner for a short interruption. The server ends the stream whenever it must check access again.
+    if (staleBanner !== null && document.body.dataset['connection'] === 'lost' && Date.now() - lastEventAt > 2500)
       staleBanner.textContent = `The connection to the operator was lost. This page was last updated ${formatDuration(Date.now() - lastEventAt)} ago. Reconnecting…`;
   }, 1000);
   // Refresh the page when the user clears a text selection. Live updates skip selected text, so that text may be
