@@ -24,6 +24,7 @@ const docsPictures: Readonly<Record<string, 'light' | 'dark'>> = {
   waterfall: 'light',
   playground: 'light',
 };
+const shortPictures = ['topology', 'playground'];
 
 const harness = await WebUiHarness.open();
 const browser = await openBrowser();
@@ -43,7 +44,7 @@ async function capture(name: string, path: string, prepare?: (page: Page) => Pro
   const docsTheme = docsPictures[name];
   if (reviewFolder === undefined ? docsTheme === undefined : !new RegExp(pattern).test(name)) return;
   for (const width of reviewFolder === undefined ? [1440] : [1440, 390]) {
-    await page.setViewportSize({ width, height: 900 });
+    await page.setViewportSize({ width, height: shortPictures.includes(name) ? 760 : 900 });
     if (width === 1440 || prepare === undefined) {
       await page.goto(new URL(path, harness.url).href);
       await page.locator('body:is([data-connection], :not([data-stream-query]))').waitFor();
@@ -90,8 +91,8 @@ async function captureUpgrade(spec: object): Promise<void> {
     /glance-db-sync/.test(statusOf('Glance', 'cloud-glance')?.waitingFor ?? ''),
   );
   await capture('upgrade-overview', '/');
-  await capture('upgrade', cloud);
-  await capture('upgrade-machine', `${cloud}/machine`);
+  await capture('upgrade-topology', cloud);
+  await capture('upgrade', `${cloud}/machine`);
   harness.world.faults.clear();
   harness.world.faults.inject('job-fail:cloud-glance-db-sync');
   await waitUntil('the migration fails', () => statusOf('Glance', 'cloud-glance')?.cause?.reason === 'JobFailed');

@@ -8,6 +8,7 @@ import { getOwnedCustomKinds } from '../owned.ts';
 import { describeState } from '../summary.ts';
 import { getResourceWarnings } from '../warnings.ts';
 import {
+  isDown,
   renderElapsedSince,
   renderIcon,
   renderOutageBadge,
@@ -112,7 +113,7 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, href 
         ${warnings.length > 0 && html`<li><a class="degraded" href="${summaryPath}">${warnings.length} ${warnings.length === 1 ? 'warning' : 'warnings'}</a></li>`}
       </ul>
     </div>
-    <div class="banner ${summary.health}">
+    <div class="banner ${isDown(summary) ? 'failed' : summary.health}">
       <div>
         <p class="message ${summary.health}" id="message">
           ${linkifyResourceNames(context, authorizer, cr, diagnosis.message)}
@@ -131,11 +132,12 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, href 
 /** Renders the chain of blocking resources as links, ending with the root cause. */
 function renderRootCause({ cause }: ResourceDiagnosis, namespace: string): Html | '' {
   if (cause === undefined) return '';
-  const { chain, object } = cause;
+  const { chain, object, health } = cause;
   const links = chain.map(
     (ref, index) => html`${index === 0 ? '' : ' → '}${renderResourceLink({ ...ref, namespace })}`,
   );
   return html`<p id="cause">
-    Root cause: ${links}${object && html` → <strong>${object.kind}/${object.name}</strong>`}
+    ${health === 'active' ? 'Waiting for' : 'Root cause'}:
+    ${links}${object && html` → <strong>${object.kind}/${object.name}</strong>`}
   </p>`;
 }
