@@ -116,14 +116,14 @@ describe('a user with permission to list Keystones but not all of their owned ob
 });
 
 describe('the YAML tab', () => {
-  it('is available only to a user who may list the resource', async () => {
+  it('is available only with permission to list the resource', async () => {
     expect(await textOf(`${keystone}/yaml`)).toMatch(/secretName ?: mine/);
     authorizer = { ...allowAllAuthorizer, canView: (kind) => kind !== 'Keystone' };
     const { status, text } = await pages.request(`${keystone}/yaml`);
     expect([status, text.includes('secretName')]).toEqual([404, false]);
   });
 
-  it('contains no Secret data, even for a user who may list Secrets', async () => {
+  it('contains no Secret data, even with permission to list Secrets', async () => {
     const encoded = cloud.world.api.store
       .list(Builtin.Secret)
       .flatMap((secret) => Object.values(secret['data'] ?? {}) as string[])

@@ -2,6 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { runCli } from '../../src/cli/run.ts';
 import type { Clock } from '../../src/kube/clock.ts';
+import { Builtin } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { KubeCredentials } from '../../src/runtime/client/credentials.ts';
@@ -113,6 +114,17 @@ it.each(Object.entries(apiFaults))('all views agree during the fault %s', async 
     .toBe(isCrashDetected);
 });
 
+/** Renews the leader Lease, as a running operator does. Without it, the CLI reports every status as unknown. */
+async function renewOperatorLease({ admin }: TestCluster, clock: Clock): Promise<void> {
+  const renewTime = new Date(clock.now()).toISOString().replace('Z', '000Z');
+  await admin.apply(Builtin.Lease, {
+    apiVersion: 'coordination.k8s.io/v1',
+    kind: 'Lease',
+    metadata: { namespace: 'operator', name: 'openstack-operator' },
+    spec: { holderIdentity: 'test', leaseDurationSeconds: 15, renewTime },
+  });
+}
+
 async function serveApi({ world }: TestCluster): Promise<string> {
   const server = await startSandboxHttpServer({ world });
   onTestFinished(() => server.close());
@@ -126,6 +138,7 @@ async function expectAgreement(
   api: string,
   ui: string,
 ): Promise<Map<string, string>> {
+  await renewOperatorLease(cloud, clock);
   const overview = await (await fetch(ui)).text();
   let cliOutput = '';
   await runCli(
@@ -144,7 +157,7 @@ async function expectAgreement(
     const onOverview =
       kind === 'OpenStackControlPlane'
         ? /class="chips badges".*?<span class="pill (\w+)"\s*><svg/s
-        : new RegExp(`class="chip (\\w+)"\\s+href="${path}"`);
+        : new RegExp(`class="resource-chip (\\w+)"\\s+href="${path}"`);
     expect(onOverview.exec(overview)?.[1], `${id} on the overview`).toBe(health);
 
     const state = visibleText(/id="state"[^>]*>(.*?)<\/span/s.exec(page)?.[1] ?? '');

@@ -49,7 +49,7 @@ export function renderIncidentCard(
 export function renderResourceChip(summary: ResourceSummary, text: string): Html {
   const label = `${summary.kind}/${summary.name}: ${getStatusLabel(summary)}`;
   return html`<a
-    class="chip ${summary.health}"
+    class="resource-chip ${summary.health}"
     href="${resourcePagePath(summary)}"
     title="${label}"
     aria-label="${label}"

@@ -274,7 +274,7 @@ function renderControlPlaneCard({ view }: WebContext, controlPlane: ControlPlane
       <span class="chips badges">${renderOutageBadge(summary)}${renderResourceBadge(summary)}</span>
     </div>
     ${renderWorkflowProgress(cr)}
-    <div class="chips services">${members.map((member) => renderResourceChip(member, member.kind))}</div>
+    <div class="chips">${members.map((member) => renderResourceChip(member, member.kind))}</div>
     ${renderAvailabilityTimeline(cr, now)}
     <div class="control-plane-footer">
       <span class="note">${describeDowntime(cr, now)}</span>
