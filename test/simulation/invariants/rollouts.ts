@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
-import { Annotation } from '../../../src/machines/engine/annotations.ts';
+import { Annotation, Label } from '../../../src/machines/engine/annotations.ts';
 import {
   getPath,
   findStoredObject,
@@ -30,7 +30,7 @@ export function createRolloutChecker(ctx: InvariantContext): InvariantChecker {
       const [before, after] = [previous, object].map((version) => getPath(version, 'spec', 'template'));
       if (isDeepStrictEqual(before, after)) return;
       const { uid = '' } = object.metadata;
-      const secretData = secretsOf(ctx, object);
+      const secretData = [...secretsOf(ctx, object), tlsModeOf(ctx, object)];
       const digest = `${uid} ${String(getPath(after, 'metadata', 'annotations', Annotation.config))}`;
       // Allows a rollout to an earlier configuration in scenarios that revert changes. A delayed Pod template update
       // can arrive after the Secret is reverted. The operator must then revert the template too.
@@ -45,6 +45,14 @@ export function createRolloutChecker(ctx: InvariantContext): InvariantChecker {
       secretDataByUid.set(uid, secretData);
     },
   };
+}
+
+/** A new TLS mode counts as new configuration, because the Pods must drop their cached catalog (ADR 23). */
+function tlsModeOf(ctx: InvariantContext, workload: KubeObject): unknown {
+  const kind = findManagingKind(ctx, workload);
+  const { namespace = '', labels } = workload.metadata;
+  const cr = kind && findStoredObject(ctx, kind.type, namespace, labels?.[Label.instance] ?? '');
+  return getPath(cr, 'spec', 'tls', 'mode');
 }
 
 function secretsOf(ctx: InvariantContext, workload: KubeObject): readonly unknown[] {
