@@ -15,7 +15,7 @@ const [enable, disable] = [setTls({ enabled: true }), setTls({ enabled: false })
 async function switchToUserCA(cluster: ScenarioCluster): Promise<void> {
   const { certificate, key } = await createTestCa();
   const data = { 'tls.crt': btoa(certificate), 'tls.key': btoa(key) };
-  const metadata = { namespace, name: 'user-ca' };
+  const metadata = { namespace, name: `user-ca-${cluster.now()}` };
   await cluster.admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data });
   await setTls({ enabled: true, caSecretName: metadata.name })(cluster);
 }
@@ -71,7 +71,7 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
     title: 'switch to a user-provided CA',
     specs: withTls,
     start: switchToUserCA,
-    actions: { revert: setTls({ caSecretName: null }) },
+    actions: { revert: setTls({ caSecretName: null }), 'switch again': switchToUserCA },
   },
   dedicatedCAScenario('MariaDB', 'CARollover', 'tls-ca', { Keystone: {} }),
   dedicatedCAScenario('MariaDB', 'ClusterCARollover', 'transport-ca', {
