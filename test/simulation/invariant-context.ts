@@ -5,6 +5,7 @@ import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import type { SandboxApi } from '../../src/sandbox/api/api.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import type { SimulatedRequest } from './faults.ts';
+import { fakeReleaseName } from '../support/fake-release.ts';
 
 /**
  * Checks one or more invariants. It observes only API requests and stored objects, never the operator's internal state.
@@ -141,15 +142,24 @@ export function normalizeServiceImage(image: string): string {
 }
 
 /**
- * Returns true if `image` can use the schema that `schemaImage` created. Compatibility of 2026.1 with the 2026.2 schema
- * is hard-coded.
+ * Maps the release of a schema to the older release that the scenarios roll back to. The pairs are hard-coded, so that
+ * the invariants do not depend on the operator's release table.
  */
+const rollbackReleases: Readonly<Record<string, string>> = {
+  '2026.1': '2025.2',
+  '2026.2': '2026.1',
+  [fakeReleaseName]: '2026.2',
+};
+
+/** Returns true if `image` belongs to an older release that can run on the schema that `schemaImage` created. */
+export function isSupportedRollback(image: string, schemaImage: string): boolean {
+  const [release, schemaRelease = ''] = [image, schemaImage].map((each) => /:(\d{4}\.\d)-/.exec(each)?.[1]);
+  return release !== undefined && rollbackReleases[schemaRelease] === release;
+}
+
+/** Returns true if `image` can use the schema that `schemaImage` created. */
 export function isImageCompatibleWithSchema(image: string, schemaImage: string): boolean {
-  const [release, schemaRelease] = [image, schemaImage].map((each) => /:(\d{4}\.\d)-/.exec(each)?.[1]);
-  return (
-    normalizeServiceImage(image) === normalizeServiceImage(schemaImage) ||
-    (release === '2026.1' && schemaRelease === '2026.2')
-  );
+  return normalizeServiceImage(image) === normalizeServiceImage(schemaImage) || isSupportedRollback(image, schemaImage);
 }
 
 /** Returns the value of an environment variable of the first container of a Job. */

@@ -1,8 +1,8 @@
 import { supportedReleases, type OpenStackRelease } from '../../src/machines/openstack/releases.ts';
 
 /**
- * The name of a fictional OpenStack release. In this release, Keystone has a contract migration, which removes old
- * schema elements. Keystone 2026.2 can use the new schema until that migration runs.
+ * The name of a fictional OpenStack release. In this release, Keystone, Glance and Neutron have a contract migration,
+ * which removes old schema elements. Release 2026.2 can use the new schema until that migration runs.
  */
 export const fakeReleaseName = '2099.1';
 
@@ -13,7 +13,7 @@ export function registerFakeRelease(): () => void {
     slurp: true,
     oldestComputeRelease: '2026.1',
     minPythonVersion: '3.11',
-    contractMigrations: ['Keystone'],
+    contractMigrations: ['Keystone', 'Glance', 'Neutron'],
     compatibleWith: ['2026.2'],
   };
   return () => delete known[fakeReleaseName];

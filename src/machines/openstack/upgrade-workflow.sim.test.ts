@@ -156,13 +156,11 @@ describe('The Upgrade workflow', () => {
       await patch(spec);
       expect(await cloud.clock.advanceUntil(isSettled, 3_600_000)).toBe(true);
     }
-    const kinds = ['Keystone', 'Glance', 'Placement', 'Neutron'];
-    const upgrading = kinds.map((kind) => `Upgrading${kind}`);
-    expect(seen['OpenStackControlPlane']).toEqual([
-      ...['Idle', ...upgrading, 'Idle'],
-      ...[...kinds.toReversed().map((kind) => `RollingBack${kind}`), 'Idle'],
-      ...[...upgrading, 'UpgradingNova', 'PointOfNoReturn', 'Idle'],
-    ]);
+    const upgrading = 'UpgradingKeystone UpgradingGlance UpgradingPlacement UpgradingNeutron';
+    const rollingBack = 'RollingBackNeutron RollingBackPlacement RollingBackGlance RollingBackKeystone';
+    expect(seen['OpenStackControlPlane']?.join(' ')).toBe(
+      `Idle ${upgrading} Idle ${rollingBack} Idle ${upgrading} UpgradingNova PointOfNoReturn Idle`,
+    );
     expect(seen['Glance']?.join(' ')).toBe(
       'Idle MigratingSchema UpgradingAPI Idle RollingBackAPI Idle UpgradingAPI Idle',
     );

@@ -14,6 +14,7 @@ import {
   controlPlanePhases,
   normalizeServiceImage,
   getJobEnvValue,
+  isSupportedRollback,
   type InvariantContext,
 } from '../invariant-context.ts';
 
@@ -167,7 +168,9 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
       const last = runs.at(-1);
       if (last === undefined) return `Job ${id} never succeeded`;
       const image = getPath(cr, 'spec', 'image');
-      if (schemaJobIds.includes(id) && image !== undefined && firstContainerImage(last) !== image)
+      const jobImage = firstContainerImage(last) ?? '';
+      const needsOtherImage = image !== undefined && jobImage !== image && !isSupportedRollback(String(image), jobImage);
+      if (schemaJobIds.includes(id) && needsOtherImage)
         return `Job ${id} never succeeded with the image of the spec`;
       if (id !== 'discover-hosts') continue;
       const hostsInCell = mappedHosts.get(`${namespace}/${name}`);

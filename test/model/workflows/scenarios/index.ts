@@ -4,6 +4,7 @@ import type { WorkflowScenario } from '../scenario.ts';
 import { haRolloutScenarios } from './ha-rollout.ts';
 import { rotationScenarios } from './rotation.ts';
 import { tlsScenarios } from './tls.ts';
+import { upgradeScenarios } from './upgrade.ts';
 
 /** The scenarios of all workflows. Each workflow of each registered kind needs at least one. */
 export const scenarios: readonly WorkflowScenario[] = [
@@ -11,6 +12,7 @@ export const scenarios: readonly WorkflowScenario[] = [
   ...haRolloutScenarios,
   ...rotationScenarios,
   ...tlsScenarios,
+  ...upgradeScenarios,
 ];
 
 export const registeredWorkflows = listWorkflows(kinds, scenarios).filter((each) => each.scenarios.length > 0);

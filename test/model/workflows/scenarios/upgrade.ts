@@ -1,0 +1,95 @@
+import { Builtin } from '../../../../src/kube/object.ts';
+import { fakeReleaseName, registerFakeRelease } from '../../../support/fake-release.ts';
+import { namespace } from '../../../support/test-cluster.ts';
+import type { ScenarioAction, WorkflowScenario } from '../scenario.ts';
+
+const workflow = 'Upgrade';
+const [oldRelease, newRelease] = ['2025.2', '2026.1'];
+const minuteMs = 60_000;
+
+const setRelease =
+  (kind: string, release: string): ScenarioAction =>
+  (cluster) =>
+    cluster.patch(kind, { spec: { release } });
+
+/** Runs each action ten virtual minutes after the previous one. */
+const inSequence =
+  (first: ScenarioAction, ...rest: readonly ScenarioAction[]): ScenarioAction =>
+  (cluster) => {
+    rest.forEach((action, index) => cluster.later(action, (index + 1) * 10 * minuteMs));
+    return first(cluster);
+  };
+
+/** Upgrades, rolls back and upgrades again. A rejected rollback therefore does not block the end of the scenario. */
+function upgradeAndRollback(kind: string, change = setRelease, [from, to] = [oldRelease, newRelease]) {
+  const [upgrade, rollback] = [change(kind, to), change(kind, from)];
+  return {
+    kind,
+    workflow,
+    title: 'upgrade and rollback',
+    specs: { [kind]: { release: from } },
+    start: inSequence(upgrade, rollback, upgrade),
+    actions: { 'upgrade again': upgrade, 'roll back': inSequence(rollback, upgrade) },
+  } satisfies WorkflowScenario;
+}
+
+/** Adds a request for a release that cannot be reached directly. */
+function serviceScenario(kind: string): WorkflowScenario {
+  const scenario = upgradeAndRollback(kind);
+  const skipRelease = inSequence(setRelease(kind, '2026.2'), setRelease(kind, newRelease));
+  return { ...scenario, actions: { ...scenario.actions, 'skip a release': skipRelease } };
+}
+
+/** Rolls back while Nova's schema migration runs, which is the last moment at which Nova allows it. */
+const rollbackDuringNovaMigration = (kind: string): WorkflowScenario => ({
+  ...upgradeAndRollback(kind),
+  title: "rollback during Nova's schema migration",
+  start: (cluster) => {
+    cluster.failPods(/nova-db-sync/, { runMs: 8 * minuteMs });
+    cluster.later(setRelease(kind, oldRelease), 5 * minuteMs);
+    return setRelease(kind, newRelease)(cluster);
+  },
+  actions: { 'upgrade again': setRelease(kind, newRelease) },
+});
+
+/** No supported release has a contract migration, so this scenario selects a fictional release by its image tag. */
+function contractScenario(kind: string, repository: string): WorkflowScenario {
+  const imageOf = (release: string) => `quay.io/openstack.kolla/${repository}:${release}-ubuntu-noble`;
+  const setImage = (_: string, release: string): ScenarioAction => (cluster) => {
+    registerFakeRelease();
+    return cluster.patch(kind, { spec: { image: imageOf(release) } });
+  };
+  return {
+    ...upgradeAndRollback(kind, setImage, ['2026.2', fakeReleaseName]),
+    title: 'upgrade with a contract migration',
+    specs: { [kind]: { image: imageOf('2026.2') } },
+  };
+}
+
+/** Runs the node agents, which need privileged Pods and labeled nodes, before the scenario starts. */
+function withNetworkNodes(scenario: WorkflowScenario): WorkflowScenario {
+  const labels = { 'openstack.k8s.io/network': `${namespace}.ovn` };
+  return {
+    ...scenario,
+    nodes: ['a', 'b', 'c'].map((name) => ({ name, labels })),
+    settings: { allowPrivileged: true },
+    start: inSequence(({ admin }) => {
+      const metadata = { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } };
+      return admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata });
+    }, scenario.start),
+  };
+}
+
+const controlPlane = 'OpenStackControlPlane';
+
+export const upgradeScenarios: readonly WorkflowScenario[] = [
+  ...['Keystone', 'Glance', 'Placement', 'Nova', 'Barbican'].map(serviceScenario),
+  withNetworkNodes(serviceScenario('Neutron')),
+  contractScenario('Keystone', 'keystone'),
+  contractScenario('Glance', 'glance-api'),
+  contractScenario('Neutron', 'neutron-server'),
+  rollbackDuringNovaMigration('Nova'),
+  withNetworkNodes(upgradeAndRollback('OVNNetwork')),
+  { ...upgradeAndRollback(controlPlane), specs: { [controlPlane]: { release: oldRelease, barbican: {} } } },
+  rollbackDuringNovaMigration(controlPlane),
+];
