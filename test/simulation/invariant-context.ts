@@ -136,9 +136,9 @@ export function firstContainerImage(object: KubeObject): string | undefined {
   return containers?.[0]?.image;
 }
 
-/** Replaces the component in a Nova or OVN image name with `*`, as in `nova-*:TAG`. Other images are unchanged. */
+/** Replaces the component in a Nova, Neutron or OVN image name with `*`, as in `nova-*:TAG`. */
 export function normalizeServiceImage(image: string): string {
-  return image.replace(/(^|\/)(nova|ovn)-[a-z-]+(?=[:@]|$)/, '$1$2-*');
+  return image.replace(/(^|\/)(nova|neutron|ovn)-[a-z-]+(?=[:@]|$)/, '$1$2-*');
 }
 
 /**

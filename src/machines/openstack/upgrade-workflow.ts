@@ -6,7 +6,7 @@
 import { isSameImage } from '../../kube/difference.ts';
 import type { ReconcilePlan } from '../engine/kind.ts';
 import { expandInstances, type ManagedResource, type Observation } from '../engine/managed-resource.ts';
-import type { RenderContext } from '../engine/render-context.ts';
+import { cachedPerContext, type RenderContext } from '../engine/render-context.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../engine/workflow.ts';
 import { wrapWithInstances } from '../resources/for-each.ts';
 import { workloadImage } from '../resources/rollout.ts';
@@ -154,23 +154,17 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, { upgrade, rollback 
     });
   };
 
+  const isRollbackRequested = cachedPerContext((scope: RenderContext<Spec>) => {
+    const isAnyWorkloadNewer = listWorkloads(scope, declared).some((workload) => runsNewerImage(scope, workload));
+    return rollback.length > 0 && isRollback(scope, isAnyWorkloadNewer);
+  });
+  const hasOutdatedObjects = (scope: RenderContext<Spec>): boolean =>
+    listWorkloads(scope, declared).some((workload) => runsOtherImage(scope, workload)) ||
+    upgrade.some(({ job }) => job?.isOutdated(scope) === true);
+
   // Each branch takes precedence over the branches that were added before it.
-  addBranch(
-    'new image requested',
-    (scope) =>
-      listWorkloads(scope, declared).some((workload) => runsOtherImage(scope, workload)) ||
-      upgrade.some(({ job }) => job?.isOutdated(scope) === true),
-    upgrade,
-  );
-  addBranch(
-    'older release requested',
-    (scope) =>
-      isRollback(
-        scope,
-        listWorkloads(scope, declared).some((workload) => runsNewerImage(scope, workload)),
-      ),
-    rollback,
-  );
+  addBranch('new image requested', (scope) => hasOutdatedObjects(scope) && !isRollbackRequested(scope), upgrade);
+  addBranch('older release requested', isRollbackRequested, rollback);
   if (findRejection !== undefined) {
     guards['incompatible release requested'] = (scope) => {
       const message = findRejection(scope);
@@ -246,7 +240,7 @@ function withBlocker(observation: Observation, message: string, blocker: Observa
   return { ...waiting, reason, message: `${message}: ${blocker.message}`, involvedObject, stalled, warning };
 }
 
-/** Postpones the creation of a Job until the workflow reaches its stage. Outside an upgrade, the Job starts as usual. */
+/** Postpones the creation of a Job until the workflow reaches its stage. A rerun that is not part of an upgrade starts as usual. */
 function gateJob<Spec>(
   job: ManagedResource<Spec>,
   workflow: Workflow<Spec>,
@@ -258,8 +252,8 @@ function gateJob<Spec>(
     const { action, ...rest } = observation;
     if (action?.verb !== 'create') return observation;
     const state = scope.workflowState(workflow);
-    const mayStart =
-      state === 'Idle' ? stage.job?.isOutdated(scope) === false : stagesThrough(stages, state).includes(stage);
+    const isIdleOrPast = state === 'Idle' || stagesThrough(stages, state).includes(stage);
+    const mayStart = state === stage.state || (isIdleOrPast && stage.job?.isOutdated(scope) === false);
     // `absent` is the least severe health, so the status reports the object that the upgrade is waiting for.
     return mayStart
       ? observation

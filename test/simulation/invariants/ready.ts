@@ -169,9 +169,9 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
       if (last === undefined) return `Job ${id} never succeeded`;
       const image = getPath(cr, 'spec', 'image');
       const jobImage = firstContainerImage(last) ?? '';
-      const needsOtherImage = image !== undefined && jobImage !== image && !isSupportedRollback(String(image), jobImage);
-      if (schemaJobIds.includes(id) && needsOtherImage)
-        return `Job ${id} never succeeded with the image of the spec`;
+      const needsOtherImage =
+        image !== undefined && jobImage !== image && !isSupportedRollback(String(image), jobImage);
+      if (schemaJobIds.includes(id) && needsOtherImage) return `Job ${id} never succeeded with the image of the spec`;
       if (id !== 'discover-hosts') continue;
       const hostsInCell = mappedHosts.get(`${namespace}/${name}`);
       for (let ordinal = 0; ordinal < replicasOf('Nova', '-compute', cr['spec'] as never); ordinal++) {

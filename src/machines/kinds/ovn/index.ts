@@ -167,7 +167,14 @@ const upgrade = withUpgradeWorkflow<Spec, never>(
   {
     description: "Replaces the OVN Pods in OVN's rolling upgrade order. A rollback uses the reverse order.",
     stages: workloadGroups.map(upgradeStage),
-    rollbackStages: workloadGroups.toReversed().map(rollbackStage),
+    rollbackStages: [
+      ...workloadGroups.slice(2).toReversed(),
+      {
+        name: 'Agents',
+        label: 'node agents',
+        workloads: workloadGroups.slice(0, 2).flatMap(({ workloads }) => workloads),
+      },
+    ].map(rollbackStage),
     // ovn-controller needs Open vSwitch and the databases to become ready.
     skipsWait: (id, { available }) =>
       id === 'ovs' || ((id === northboundDb.id || id === southboundDb.id) && available === false),

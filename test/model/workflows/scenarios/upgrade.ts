@@ -33,11 +33,19 @@ function upgradeAndRollback(kind: string, change = setRelease, [from, to] = [old
   } satisfies WorkflowScenario;
 }
 
+const alwaysActive = (firstState: string) => ({
+  [`Idle → ${firstState} without its guard`]: 'The workflow changes only objects that have an outdated image.',
+});
+
 /** Adds a request for a release that cannot be reached directly. */
 function serviceScenario(kind: string): WorkflowScenario {
   const scenario = upgradeAndRollback(kind);
   const skipRelease = inSequence(setRelease(kind, '2026.2'), setRelease(kind, newRelease));
-  return { ...scenario, actions: { ...scenario.actions, 'skip a release': skipRelease } };
+  return {
+    ...scenario,
+    actions: { ...scenario.actions, 'skip a release': skipRelease },
+    statusOnlyMutants: alwaysActive('MigratingSchema'),
+  };
 }
 
 /** Rolls back while Nova's schema migration runs, which is the last moment at which Nova allows it. */
@@ -55,10 +63,12 @@ const rollbackDuringNovaMigration = (kind: string): WorkflowScenario => ({
 /** No supported release has a contract migration, so this scenario selects a fictional release by its image tag. */
 function contractScenario(kind: string, repository: string): WorkflowScenario {
   const imageOf = (release: string) => `quay.io/openstack.kolla/${repository}:${release}-ubuntu-noble`;
-  const setImage = (_: string, release: string): ScenarioAction => (cluster) => {
-    registerFakeRelease();
-    return cluster.patch(kind, { spec: { image: imageOf(release) } });
-  };
+  const setImage =
+    (_: string, release: string): ScenarioAction =>
+    (cluster) => {
+      registerFakeRelease();
+      return cluster.patch(kind, { spec: { image: imageOf(release) } });
+    };
   return {
     ...upgradeAndRollback(kind, setImage, ['2026.2', fakeReleaseName]),
     title: 'upgrade with a contract migration',
@@ -80,16 +90,30 @@ function withNetworkNodes(scenario: WorkflowScenario): WorkflowScenario {
   };
 }
 
+/** Makes Neutron's agents finish their upgrade after the old API Pods have terminated. */
+const withSlowAgents = (scenario: WorkflowScenario): WorkflowScenario => ({
+  ...scenario,
+  start: (cluster) => {
+    cluster.failPods(/metadata-agent/, { readyAfterMs: minuteMs });
+    return scenario.start(cluster);
+  },
+});
+
+const stopsFirst = 'The old Glance Pod terminates before its replacement starts.';
 const controlPlane = 'OpenStackControlPlane';
 
 export const upgradeScenarios: readonly WorkflowScenario[] = [
   ...['Keystone', 'Glance', 'Placement', 'Nova', 'Barbican'].map(serviceScenario),
   withNetworkNodes(serviceScenario('Neutron')),
   contractScenario('Keystone', 'keystone'),
-  contractScenario('Glance', 'glance-api'),
-  contractScenario('Neutron', 'neutron-server'),
+  {
+    ...contractScenario('Glance', 'glance-api'),
+    unreachable: { DrainingOldPods: stopsFirst, 'DrainingOldPods → Idle': stopsFirst },
+    statusOnlyMutants: { 'DrainingOldPods → ContractingSchema without its guard': stopsFirst },
+  },
+  withNetworkNodes(withSlowAgents(contractScenario('Neutron', 'neutron-server'))),
   rollbackDuringNovaMigration('Nova'),
-  withNetworkNodes(upgradeAndRollback('OVNNetwork')),
+  { ...withNetworkNodes(upgradeAndRollback('OVNNetwork')), statusOnlyMutants: alwaysActive('UpgradingOVS') },
   { ...upgradeAndRollback(controlPlane), specs: { [controlPlane]: { release: oldRelease, barbican: {} } } },
   rollbackDuringNovaMigration(controlPlane),
 ];
