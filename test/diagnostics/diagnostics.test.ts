@@ -134,7 +134,10 @@ describe.each(faultTestCases)('$fault of $component', (faultCase) => {
   );
 
   it('is counted in the transition metrics, both leaving and returning to Ready', () => {
-    const ownTransitions = afterFault.transitions.filter((transition) => transition.startsWith(`${kind} `));
+    // The name of a workflow state contains a dot.
+    const ownTransitions = afterFault.transitions.filter(
+      (transition) => transition.startsWith(`${kind} `) && !transition.includes('.'),
+    );
     expect(ownTransitions[0]).toBe(`${kind} Ready ${isDuringChange ? 'Progressing' : 'Degraded'}`);
     expect(ownTransitions.at(-1)).toMatch(/ Ready$/);
   });

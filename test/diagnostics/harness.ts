@@ -32,6 +32,7 @@ export interface DiagnosticOutput {
   readonly whyControlPlane: string;
   readonly status: string;
   readonly history: string;
+  /** The text of the Timeline tab, which shows the current status and the past outages. */
   readonly page: string;
   /** Events and log entries since `startCapture`, oldest first. */
   readonly events: readonly LogEntry[];
@@ -110,7 +111,7 @@ export async function startDiagnosticsHarness() {
         whyControlPlane: await captureCliOutput('why', 'OpenStackControlPlane/cloud'),
         status: await captureCliOutput('status', '-o', 'wide'),
         history: await captureCliOutput('history', `${kind}/${name}`, '-o', 'wide'),
-        page: plainText((await pages.request(`/resources/${kind}/${namespace}/${name}`)).text),
+        page: plainText((await pages.request(`/resources/${kind}/${namespace}/${name}/timeline`)).text),
         events: events
           .filter(({ regarding }) => regarding?.uid === uid)
           .map(({ type, note, eventTime, series }) => ({
