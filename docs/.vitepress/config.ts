@@ -78,6 +78,7 @@ export default defineConfig({
           page('Expose the APIs', '/configure/expose-apis'),
           page('Enable high availability', '/configure/high-availability'),
           page('Set up compute and network nodes', '/configure/nodes'),
+          page('Node groups', '/configure/node-groups'),
           page('Provider networks and floating IPs', '/configure/provider-networks'),
           page('Set resource requests and limits', '/configure/resources'),
           page('Scale services', '/configure/scaling'),

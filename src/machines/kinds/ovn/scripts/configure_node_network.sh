@@ -12,7 +12,7 @@
 
 vsctl() { ovs-vsctl --db=unix:/run/openvswitch/db.sock --retry --timeout=120 "$@"; }
 reject() {
-  echo "$1" | tee "${TERMINATION_LOG:-/dev/termination-log}"
+  echo "$1" | tee /dev/termination-log
   exit 78
 }
 link_exists() { ip link show dev "$1" >/dev/null 2>&1; }
