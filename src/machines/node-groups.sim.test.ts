@@ -94,7 +94,9 @@ it('moves a relabeled node to another group and zone, with one Pod at a time and
     if (type === 'ADDED' && object.kind === 'Job') jobs.push(object);
     if (object.kind === 'Nova') reasons.add(conditionOf(object, 'Ready')?.reason);
     const pods = cloud.world.api.store.list(Builtin.Pod, namespace);
-    const onNode = pods.filter((pod) => pod.metadata.labels?.[Label.component] === 'compute-node' && nodeOf(pod) === 'n2');
+    const onNode = pods.filter(
+      (pod) => pod.metadata.labels?.[Label.component] === 'compute-node' && nodeOf(pod) === 'n2',
+    );
     maxPods = Math.max(maxPods, onNode.length);
   });
   await cloud.admin.mergePatch(Builtin.Node, { name: 'n2' }, { metadata: { labels: { rack: 'b' } } });
@@ -103,7 +105,9 @@ it('moves a relabeled node to another group and zone, with one Pod at a time and
   expect(maxPods).toBe(1);
   expect(reasons).not.toContain('Unschedulable');
   expect(jobs.map(({ metadata }) => metadata.name)).toEqual(['c-nova-availability-zones']);
-  expect(envOf(recordAt(jobs[0], 'spec', 'template', 'spec') as unknown as V1PodSpec, 'ZONES')).toBe('n1= n2=zone-b n3= n4=');
+  expect(envOf(recordAt(jobs[0], 'spec', 'template', 'spec') as unknown as V1PodSpec, 'ZONES')).toBe(
+    'n1= n2=zone-b n3= n4=',
+  );
 });
 
 it('reports overlapping groups, and leaves the node in its first group', async () => {
@@ -124,9 +128,13 @@ it('reports overlapping groups, and leaves the node in its first group', async (
 it('upgrades the DaemonSets of all groups', async () => {
   cloud = await startComputeCluster({ release: '2025.2', nodeGroups: [{ name: 'big', selector: onNodes('n4') }] });
   await cloud.change({ release: '2026.1' });
-  await cloud.waitFor(() => recordAt(cloud.controlPlane(), 'status')['release'] === '2026.1' && isReady(cloud.controlPlane()));
+  await cloud.waitFor(
+    () => recordAt(cloud.controlPlane(), 'status')['release'] === '2026.1' && isReady(cloud.controlPlane()),
+  );
   const pods = ['c-nova-compute', 'c-nova-compute-big'].flatMap(cloud.podsOf);
-  expect(pods.map((pod) => specOf(pod).containers[0]?.image)).toEqual(Array(4).fill(expect.stringContaining(':2026.1')));
+  expect(pods.map((pod) => specOf(pod).containers[0]?.image)).toEqual(
+    Array(4).fill(expect.stringContaining(':2026.1')),
+  );
 });
 
 it('gives all node agents a high priority unless the spec selects another class', async () => {

@@ -100,7 +100,9 @@ describe('traffic', () => {
     onTestFinished(() => api('network', 'DELETE', `/floatingips/${id}`));
     const target = { internal_port_id: right.portId, internal_ip_address: right.address, internal_port: 80 };
     const rule = { protocol: 'tcp', external_port: 8080, ...target };
-    await api('network', 'POST', `/floatingips/${id}/port_forwardings`, { port_forwarding: rule });
+    const path = `/floatingips/${id}/port_forwardings`;
+    const created = await api<{ port_forwarding: { id: string } }>('network', 'POST', path, { port_forwarding: rule });
+    onTestFinished(() => api('network', 'DELETE', `${path}/${created.port_forwarding.id}`));
     await waitForPage(`${address}:8080`);
   });
 

@@ -68,7 +68,9 @@ export async function runAdminScript(script: string, tls?: { readonly mode: 'Req
 }
 
 /** The expected results of a successful `kubectl openstack verify`, one per step. */
-export const expectedVerifyResults = ['token', 'image', 'network', 'gateway', 'server', 'clean'].map((step) => `${step} ok`);
+export const expectedVerifyResults = ['token', 'image', 'network', 'gateway', 'server', 'clean'].map(
+  (step) => `${step} ok`,
+);
 
 /** Runs `kubectl openstack verify` and returns `STEP ok` or `STEP failed` for each step. */
 export async function runVerifyCommand(namespace = controlPlaneNamespace): Promise<string[]> {

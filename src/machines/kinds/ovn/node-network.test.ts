@@ -34,7 +34,10 @@ case "$*" in
   get*) echo '[]' ;;
 esac`;
 
-function configure(group: Parameters<typeof nodeNetworkSidecar>[0], { datapath = 'system', PORTS = '', BRIDGE = '' } = {}) {
+function configure(
+  group: Parameters<typeof nodeNetworkSidecar>[0],
+  { datapath = 'system', PORTS = '', BRIDGE = '' } = {},
+) {
   const shell = new ShellScriptRunner({ ip: ipStub, 'ovs-vsctl': vsctlStub, sleep: '' });
   onTestFinished(() => shell.dispose());
   shell.write('datapath', datapath);
@@ -116,9 +119,15 @@ describe('the network settings of a node', () => {
 describe('a node that has rejected its settings', () => {
   const podOn = (nodeName: string, exitCode: number, ready = false) =>
     buildLiveObject(Builtin.Pod, `pod-${nodeName}`, {
-      metadata: { labels: { ...selectorLabels({ kind: 'OVNNetwork', name: 'a' }, 'controller'), [Label.nodeGroup]: 'gw' } },
+      metadata: {
+        labels: { ...selectorLabels({ kind: 'OVNNetwork', name: 'a' }, 'controller'), [Label.nodeGroup]: 'gw' },
+      },
       nodeName,
-      status: { containerStatuses: [{ name: 'node-network', ready, lastState: { terminated: { exitCode, message: 'it failed\n' } } }] },
+      status: {
+        containerStatuses: [
+          { name: 'node-network', ready, lastState: { terminated: { exitCode, message: 'it failed\n' } } },
+        ],
+      },
     });
   const objects = [podOn('n2', 78), podOn('n1', 78), podOn('crashed', 1), podOn('recovered', 78, true)];
   const scope = createRenderContext<unknown>({ kind: 'OVNNetwork', spec: {}, objects });
