@@ -115,7 +115,7 @@ add_mapping() {
 }
 
 # The userspace datapath enables promiscuous mode on a new tap device by rewriting all of its flags. If libvirt sets the
-# device up at the same moment, it ends up down, and the instance has no network.
+# device up at the same moment, the device stays down and the instance has no network.
 repair_taps() {
   { ip -o link show; ip -o monitor link; } | while read -r _ name flags _; do
     case $name$flags in
