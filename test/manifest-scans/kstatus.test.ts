@@ -14,7 +14,10 @@ import { toolPath } from '../support/tools.ts';
  * - Failed: it cannot match without manual intervention.
  * - Terminating: it is being deleted.
  */
-function expectedResults(states: readonly string[]): Readonly<Record<LifecycleStage, readonly string[]>> {
+function expectedResults(
+  states: readonly string[],
+  isService: boolean,
+): Readonly<Record<LifecycleStage, readonly string[]>> {
   return {
     'it is created while the operator is down': ['none: InProgress'],
     'the operator starts': [...states.map((state) => `${state}: InProgress`), 'Ready: Current'],
@@ -24,7 +27,8 @@ function expectedResults(states: readonly string[]): Readonly<Record<LifecycleSt
     'it is paused': ['Paused: InProgress'],
     'its Pods recover': ['Paused: Current'],
     'its spec is changed while it is paused': ['Paused: InProgress'],
-    'it is resumed': ['Progressing: InProgress', 'Ready: Current'],
+    // A service first sees a dependency that is outdated and still reports Paused, which needs user action.
+    'it is resumed': [...(isService ? ['Degraded: InProgress'] : []), 'Progressing: InProgress', 'Ready: Current'],
     'its Pods are deleted while the quota is exhausted': ['Degraded: InProgress', 'Degraded: Failed'],
     'the quota is raised': ['Degraded: InProgress', 'Ready: Current'],
     'its spec has a field from a newer operator': ['Ready: InProgress', 'Degraded: Failed'],
@@ -61,7 +65,7 @@ describe('kstatus, which Flux and other tools use to wait for resources', () => 
       // plane also passes straight through the two states below. It has no networks to restore and no public endpoints.
       const skippedStates = ['Neutron DBSynced', 'OpenStackControlPlane CoreServicesReady'];
       const visibleStates = stepNames.slice(0, -1).filter((step) => !skippedStates.includes(`${kind} ${step}`));
-      expect(actual).toEqual(expectedResults(['Pending', ...visibleStates]));
+      expect(actual).toEqual(expectedResults(['Pending', ...visibleStates], stepNames.includes('DBSynced')));
     },
   );
 
