@@ -5,7 +5,8 @@ import { managedResourceName, type RenderContext } from '../engine/render-contex
 import { podAntiAffinityFor, restrictedPodSpec } from '../resources/pod-spec.ts';
 import type { ContainerMount, ContainerOptions, PodScheduling } from '../resources/pod-spec.ts';
 import { rejectStandaloneOnClusterData } from '../resources/replicated-volumes.ts';
-import { statefulSetResource, type QuorumClusterOptions } from '../resources/stateful-set.ts';
+import type { QuorumCluster } from '../resources/membership.ts';
+import { statefulSetResource } from '../resources/stateful-set.ts';
 import type { StorageSpec } from '../resources/volume.ts';
 import { transportSecretName } from '../tls/transport-certificate.ts';
 import { imageField, releaseField, releaseMatchesImageRules, replicasField } from './spec-fields.ts';
@@ -54,7 +55,7 @@ export function clusterableServerRules(flagField: string, cluster: string): read
 export type ServerContainer = Omit<ContainerOptions, 'image' | 'scheduling'>;
 
 interface ClusterableServerOptions<Spec, Flag> {
-  readonly statefulSet: QuorumClusterOptions<Spec>;
+  readonly statefulSet: QuorumCluster<Spec>;
   /** The name of the boolean spec field that enables clustering. */
   readonly flagField: Flag;
   /**
@@ -86,9 +87,11 @@ export function clusterableServer<
   const statefulSetName = (scope: RenderContext<Spec>): string => managedResourceName(scope, suffix);
   const volumes = { id: volumeId, component: id, statefulSet, statefulSetName, replicas, storage: options.storage };
   const workload = statefulSetResource<Spec>({
-    ...statefulSet,
+    id,
+    suffix,
+    replicas,
     ...options,
-    isQuorumCluster: (spec) => spec[flagField],
+    cluster: statefulSet,
     blockedBy: (scope) =>
       scope.cr.spec[flagField] ? undefined : rejectStandaloneOnClusterData(scope, volumes, `${flagField}: true`),
     pod: (scope) => {

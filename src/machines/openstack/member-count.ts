@@ -2,7 +2,7 @@ import type { RenderContext } from '../engine/render-context.ts';
 import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
 import { optionalResource, type DisabledReason } from '../resources/optional-resource.ts';
 import { formatMemberCount } from '../resources/cluster-members.ts';
-import { memberCountToPublish } from '../resources/stateful-set.ts';
+import { planMembership, type QuorumCluster } from '../resources/membership.ts';
 import { configSecret } from './config-secret.ts';
 
 /**
@@ -12,19 +12,21 @@ import { configSecret } from './config-secret.ts';
 export function memberCountSecret<Spec>(options: {
   readonly id: string;
   /** The StatefulSet that runs the cluster's Pods. */
-  readonly statefulSet: Parameters<typeof memberCountToPublish<Spec>>[1];
-  readonly isClustered: (spec: Spec) => boolean;
+  readonly statefulSet: QuorumCluster<Spec>;
   /** The reason and message to report if clustering is disabled. */
   readonly whenStandalone: DisabledReason;
   /** Returns additional files for the Secret. The cluster's Pods read them at run time, without a restart. */
   readonly files?: (scope: RenderContext<Spec>) => FileTemplates;
 }): ManagedResource<Spec> {
-  const { id, statefulSet, isClustered, whenStandalone, files } = options;
+  const { id, statefulSet, whenStandalone, files } = options;
   return optionalResource(
     configSecret<Spec>({
       id,
-      files: (scope) => ({ count: [formatMemberCount(memberCountToPublish(scope, statefulSet))], ...files?.(scope) }),
+      files: (scope) => ({
+        count: [formatMemberCount(planMembership(scope, statefulSet).memberCount())],
+        ...files?.(scope),
+      }),
     }),
-    (scope) => (isClustered(scope.cr.spec) ? undefined : whenStandalone),
+    (scope) => (statefulSet.isClustered(scope.cr.spec) ? undefined : whenStandalone),
   );
 }

@@ -1,12 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { numbersIn } from '../../../test/support/messages.ts';
+import { createRenderContext } from '../../../test/support/render-context.ts';
 import type { KubeObject, StatefulSet } from '../../kube/object.ts';
-import {
-  nextMemberCount,
-  clusterRolloutStatus,
-  nextClusterReplicas,
-  type QuorumClusterState,
-} from './cluster-members.ts';
+import { clusterRolloutStatus, formatMemberCount } from './cluster-members.ts';
+import { defineQuorumCluster, planMembership } from './membership.ts';
 import { statefulSetRolloutStatus } from './rollout.ts';
 
 type MemberState = 'ready' | 'down' | 'unreachable' | 'restarting' | 'unschedulable';
@@ -28,7 +25,12 @@ const statuses: Readonly<Record<MemberState, object>> = {
 
 function pod(ordinal: number, state: MemberState): KubeObject {
   const labels = { 'controller-revision-hash': 'now' };
-  return { apiVersion: 'v1', kind: 'Pod', metadata: { name: `m-${ordinal}`, labels }, status: statuses[state] };
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: `m-${ordinal}`, labels, creationTimestamp: '2026-01-01T00:00:00Z' },
+    status: statuses[state],
+  };
 }
 
 function statefulSet(replicas: number, type = 'OnDelete'): StatefulSet {
@@ -42,18 +44,38 @@ function statefulSet(replicas: number, type = 'OnDelete'): StatefulSet {
   } as StatefulSet;
 }
 
-function cluster(states: readonly MemberState[], rest: Partial<QuorumClusterState>): QuorumClusterState {
-  const pods = states.map((state, ordinal) => pod(ordinal, state));
-  const history = { recorded: undefined, claims: () => states.length, holdsData: () => true };
-  return {
-    ...history,
-    live: statefulSet(states.length),
-    pods,
-    desired: 3,
-    publishedCount: () => undefined,
+interface ClusterOverrides {
+  readonly live?: StatefulSet | undefined;
+  readonly desired?: number;
+  readonly publishedCount?: () => number;
+}
+
+/** Evaluates the Membership workflow of a cluster whose members leave by themselves, and whose PVCs all hold data. */
+function evaluateMembership(states: readonly MemberState[], overrides: ClusterOverrides) {
+  const { live, desired = 3, publishedCount } = { live: statefulSet(states.length), ...overrides };
+  const base = createRenderContext({ spec: {} });
+  const count = publishedCount && base.digest(btoa(formatMemberCount(publishedCount())));
+  const claims = states.map((_, ordinal) => ({ metadata: { name: `data-m-${ordinal}`, uid: `uid-${ordinal}` } }));
+  const get = ({ kind }: { kind: string }, { name }: { name: string }) =>
+    ({ StatefulSet: live, Secret: { digests: { count } } })[kind] ??
+    claims.find(({ metadata }) => metadata.name === name);
+  const scope = Object.assign(base, {
+    name: 'm',
+    lookup: { ...base.lookup, get, pods: () => states.map((state, ordinal) => pod(ordinal, state)) },
+    checkpoint: {
+      ...base.checkpoint,
+      volumes: Object.fromEntries(claims.map(({ metadata }) => [metadata.name, metadata.uid])),
+    },
+  });
+  const cluster = defineQuorumCluster({
+    id: 'server',
+    suffix: '',
+    replicas: () => desired,
+    isClustered: () => true,
     scaleDownMode: 'selfRemoval',
-    ...rest,
-  };
+  });
+  const { replicas, memberCount } = planMembership(scope, cluster);
+  return { state: scope.workflowState(cluster.membership), members: memberCount(), replicas };
 }
 
 describe('a quorum-based cluster', () => {
@@ -142,7 +164,7 @@ describe('a quorum-based cluster', () => {
       memberStates: [ready, unschedulable, unschedulable],
       desired: 1,
       publishedCount: two,
-      members: 1,
+      members: 2,
       replicas: 2,
     },
     {
@@ -154,11 +176,19 @@ describe('a quorum-based cluster', () => {
       replicas: 3,
     },
   ])('$description', ({ description: _, memberStates, members, replicas, ...rest }) => {
-    const observed = cluster(memberStates, rest);
-    expect({ members: nextMemberCount(observed), replicas: nextClusterReplicas(observed) }).toEqual({
-      members,
-      replicas,
-    });
+    expect(evaluateMembership(memberStates, rest)).toMatchObject({ members, replicas });
+  });
+
+  it.each([
+    ['Healthy', [ready, ready, ready], 3],
+    ['Bootstrapping', [restarting, restarting, restarting], 3],
+    ['Joining', [ready, restarting, restarting], 3],
+    ['MemberDown', [ready, ready, lost], 3],
+    ['NoQuorum', [ready, lost, 'unreachable'], 3],
+    ['WaitingToScale', [ready, restarting, ready], 5],
+    ['Stopped', [ready, ready, ready], 0],
+  ] as const)('is in the state %s with the members %j if %i are requested', (state, memberStates, desired) => {
+    expect(evaluateMembership(memberStates, { desired }).state).toBe(state);
   });
 
   it('is not complete until it has the desired number of members', () => {

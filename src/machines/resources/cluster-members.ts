@@ -12,8 +12,7 @@ import {
 import { type RolloutStatus, statefulSetRolloutStatus, specReplicas } from './rollout.ts';
 
 /**
- * Scaling and rolling updates for quorum-based clusters. To preserve the quorum, the operator replaces or removes one
- * member at a time, and changes the cluster only while the other members are ready.
+ * Observations of a quorum-based cluster. The `Membership` workflow in membership.ts uses them as its guards.
  */
 
 /** The observed and the desired state of a quorum-based cluster that runs as a StatefulSet. */
@@ -47,24 +46,49 @@ export interface QuorumClusterState {
 }
 
 /**
- * Returns the StatefulSet's replica count for this reconcile. The cluster grows only when all existing Pods are ready
- * and up to date. A standalone server may first need conversion to a cluster. The cluster shrinks by one Pod at a time,
- * highest ordinal first.
+ * Returns true if the cluster must grow and all existing Pods are ready and up to date. A standalone server must first
+ * be converted to a cluster.
  */
-export function nextClusterReplicas(cluster: QuorumClusterState): number {
-  const { live, pods, desired, publishedCount, scaleDownMode } = cluster;
+export function canAddMembers(cluster: QuorumClusterState): boolean {
   const size = currentClusterSize(cluster);
-  if (size === 0 || desired === 0) return desired;
-  // Restart a stopped cluster at its previous size before resizing it, because any of its Pods may hold the newest
-  // data.
-  if (size === desired || size > liveReplicas(cluster)) return size;
-  if (desired > size) return isStable(live, pods, isServing) ? desired : size;
-  const last = memberAt(pods, size - 1);
+  return cluster.desired > size && size === liveReplicas(cluster) && isStable(cluster.live, cluster.pods, isServing);
+}
+
+/** Returns true if the cluster must shrink and the member with the highest ordinal can safely leave. */
+export function canRemoveLastMember(cluster: QuorumClusterState): boolean {
+  const size = currentClusterSize(cluster);
+  return cluster.desired < size && size === liveReplicas(cluster) && canRemoveMember(cluster, size - 1);
+}
+
+/** Returns true if the Pod with the highest ordinal has left the cluster, or does not need to leave by itself. */
+export function hasLastMemberLeft(cluster: QuorumClusterState): boolean {
+  if (cluster.scaleDownMode !== 'selfRemoval') return true;
+  const size = currentClusterSize(cluster);
+  const last = memberAt(cluster.pods, size - 1);
   // Treat the last Pod as a cluster member while it is ready or its node is unreachable. On an unreachable node, it may
   // not have received the lower cluster size.
   const mayBeMember = last !== undefined && (isPodReady(last) || isNodeUnreachable(last));
-  const mustStay = scaleDownMode === 'selfRemoval' && ((publishedCount() ?? size) >= size || mayBeMember);
-  return canRemoveMember(cluster, size - 1) && !mustStay ? size - 1 : size;
+  return !mayBeMember && (cluster.publishedCount() ?? size) < size;
+}
+
+/**
+ * Counts the members of a cluster. `joined` is the highest ordinal that is ready or down, plus one. A Pod is not down
+ * while it starts, terminates or leaves the cluster, unless its node is unreachable.
+ */
+export function countMembers(cluster: QuorumClusterState): Record<'ready' | 'down' | 'joined', number> {
+  const size = currentClusterSize(cluster);
+  const members = cluster.pods.filter((pod) => ordinalOf(pod) < size);
+  const ready = members.filter(isServing);
+  const down = members.filter(
+    (pod) =>
+      isNodeUnreachable(pod) ||
+      (!isPodReady(pod) &&
+        !isJoining(pod) &&
+        pod.metadata.deletionTimestamp === undefined &&
+        ordinalOf(pod) < (cluster.publishedCount() ?? size)),
+  );
+  const joined = Math.max(0, ...[...ready, ...down].map((pod) => ordinalOf(pod) + 1));
+  return { ready: ready.length, down: down.length, joined };
 }
 
 /** Returns the number of members that the cluster has, including stopped ones. Returns 0 for a new cluster. */
@@ -78,25 +102,6 @@ export function currentClusterSize(cluster: QuorumClusterState): number {
 /** Returns `spec.replicas` of the StatefulSet, or 0 if it does not exist. */
 export function liveReplicas({ live }: Pick<QuorumClusterState, 'live'>): number {
   return live === undefined ? 0 : specReplicas(live);
-}
-
-/**
- * Returns the cluster size to publish to the Pods through a Secret. While a Pod is leaving the cluster, the size is the
- * StatefulSet's replica count minus one.
- */
-export function nextMemberCount(cluster: QuorumClusterState): number {
-  const { desired, publishedCount, scaleDownMode } = cluster;
-  // Keep publishing the full size of a cluster that is scaled to zero. With a lower size, a starting Pod would not wait
-  // for its peers.
-  if (desired === 0) return currentClusterSize(cluster);
-  const size = nextClusterReplicas(cluster);
-  if (scaleDownMode !== 'selfRemoval') return Math.max(size, liveReplicas(cluster));
-  if (desired >= size) return size;
-  // Do not raise the published cluster size in the middle of a scale-down, because the surplus Pod may already be
-  // leaving.
-  const published = publishedCount() ?? size;
-  if (published < size) return Math.max(published, desired);
-  return size <= liveReplicas(cluster) && canRemoveMember(cluster, size - 1) ? size - 1 : size;
 }
 
 /** Formats a member count as the content of the file that the members read. */
@@ -165,7 +170,8 @@ function memberAt(pods: readonly CachedPod[], ordinal: number): CachedPod | unde
  * Returns the outdated Pod to replace next, or undefined if none can be replaced safely. An unready Pod comes first.
  * Ready Pods follow in descending ordinal order.
  */
-export function nextMemberToReplace(live: StatefulSet, pods: readonly CachedPod[]): CachedPod | undefined {
+export function nextMemberToReplace({ live, pods }: QuorumClusterState): CachedPod | undefined {
+  if (live === undefined || !usesOnDeleteStrategy(live)) return undefined;
   const outdatedMembers = outdatedPods(live, pods);
   const unavailable = pods.filter((pod) => !isServing(pod));
   if (!isGenerationObserved(live) || pods.length < specReplicas(live) || unavailable.length > 1) return undefined;

@@ -4,12 +4,13 @@ import type { RenderContext } from '../engine/render-context.ts';
 import type { UndeterminedState } from './applied-resource.ts';
 import { currentClusterSize, liveReplicas } from './cluster-members.ts';
 import { isPodReady, listComponentPods } from './pods.ts';
-import { requiredClaimCount, getQuorumClusterState, type QuorumClusterOptions } from './stateful-set.ts';
+import { getQuorumClusterState, type QuorumCluster } from './membership.ts';
+import { requiredClaimCount } from './stateful-set.ts';
 import { listStatefulSetClaims, verifyVolumeDataID, perReplicaVolumes } from './volume.ts';
 
 type ReplicatedVolumeOptions<Spec> = Parameters<typeof perReplicaVolumes<Spec>>[0] & {
   /** The StatefulSet that runs the cluster's Pods. */
-  readonly statefulSet: QuorumClusterOptions<Spec>;
+  readonly statefulSet: QuorumCluster<Spec>;
   /**
    * True if another component can rebuild the data. The loss of all volumes then needs no confirmation from the user.
    */

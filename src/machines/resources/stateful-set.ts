@@ -3,24 +3,21 @@ import { toStoredMilliValue, type Quantity } from '../../kube/quantity.ts';
 import { Annotation, Label, MANAGED_BY } from '../engine/annotations.ts';
 import type { ManagedResource, Action, Observation } from '../engine/managed-resource.ts';
 import { selectorLabels } from '../engine/ownership.ts';
-import { managedResourceName, type RenderContext, type CachedPod } from '../engine/render-context.ts';
+import { type RenderContext, type CachedPod } from '../engine/render-context.ts';
 import { addJobOutputsToObservation, withWriteAheadOutputs } from './checkpoint-outputs.ts';
 import { buildDeleteAction } from './delete-action.ts';
-import { persistentVolumeClaimSpec, listStatefulSetClaims, findMissingClaim, type StorageSpec } from './volume.ts';
+import { persistentVolumeClaimSpec, findMissingClaim, type StorageSpec } from './volume.ts';
 import { findPodWithUnusableCertificate } from './pod-certificates.ts';
 import {
   type QuorumClusterState,
-  formatMemberCount,
   currentClusterSize,
   hasQuorum,
   usesOnDeleteStrategy,
   liveReplicas,
-  nextMemberCount,
   clusterRolloutStatus,
   findUnreachableMembers,
-  nextMemberToReplace,
-  nextClusterReplicas,
 } from './cluster-members.ts';
+import { planMembership, sizeCheckpointKey, type MembershipPlan, type QuorumCluster } from './membership.ts';
 import { listComponentPods, findFailingOutdatedPod } from './pods.ts';
 import { statefulSetRolloutStatus } from './rollout.ts';
 import { workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
@@ -29,17 +26,17 @@ interface StatefulSetOptions<Spec> extends ReplicatedWorkloadOptions<Spec> {
   readonly service: (scope: RenderContext<Spec>) => string;
   readonly storage: (spec: Spec) => StorageSpec;
   /**
-   * Returns true if the Pods form a quorum-based cluster. The Pods then start in parallel, and the workload is
-   * available only while a majority is ready.
+   * Set if the Pods can form a quorum-based cluster. Clustered Pods start in parallel, and the workload is available
+   * only while a majority is ready.
    */
-  readonly isQuorumCluster?: (spec: Spec) => boolean;
-  /** Set if, during a scale-down, the surplus Pod leaves the cluster by itself before it is deleted. */
-  readonly scaleDownMode?: 'selfRemoval';
+  readonly cluster?: QuorumCluster<Spec>;
 }
 
 /** Declares a StatefulSet with one volume claim template, named `data`. */
 export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): ManagedResource<Spec> {
-  const isQuorumCluster = (scope: RenderContext<Spec>): boolean => options.isQuorumCluster?.(scope.cr.spec) === true;
+  const isQuorumCluster = (scope: RenderContext<Spec>): boolean => options.cluster?.isClustered(scope.cr.spec) === true;
+  const membershipOf = (scope: RenderContext<Spec>) =>
+    options.cluster !== undefined && isQuorumCluster(scope) ? planMembership(scope, options.cluster) : undefined;
   const resource = workloadResource(
     options,
     Builtin.StatefulSet,
@@ -48,9 +45,7 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
         ? clusterRolloutStatus(live, pods, options.replicas(cr.spec))
         : statefulSetRolloutStatus(live),
     (scope) => ({
-      replicas: isQuorumCluster(scope)
-        ? nextClusterReplicas(getQuorumClusterState(scope, options))
-        : options.replicas(scope.cr.spec),
+      replicas: membershipOf(scope)?.replicas ?? options.replicas(scope.cr.spec),
       serviceName: options.service(scope),
       volumeClaimTemplates: [claimTemplate(scope, options.id, options.storage(scope.cr.spec))],
       // Use `OnDelete` so that the operator controls Pod replacement. A rolling update could replace one Pod while
@@ -61,10 +56,10 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
   return {
     ...resource,
     observe: (scope) => {
-      const live = getLiveStatefulSet(scope, options);
+      const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name: resource.name(scope) });
       const pods = listComponentPods(scope, options.id);
-      const cluster = isQuorumCluster(scope) ? getQuorumClusterState(scope, options) : undefined;
-      const claims = cluster === undefined ? options.replicas(scope.cr.spec) : requiredClaimCount(cluster);
+      const plan = membershipOf(scope);
+      const claims = plan === undefined ? options.replicas(scope.cr.spec) : requiredClaimCount(plan.cluster);
       const afterClaims = waitForClaims(
         scope,
         options.id,
@@ -73,9 +68,7 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
         resource.observe(scope),
       );
       const observation =
-        cluster === undefined
-          ? afterClaims
-          : withQuorumCheck(withRecordedSize(afterClaims, options.id, cluster), live, pods);
+        plan === undefined ? afterClaims : withQuorumCheck(withRecordedSize(afterClaims, options.id, plan), live, pods);
       if (
         live === undefined ||
         observation.health === 'absent' ||
@@ -86,22 +79,21 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
       const action =
         recreateForImmutableFields(live, options.storage(scope.cr.spec).size, isQuorumCluster(scope)) ??
         replaceUnusableCertificate(live, pods, scope.now) ??
-        replaceOutdatedPod(live, pods);
+        replaceOutdatedPod(live, pods, plan?.replace);
       return action === undefined ? observation : { ...observation, action };
     },
   };
 }
 
-/** Returns the key under which the operator persists the cluster size of the StatefulSet `id`. */
-function sizeCheckpointKey(id: string): string {
-  return `${id}-size`;
-}
-
 /**
  * Adds the cluster size to the state that the operator persists. A new size is saved before the StatefulSet is scaled.
  */
-function withRecordedSize(observation: Observation, id: string, cluster: QuorumClusterState): Observation {
-  const [next, replicas] = [nextClusterReplicas(cluster), liveReplicas(cluster)];
+function withRecordedSize(
+  observation: Observation,
+  id: string,
+  { cluster, replicas: next }: MembershipPlan,
+): Observation {
+  const replicas = liveReplicas(cluster);
   if (next === 0 && replicas === 0) return observation;
   const entry = { [sizeCheckpointKey(id)]: String(next || currentClusterSize(cluster)) };
   const isCurrent = next === replicas || (replicas === 0 && cluster.recorded === undefined);
@@ -125,53 +117,6 @@ function withQuorumCheck(
     ...(observation.health === 'progressing' ? findUnreachableMembers(live, pods) : {}),
     available: false,
   };
-}
-
-export type QuorumClusterOptions<Spec> = Pick<StatefulSetOptions<Spec>, 'id' | 'suffix' | 'replicas' | 'scaleDownMode'>;
-
-/**
- * Returns the cluster size to publish to the Pods through a Secret. During scaling, the size moves gradually toward the
- * spec's replica count.
- */
-export function memberCountToPublish<Spec>(scope: RenderContext<Spec>, options: QuorumClusterOptions<Spec>): number {
-  return nextMemberCount(getQuorumClusterState(scope, options));
-}
-
-/** Returns the observed and the desired state of the cluster that a StatefulSet runs. */
-export function getQuorumClusterState<Spec>(
-  scope: RenderContext<Spec>,
-  options: QuorumClusterOptions<Spec>,
-): QuorumClusterState {
-  const { id, suffix = id, scaleDownMode } = options;
-  const recorded = Number(scope.checkpoint.jobOutputs[sizeCheckpointKey(id)]);
-  const claims = () => listStatefulSetClaims(scope, managedResourceName(scope, suffix));
-  return {
-    live: getLiveStatefulSet(scope, options),
-    pods: listComponentPods(scope, id),
-    desired: options.replicas(scope.cr.spec),
-    publishedCount: () => {
-      const ref = { namespace: scope.namespace, name: `${managedResourceName(scope, suffix)}-members` };
-      const digests = scope.lookup.get(Builtin.Secret, ref)?.digests;
-      return [1, 2, 3, 4, 5].find((count) => scope.digest(btoa(formatMemberCount(count))) === digests?.['count']);
-    },
-    scaleDownMode,
-    recorded: recorded > 0 ? recorded : undefined,
-    claims: () => claims().length,
-    holdsData: (ordinal) => {
-      const { uid = '', deletionTimestamp } = claims()[ordinal]?.metadata ?? {};
-      return deletionTimestamp === undefined && Object.values(scope.checkpoint.volumes).includes(uid);
-    },
-  };
-}
-
-function getLiveStatefulSet<Spec>(
-  scope: RenderContext<Spec>,
-  { id, suffix = id }: Pick<StatefulSetOptions<Spec>, 'id' | 'suffix'>,
-) {
-  return scope.lookup.get(Builtin.StatefulSet, {
-    namespace: scope.namespace,
-    name: managedResourceName(scope, suffix),
-  });
 }
 
 /**
@@ -233,10 +178,15 @@ function replaceUnusableCertificate(live: StatefulSet, pods: readonly CachedPod[
   return pod === undefined ? undefined : buildDeleteAction(Builtin.Pod, pod, 'Background', why);
 }
 
-function replaceOutdatedPod(live: StatefulSet, pods: readonly CachedPod[]): Action | undefined {
+/** Deletes an outdated Pod that is failing, or else the cluster member that the `Membership` workflow has selected. */
+function replaceOutdatedPod(
+  live: StatefulSet,
+  pods: readonly CachedPod[],
+  member: CachedPod | undefined,
+): Action | undefined {
   const { updateRevision } = live.status ?? {};
   const stuck = findFailingOutdatedPod(pods, updateRevision);
-  const pod = stuck ?? (usesOnDeleteStrategy(live) ? nextMemberToReplace(live, pods) : undefined);
+  const pod = stuck ?? member;
   if (pod === undefined) return undefined;
   const why =
     stuck === undefined

@@ -1,5 +1,7 @@
 import type { KubeClient } from '../../../src/kube/client.ts';
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
+import { nextWorkflowState } from '../../../src/machines/engine/machine/next-state.ts';
+import { evaluateWorkflowGuards, type Workflow } from '../../../src/machines/engine/workflow.ts';
 import type { InjectedBug } from './bug.ts';
 import type { BugInjection } from '../operator-replicas.ts';
 import { injectIntoManagedResources, injectIntoRenderContext, injectIntoClient } from './services.ts';
@@ -100,10 +102,18 @@ function withReadiness({ status, ...pod }: KubeObject, ready: boolean): KubeObje
  * Returns a bug injection that alters the operator's cached view of a StatefulSet's Pods. `change` transforms each Pod.
  */
 function transformCachedPods(change: (pod: KubeObject) => KubeObject): BugInjection {
-  return injectIntoRenderContext(statefulSetIds, (scope) => ({
-    ...scope,
-    lookup: { ...scope.lookup, pods: (...args) => scope.lookup.pods(...args).map(change) },
-  }));
+  return injectIntoRenderContext(statefulSetIds, (scope) => {
+    const altered: typeof scope = {
+      ...scope,
+      lookup: { ...scope.lookup, pods: (...args) => scope.lookup.pods(...args).map(change) },
+      // The guards of the Membership workflow must also read the altered Pods.
+      workflowState: (declared) => {
+        const workflow = declared as Workflow<unknown>;
+        return nextWorkflowState(workflow, evaluateWorkflowGuards(workflow, altered)) as never;
+      },
+    };
+    return altered;
+  });
 }
 
 /** Changes the replica count in every StatefulSet that the operator applies. */

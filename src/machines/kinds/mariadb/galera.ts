@@ -5,6 +5,7 @@ import { type ManagedResource, type FileTemplates, unneeded } from '../../engine
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
+import { defineQuorumCluster } from '../../resources/membership.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { deferUpdatesDuringMigrations } from '../../resources/migration-job.ts';
 import { restrictedPodSpec, minimalResourceRequests } from '../../resources/pod-spec.ts';
@@ -41,7 +42,12 @@ export function isGaleraEnabled(spec: GaleraSpec): boolean {
 }
 
 /** The options of the MariaDB StatefulSet. Its PVCs and the member count Secret use the same options. */
-export const mariadbStatefulSetOptions = { id: 'server', suffix: '', replicas: (cr: GaleraSpec) => cr.replicas };
+export const mariadbStatefulSetOptions = defineQuorumCluster<GaleraSpec>({
+  id: 'server',
+  suffix: '',
+  replicas: (cr) => cr.replicas,
+  isClustered: isGaleraEnabled,
+});
 
 const certificateDirectory = '/etc/mariadb-transport';
 const agentPort = 4569;
@@ -73,7 +79,6 @@ export const galeraSecrets: readonly ManagedResource<GaleraSpec>[] = [
   memberCountSecret<GaleraSpec>({
     id: 'members',
     statefulSet: mariadbStatefulSetOptions,
-    isClustered: isGaleraEnabled,
     whenStandalone: clusteringDisabled,
     files: discardFile,
   }),

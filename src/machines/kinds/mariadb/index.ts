@@ -107,7 +107,7 @@ export const mariadb = defineKind(
     scaleTarget: 'server',
     checkpointSecret: 'root-password',
     allowFrom: { dependents: [3306] },
-    workflows: [serverCertificate.caRollover, galeraCertificate.caRollover],
+    workflows: [serverCertificate.caRollover, galeraCertificate.caRollover, mariadbStatefulSetOptions.membership],
     steps: {
       SecretsReady: {
         description: 'The Secrets that contain the root password, the TLS certificate and the configuration exist.',

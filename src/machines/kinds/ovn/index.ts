@@ -8,6 +8,7 @@ import { defineKind, type ReconcilePlan } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
+import { defineQuorumCluster, type QuorumCluster } from '../../resources/membership.ts';
 import { replicatedVolumes } from '../../resources/replicated-volumes.ts';
 import { raftMemberContainer, raftClusterResources } from './raft.ts';
 import { northdLivenessCommand } from '../../openstack/ovn-liveness-probes.ts';
@@ -61,6 +62,10 @@ function isRaftCluster(cr: Spec): boolean {
   return cr.enableRaftClustering;
 }
 
+/** Declares the Raft cluster of a database. On scale-down, a member removes itself before its Pod is deleted. */
+const raftCluster = (label: string, { id, replicas }: OvnDatabaseServer) =>
+  defineQuorumCluster<Spec>({ id, replicas, label, isClustered: isRaftCluster, scaleDownMode: 'selfRemoval' });
+
 const northboundDb: OvnDatabaseServer = {
   id: 'nb-db',
   port: 6641,
@@ -80,6 +85,9 @@ const southboundDb: OvnDatabaseServer = {
   name: 'OVN_Southbound',
   replicas: (cr) => cr.southboundDBReplicas,
 };
+
+const northboundCluster = raftCluster('NB', northboundDb);
+const southboundCluster = raftCluster('SB', southboundDb);
 
 // mutation-site: ovn-without-node-agents
 const nodeResources = ovnNodeAgentResources<Spec>({
@@ -121,8 +129,8 @@ const steps: ReconcilePlan<Spec, never>['steps'] = {
     resources: [
       ingressNetworkPolicy<Spec>(),
       ...certificate.secrets,
-      ...databaseResources(northboundDb),
-      ...databaseResources(southboundDb),
+      ...databaseResources(northboundDb, northboundCluster),
+      ...databaseResources(southboundDb, southboundCluster),
       podDisruptionBudget<Spec>({ workloadId: 'northd', replicas: (cr) => cr.northdReplicas }),
       deploymentResource<Spec>({
         id: 'northd',
@@ -239,8 +247,8 @@ export const ovnNetwork = defineKind(
       nodes: [southboundDb.port],
     },
     steps: upgrade.steps,
-    workflows: [upgrade.workflow, certificate.caRollover],
     conditions: (scope) => [chassisAvailableCondition(scope), ...gatewayConditions(scope)],
+    workflows: [upgrade.workflow, certificate.caRollover, northboundCluster.membership, southboundCluster.membership],
     status: (scope) => ({
       northboundDBEndpoint: `ssl:${managedResourceName(scope, northboundDb.id)}.${scope.namespace}.svc:${northboundDb.port}`,
       southboundDBEndpoint: `ssl:${managedResourceName(scope, southboundDb.id)}.${scope.namespace}.svc:${southboundDb.port}`,
@@ -258,10 +266,8 @@ function optionalField(name: string, value: string | undefined): Record<string, 
   return value === undefined ? {} : { [name]: value };
 }
 
-function databaseResources(database: OvnDatabaseServer): ManagedResource<Spec>[] {
-  const { id, port, replicas } = database;
-  // On scale-down, a Raft member removes itself from the cluster before its Pod is deleted.
-  const statefulSet = { id, replicas, scaleDownMode: 'selfRemoval' } as const;
+function databaseResources(database: OvnDatabaseServer, statefulSet: QuorumCluster<Spec>): ManagedResource<Spec>[] {
+  const { id, port } = database;
   const { workload, volumes } = clusterableServer<Spec, 'enableRaftClustering'>({
     statefulSet,
     flagField: 'enableRaftClustering',
@@ -281,7 +287,7 @@ function databaseResources(database: OvnDatabaseServer): ManagedResource<Spec>[]
       replicatedVolumes<Spec>({ ...volumes, isRebuildable: true }),
       isRaftCluster,
     ),
-    ...raftClusterResources(statefulSet, isRaftCluster),
+    ...raftClusterResources(statefulSet),
   ];
 }
 

@@ -5,20 +5,17 @@ import { minimalResourceRequests } from '../../resources/pod-spec.ts';
 import { memberCountSecret } from '../../openstack/member-count.ts';
 import { asset } from '../../engine/asset.ts';
 import { type ServerContainer } from '../../openstack/clusterable-server.ts';
-import type { QuorumClusterOptions } from '../../resources/stateful-set.ts';
+import type { QuorumCluster } from '../../resources/membership.ts';
 
 const startMemberScript = asset(import.meta.url, 'scripts/start_raft_member.sh');
 const membershipProbeScript = asset(import.meta.url, 'scripts/raft_probe.sh');
 
 /** Declares the member count Secret and the PodDisruptionBudget of a Raft cluster. */
-export function raftClusterResources<Spec>(
-  statefulSet: QuorumClusterOptions<Spec>,
-  isClustered: (spec: Spec) => boolean,
-): readonly ManagedResource<Spec>[] {
+export function raftClusterResources<Spec>(statefulSet: QuorumCluster<Spec>): readonly ManagedResource<Spec>[] {
   const { id, replicas } = statefulSet;
   const whenStandalone = { ...unneeded, message: 'Raft clustering is disabled' };
   return [
-    memberCountSecret<Spec>({ id: `${id}-members`, statefulSet, isClustered, whenStandalone }),
+    memberCountSecret<Spec>({ id: `${id}-members`, statefulSet, whenStandalone }),
     podDisruptionBudget<Spec>({ workloadId: id, replicas, isQuorumCluster: true }),
   ];
 }

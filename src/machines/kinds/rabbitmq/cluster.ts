@@ -1,5 +1,6 @@
 import { type ManagedResource, type FileTemplates, unneeded } from '../../engine/managed-resource.ts';
 import { type RenderContext } from '../../engine/render-context.ts';
+import { defineQuorumCluster } from '../../resources/membership.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { resourcePerName } from '../../resources/for-each.ts';
@@ -21,12 +22,13 @@ export function isRabbitmqClustered(spec: RabbitmqClusterSpec): boolean {
 }
 
 /** The options of the RabbitMQ StatefulSet. Its PVCs and the member count Secret use the same options. */
-export const rabbitmqStatefulSetOptions = {
+export const rabbitmqStatefulSetOptions = defineQuorumCluster<RabbitmqClusterSpec>({
   id: 'server',
   suffix: '',
-  replicas: (cr: RabbitmqClusterSpec) => cr.replicas,
+  replicas: (cr) => cr.replicas,
+  isClustered: isRabbitmqClustered,
   scaleDownMode: 'selfRemoval',
-} as const;
+});
 
 const distributionPort = 25672;
 
@@ -39,7 +41,6 @@ export const rabbitmqClusterSecrets: readonly ManagedResource<RabbitmqClusterSpe
   memberCountSecret<RabbitmqClusterSpec>({
     id: 'members',
     statefulSet: rabbitmqStatefulSetOptions,
-    isClustered: isRabbitmqClustered,
     whenStandalone: { ...unneeded, message: 'RabbitMQ clustering is disabled' },
   }),
 ];

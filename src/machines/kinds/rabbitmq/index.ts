@@ -99,7 +99,7 @@ export const rabbitmq = defineKind(
     scaleTarget: 'server',
     checkpointSecret: 'credentials',
     allowFrom: { dependents: [amqpPort, amqpsPort, rabbitmqManagementTlsPort], nodes: [amqpPort, amqpsPort] },
-    workflows: [serverCertificate.caRollover, interNodeCertificate.caRollover],
+    workflows: [serverCertificate.caRollover, interNodeCertificate.caRollover, rabbitmqStatefulSetOptions.membership],
     steps: {
       SecretsReady: {
         description:

@@ -5,6 +5,7 @@ import { haRolloutScenarios } from './ha-rollout.ts';
 import { rotationScenarios } from './rotation.ts';
 import { tlsScenarios } from './tls.ts';
 import { upgradeScenarios } from './upgrade.ts';
+import { membershipScenarios } from './membership.ts';
 
 /** The scenarios of all workflows. Each workflow of each registered kind needs at least one. */
 export const scenarios: readonly WorkflowScenario[] = [
@@ -13,6 +14,7 @@ export const scenarios: readonly WorkflowScenario[] = [
   ...rotationScenarios,
   ...tlsScenarios,
   ...upgradeScenarios,
+  ...membershipScenarios,
 ];
 
 export const registeredWorkflows = listWorkflows(kinds, scenarios).filter((each) => each.scenarios.length > 0);

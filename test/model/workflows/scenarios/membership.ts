@@ -1,0 +1,47 @@
+import { clusteredSpecByKind } from '../../../support/clustered-specs.ts';
+import type { ScenarioAction, ScenarioCluster, WorkflowScenario } from '../scenario.ts';
+
+const clusters = [
+  { kind: 'MariaDB', workflow: 'Membership', statefulSet: 'mariadb' },
+  { kind: 'RabbitMQ', workflow: 'Membership', statefulSet: 'rabbitmq' },
+  { kind: 'OVNNetwork', workflow: 'NBMembership', statefulSet: 'nb-db' },
+  { kind: 'OVNNetwork', workflow: 'SBMembership', statefulSet: 'sb-db' },
+];
+
+const reportsOnly = 'The cluster keeps its members in both states.';
+
+export const membershipScenarios: readonly WorkflowScenario[] = clusters.flatMap(({ kind, workflow, statefulSet }) => {
+  const specWith = clusteredSpecByKind[kind]!;
+  const scaleTo = (members: number) => (cluster: ScenarioCluster) => cluster.patch(kind, { spec: specWith(members) });
+  const fail = (ordinals: string) => (cluster: ScenarioCluster) =>
+    cluster.failPods(new RegExp(`${statefulSet}-[${ordinals}]$`), { neverReady: true });
+  const update: ScenarioAction = (cluster) =>
+    cluster.patch(kind, { spec: { tolerations: [{ key: 'example.com/dedicated', operator: 'Exists' }] } });
+  /** Runs the actions at intervals of 15 minutes, which is enough for each change to complete. */
+  const inTurn =
+    (...actions: ScenarioAction[]): ScenarioAction =>
+    (cluster) =>
+      actions.forEach((action, index) => cluster.later(action, index * 900_000));
+  const common = { kind, workflow, specs: { [kind]: specWith(3) } };
+  return [
+    {
+      ...common,
+      title: 'scale-down, scale-up and rolling update',
+      start: inTurn(scaleTo(1), scaleTo(3), update),
+      actions: { 'the scaling is reverted': scaleTo(3), 'a member fails': fail('0') },
+      unreachable: { Idle: 'A cluster passes through this state, and cannot become a standalone server again.' },
+      statusOnlyMutants: { 'Idle → Healthy removed': reportsOnly },
+    },
+    {
+      ...common,
+      title: 'member failures, stop and restart',
+      start: inTurn(fail('0'), fail('01'), scaleTo(0), scaleTo(3)),
+    },
+    {
+      ...common,
+      title: 'conversion of a standalone server',
+      specs: {},
+      start: scaleTo(3),
+    },
+  ];
+});
