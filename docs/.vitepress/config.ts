@@ -171,6 +171,7 @@ export default defineConfig({
           page('Run the tests', '/contributing/testing'),
           page('Kinds and workflows', '/contributing/workflows'),
           page('Model-based tests', '/contributing/model-testing'),
+          page('Workflow test coverage', '/contributing/workflow-coverage'),
           page('Simulation tests', '/contributing/simulation'),
           page('Architecture decision records', '/adr/'),
         ],

@@ -1,6 +1,6 @@
 import { stateCategory } from '../../../src/machines/engine/workflow.ts';
 import { mergeSpecs } from '../specs.ts';
-import { interruptInNewStates, runReplay, startReplay, type WorkflowUnderTest } from './replay.ts';
+import { runReplay, startReplay, stopInNewStates, type WorkflowUnderTest } from './replay.ts';
 import type { WorkflowScenario } from './scenario.ts';
 import { defaultTimeoutMs, type RunSnapshot } from './workflow-run.ts';
 
@@ -38,8 +38,10 @@ export async function replayPair(
   const [outer, inner] = [first.scenarios[0]!, second.scenarios[0]!];
   const replay = await startReplay(withSetupOf(outer, inner), first.kinds);
   const snapshots = new Map<string, RunSnapshot>();
-  const firstRun = await interruptInNewStates(replay, [], undefined, (state, snapshot) => {
-    if (stateCategory(first.workflow, state) !== 'idle') snapshots.set(state, snapshot);
+  const firstRun = await stopInNewStates(replay, {
+    onSnapshot: (state, snapshot) => {
+      if (stateCategory(first.workflow, state) !== 'idle') snapshots.set(state, snapshot);
+    },
   });
   const problems = [...firstRun.problems];
   if (snapshots.size === 0) problems.push(`${first.title} does not start`);

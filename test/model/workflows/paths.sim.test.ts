@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { isNightly } from '../../support/tier.ts';
-import { replayWorkflow } from './replay.ts';
+import { replayWorkflow, sampleByTier, shapeOf } from './replay.ts';
 import { registeredWorkflows } from './scenarios/index.ts';
 
 describe('the operator takes every transition of a workflow, and resumes in every state', () => {
-  it.each(registeredWorkflows)('$title', async (workflow) => {
+  it.each(sampleByTier(registeredWorkflows, shapeOf))('$title', async (workflow) => {
     expect((await replayWorkflow(workflow, isNightly)).problems).toEqual([]);
   });
 });

@@ -3,6 +3,7 @@ import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
 import type { Workflow } from '../../../src/machines/engine/workflow.ts';
 import { getPath } from '../../simulation/invariant-context.ts';
 import { namespace } from '../../support/test-cluster.ts';
+import { firstSeed, isNightly } from '../../support/tier.ts';
 import { defaultDependenciesOf, kindOfManagedResource, mergeSpecs, testResourceName } from '../specs.ts';
 import { generatePaths } from './graph.ts';
 import type { ScenarioAction, WorkflowScenario } from './scenario.ts';
@@ -123,8 +124,11 @@ interface Stop extends Replay {
  * Replays the generated paths of a workflow on the sandbox, and interrupts the operator in every state.
  *
  * Each scenario first runs from start to finish, which saves a snapshot in each state. For each path whose last
- * transition is still missing, the test restores the path's state and tries the scenario's actions. If `isExhaustive`
- * is true, it tries every action in every state, and also runs each interruption separately.
+ * transition is still missing, the test restores the path's state and tries the scenario's actions. Most of these runs
+ * end when they have taken a missing transition.
+ *
+ * If `isExhaustive` is true, the test tries every action in every state, and continues each run until the cluster
+ * converges. It also tests each type of interruption in a separate run.
  */
 export async function replayWorkflow(subject: WorkflowUnderTest, isExhaustive: boolean): Promise<WorkflowReport> {
   const { workflow, scenarios, kinds } = subject;
@@ -134,25 +138,32 @@ export async function replayWorkflow(subject: WorkflowUnderTest, isExhaustive: b
   const covered = new Set<string>();
   const stops: Stop[] = [];
   const replays: Replay[] = [];
-  const untried: { readonly stop: Stop; readonly replay: Replay }[] = [];
+  const untried: { readonly stop: Stop; readonly replay: Replay; readonly isRetry?: true }[] = [];
   const collect = (title: string, run: WorkflowRun): void =>
     void problems.push(...run.problems.map((problem) => `${title}: ${problem}`));
 
-  /** Runs a replay and stops in each state that is new to the scenario. */
-  async function explore(scenario: WorkflowScenario, replay: Replay): Promise<void> {
+  /** Runs a replay and stops in each state that is new to the scenario. Returns false if the run ended early. */
+  async function explore(scenario: WorkflowScenario, replay: Replay, goals: readonly string[] = []): Promise<boolean> {
     const known = stops.filter((stop) => stop.scenario === scenario).map(({ state }) => state);
     const stopCount = stops.length;
-    const run = await interruptInNewStates(replay, known, 'operator restart', (state, from) => {
+    const shouldAbort = (run: WorkflowRun) =>
+      stops.length === stopCount && goals.some((goal) => run.transitions.has(goal));
+    const onSnapshot = (state: string, from: RunSnapshot): void => {
       const stop = { title: `${replay.title}, in ${state}`, options: replay.options, from, scenario, state };
       stops.push(stop);
       for (const [name, action] of Object.entries(scenario.actions ?? {}))
         untried.push({ stop, replay: { ...stop, title: `${stop.title}: ${name}`, action } });
-    });
+    };
+    const inOneRun = interruptions.slice(0, isExhaustive ? 1 : 2);
+    const run = await stopInNewStates(replay, { known, interruptions: inOneRun, onSnapshot, shouldAbort });
     collect(replay.title, run);
-    replays.push(replay);
     for (const transition of run.transitions) covered.add(transition);
-    if (stops.length > stopCount)
-      collect(`${replay.title}, with status deletions`, await interruptInNewStates(replay, known, 'status deletion'));
+    if (isExhaustive && stops.length > stopCount)
+      for (const other of interruptions.slice(1))
+        collect(`${replay.title}, ${other}`, await stopInNewStates(replay, { known, interruptions: [other] }));
+    if (shouldAbort(run)) return false;
+    replays.push(replay);
+    return true;
   }
 
   const listMissing = () => [
@@ -162,18 +173,16 @@ export async function replayWorkflow(subject: WorkflowUnderTest, isExhaustive: b
       .map((name) => ({ from: undefined, name })),
   ];
   for (const scenario of scenarios) await explore(scenario, await startReplay(scenario, kinds));
-  while (untried.length > 0) {
+  for (let attempt = firstSeed; untried.length > 0; attempt++) {
     const missing = listMissing().filter(({ name }) => !unreachable.has(name));
     if (missing.length === 0 && !isExhaustive) break;
     // An action can also cause a transition out of another state, so the remaining actions follow.
-    const index = untried.findIndex(({ stop }) => missing.some(({ from }) => from === stop.state));
-    const { stop, replay } = untried.splice(Math.max(index, 0), 1)[0]!;
-    await explore(stop.scenario, replay);
+    const index = untried.findIndex(({ stop, isRetry }) => !isRetry && missing.some(({ from }) => from === stop.state));
+    const { stop, replay, isRetry = false } = untried.splice(Math.max(index, 0), 1)[0]!;
+    const mustFinish = isExhaustive || isRetry || attempt % 4 === 0;
+    const goals = mustFinish ? [] : missing.filter(({ from }) => from === stop.state).map(({ name }) => name);
+    if (!(await explore(stop.scenario, replay, goals))) untried.push({ stop, replay, isRetry: true });
   }
-  if (isExhaustive)
-    for (const stop of stops)
-      for (const interruption of interruptions.slice(1))
-        collect(`${stop.title}: ${interruption}`, await runReplay(stop, (run) => run.finishAfter(interruption)));
 
   const missing = listMissing().map(({ name }) => name);
   problems.push(
@@ -193,22 +202,38 @@ export async function replayWorkflow(subject: WorkflowUnderTest, isExhaustive: b
   };
 }
 
-/** Runs a replay, and interrupts the operator once in each state that is not in `known`. */
-export function interruptInNewStates(
-  replay: Replay,
-  known: readonly string[],
-  interruption: Interruption | undefined,
-  onSnapshot?: (state: string, snapshot: RunSnapshot) => void,
-): Promise<WorkflowRun> {
-  const seen = new Set(known);
-  return runReplay(replay, (run) =>
-    run.finish({
-      shouldStop: (state) => !seen.has(state),
-      onStop: async (state) => {
-        seen.add(state);
-        onSnapshot?.(state, run.snapshot());
-        if (interruption !== undefined) await run.interrupt(interruption);
-      },
-    }),
-  );
+interface StopOptions {
+  /** The states in which the run does not stop. */
+  readonly known?: readonly string[];
+  readonly interruptions?: readonly Interruption[];
+  readonly onSnapshot?: (state: string, snapshot: RunSnapshot) => void;
+  readonly shouldAbort?: (run: WorkflowRun) => boolean;
+}
+
+/** Runs a replay, and stops once in each state to take a snapshot and to interrupt the operator. */
+export function stopInNewStates(replay: Replay, options: StopOptions): Promise<WorkflowRun> {
+  const seen = new Set(options.known);
+  return runReplay(replay, (run) => {
+    const onStop = async (state: string): Promise<void> => {
+      seen.add(state);
+      options.onSnapshot?.(state, run.snapshot());
+      for (const interruption of options.interruptions ?? []) await run.interrupt(interruption);
+    };
+    return run.finish({ shouldStop: (state) => !seen.has(state), onStop }, () => options.shouldAbort?.(run) === true);
+  });
+}
+
+/**
+ * Selects the items for the test tier. The gate tests one item of each group with the same key, and `TEST_SEED` selects
+ * that item. The nightly tier tests all items.
+ */
+export function sampleByTier<T>(items: readonly T[], keyOf: (item: T) => string): readonly T[] {
+  return isNightly
+    ? items
+    : [...Map.groupBy(items, keyOf).values()].map((group) => group[(firstSeed - 1) % group.length]!);
+}
+
+/** Returns a key that is equal for workflows with the same states, such as the `Upgrade` workflows of most services. */
+export function shapeOf({ workflow }: WorkflowUnderTest): string {
+  return Object.keys(workflow.states).join();
 }

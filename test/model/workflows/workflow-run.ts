@@ -226,13 +226,6 @@ export class WorkflowRun implements ScenarioCluster {
       );
   }
 
-  /** Interrupts the operator once in the state that a snapshot has restored, and then finishes the run. */
-  async finishAfter(interruption: Interruption): Promise<void> {
-    this.#unfreeze = this.#world.pause();
-    await this.#handleStop({ shouldStop: () => true, onStop: () => this.interrupt(interruption) });
-    await this.finish();
-  }
-
   snapshot(): RunSnapshot {
     return {
       world: this.#world.snapshot(),
