@@ -8,7 +8,14 @@ const clusters = [
   { kind: 'OVNNetwork', workflow: 'SBMembership', statefulSet: 'sb-db' },
 ];
 
-const reportsOnly = 'The cluster keeps its members in both states.';
+const statusOnlyMutants = Object.fromEntries(
+  ['Idle → MemberDown', 'MemberDown → NoQuorum', 'Idle → WaitingToScale', 'Idle → Healthy'].flatMap((transition) =>
+    ['removed', 'without its guard'].map((mutation) => [
+      `${transition} ${mutation}`,
+      'These states differ only in the reported health. None of them permits a change.',
+    ]),
+  ),
+);
 
 export const membershipScenarios: readonly WorkflowScenario[] = clusters.flatMap(({ kind, workflow, statefulSet }) => {
   const specWith = clusteredSpecByKind[kind]!;
@@ -30,7 +37,7 @@ export const membershipScenarios: readonly WorkflowScenario[] = clusters.flatMap
       start: inTurn(scaleTo(1), scaleTo(3), update),
       actions: { 'the scaling is reverted': scaleTo(3), 'a member fails': fail('0') },
       unreachable: { Idle: 'A cluster passes through this state, and cannot become a standalone server again.' },
-      statusOnlyMutants: { 'Idle → Healthy removed': reportsOnly },
+      statusOnlyMutants,
     },
     {
       ...common,
@@ -43,5 +50,6 @@ export const membershipScenarios: readonly WorkflowScenario[] = clusters.flatMap
       specs: {},
       start: scaleTo(3),
     },
+    { ...common, title: 'first start of a cluster', specs: { [kind]: specWith(0) }, start: scaleTo(3) },
   ];
 });
