@@ -39,7 +39,7 @@ function print(summary: string, problems: readonly string[]): void {
 const rows = [];
 for (const subject of selected) {
   if ('first' in subject) {
-    print(subject.title, await replayPair(subject));
+    print(subject.title, await replayPair(subject).catch((error: unknown) => [String(error)]));
     continue;
   }
   const report = await replayWorkflow(subject, values.exhaustive);

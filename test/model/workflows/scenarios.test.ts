@@ -8,6 +8,10 @@ import type { WorkflowScenario } from './scenario.ts';
 import { registeredWorkflows, scenarios } from './scenarios/index.ts';
 
 describe('the workflow scenarios', () => {
+  it('cover every registered workflow', () => {
+    expect(registeredWorkflows.filter((each) => each.scenarios.length === 0).map(({ title }) => title)).toEqual([]);
+  });
+
   it('name only registered workflows', () => {
     expect(
       scenarios.filter((scenario) => !registeredWorkflows.some((each) => each.scenarios.includes(scenario))),

@@ -268,6 +268,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
           const objectName = suffix.endsWith('-') ? `${suffix}${name}-0` : name + suffix;
           if (mayBeUnobserved(`${type.kind}/${objectName}`)) continue;
           if (suffix === '-compute' && !usesFakeDriver(cr)) continue;
+          if (suffix === 'data-' && getPath(cr, 'spec', 'replicas') === 0) continue;
           const managed = findStoredObject(ctx, type, namespace, objectName);
           if (managed === undefined) return `${type.kind}/${objectName} does not exist`;
           const isWorkload = type === Builtin.Deployment || type === Builtin.StatefulSet;
