@@ -107,6 +107,7 @@ export default defineConfig({
           page('Upgrade OVN', '/operate/ovn'),
           page('Back up and restore', '/operate/backup'),
           page('Restore etcd from a snapshot', '/operate/restore-etcd'),
+          page('Migrate and resize instances', '/operate/migrate-instances'),
           page('Node maintenance', '/operate/node-maintenance'),
           page('Monitoring and alerts', '/operate/monitoring'),
           page('Use the web UI', '/operate/web-ui'),

@@ -22,6 +22,7 @@ import { supportBundleCommand } from './commands/support-bundle.ts';
 import { teardownCommand } from './commands/teardown/teardown.ts';
 import { traceCommand } from './commands/trace.ts';
 import { uiCommand } from './commands/ui.ts';
+import { evacuateCommand } from './commands/evacuate/evacuate.ts';
 import { verifyCommand } from './commands/verify/verify.ts';
 import { versionCommand } from './commands/version.ts';
 import { whyCommand } from './commands/why.ts';
@@ -41,6 +42,7 @@ const commandGroups: Readonly<Record<string, readonly CommandDefinition[]>> = {
     cloudsYamlCommand,
     backupCommand,
     rotateCommand,
+    evacuateCommand,
     retryCommand,
     pauseCommand,
     resumeCommand,

@@ -17,7 +17,7 @@ const networkAndComputeLabels = {
   'openstack.k8s.io/network': `${namespace}.ovn`,
   'openstack.k8s.io/compute': `${namespace}.nova`,
 };
-const daemonSets = ['ovn-ovs', 'ovn-controller', 'neutron-metadata-agent', 'nova-compute'];
+const daemonSets = ['ovn-ovs', 'ovn-controller', 'neutron-metadata-agent', 'nova-libvirt', 'nova-compute'];
 const resources = {
   MariaDB: 'mariadb',
   RabbitMQ: 'rabbitmq',

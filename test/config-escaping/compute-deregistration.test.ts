@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { deregisterComputeHostsScript } from '../../src/machines/kinds/nova/host-jobs.ts';
 import { FakeKeystoneServer } from './fake-keystone.ts';
-import { runSubprocess } from './subprocess.ts';
+import { runSubprocess, virtualTime } from './subprocess.ts';
 
 interface Service {
   readonly id: string;
@@ -54,13 +54,6 @@ afterEach(async () => {
   await Promise.all([keystone.stop(), new Promise((resolve) => nova.close(resolve))]);
   rmSync(folder, { recursive: true });
 });
-
-/** Makes `time.sleep` advance `time.monotonic` without waiting. */
-const virtualTime = `import time
-slept = []
-time.sleep = slept.append
-time.monotonic = lambda: sum(slept)
-`;
 
 async function runDeregisterJob(...hosts: string[]) {
   const script = deregisterComputeHostsScript

@@ -40,3 +40,10 @@ export async function parseWithPython<Parsed>(
   if (code !== 0) throw new Error(`reader.py ${parser} exited with code ${code}: ${stderr}`);
   return JSON.parse(stdout) as Parsed[];
 }
+
+/** Python code that makes `time.sleep` advance `time.monotonic` without waiting. */
+export const virtualTime = `import time
+slept = []
+time.sleep = slept.append
+time.monotonic = lambda: sum(slept)
+`;

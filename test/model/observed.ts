@@ -43,6 +43,7 @@ export function emptyRenderContext(kind: KindDefinition, cr: KubeObject): Render
     lookup: {
       get: () => undefined,
       isExistenceUnknown: () => false,
+      query: () => [],
       namespacePods: () => [],
       isServed: () => true,
       nodesRunning: () => [],
@@ -128,11 +129,14 @@ function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObj
   return {
     get: <T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef) => {
       const found = cluster.get(type, ref.name);
-      const isWatched = externalRefs.some((other) => other.type === type && other.ref.name === ref.name);
+      const isWatched = externalRefs.some(
+        (other) => other.type === type && 'ref' in other && other.ref.name === ref.name,
+      );
       const isCached = isWatched || found?.metadata.labels?.[Label.managedBy] === MANAGED_BY;
       return found === undefined || !isCached ? undefined : (transform(type)(found) as Cached<T>);
     },
     isExistenceUnknown: () => false,
+    query: () => [],
     namespacePods: () => [],
     isServed: () => true,
     nodesRunning: () => [],

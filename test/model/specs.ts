@@ -94,7 +94,9 @@ export function findReferencePatch(
     const set = nested(path, name);
     const cr = buildCustomResource(kind, 'default', 'probe', set);
     if (typeof parseCustomResource(kind, cr) === 'string') continue;
-    const isReferenced = resource.watches?.(emptyRenderContext(kind, cr)).some(({ ref }) => ref.name === name);
+    const isReferenced = resource
+      .watches?.(emptyRenderContext(kind, cr))
+      .some((watch) => 'ref' in watch && watch.ref.name === name);
     // To unset the reference, remove its whole top-level spec field. Sibling fields may be invalid without the
     // reference.
     if (isReferenced === true) return { set, unset: nested(path.slice(0, 1), null), field: path.join('.') };

@@ -69,6 +69,7 @@ export function createRenderContext<Spec = object>(
     lookup: {
       get: (type, ref) => listOfType(type).find(({ metadata }) => metadata.name === ref.name),
       isExistenceUnknown: (type, ref) => overrides.unreadable?.includes(`${type.kind}/${ref.name}`) === true,
+      query: () => [],
       isServed: () => true,
       nodesRunning: () => [],
       diagnosis: (uid) => overrides.podDiagnoses?.[uid],

@@ -28,3 +28,10 @@ export function memoizedDigest(digest: KeyedDigestFn, name: string): string {
   if (result === undefined) digests.set(name, (result = digest(name)));
   return result;
 }
+
+/** Returns the FNV-1a hash as 8 hex digits. It never changes with the operator's key, so `text` must not be secret. */
+export function unkeyedHash(text: string): string {
+  let value = 0x81_1c_9d_c5;
+  for (const character of text) value = Math.imul(value ^ (character.codePointAt(0) ?? 0), 0x01_00_01_93);
+  return (value >>> 0).toString(16).padStart(8, '0');
+}

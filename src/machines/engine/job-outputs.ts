@@ -7,6 +7,8 @@ export const jobOutputPatterns = {
   uuid: /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
   /** A comma-separated list of `<host>=servers` and `<host>=up` entries, or `none`. */
   hosts: /^(none|[-a-z0-9.]+=(servers|up)(,[-a-z0-9.]+=(servers|up))*)$/,
+  /** A comma-separated list of `<host>=<count>/<count>` entries, each with any `:<UUID>=<cause>` suffixes, or `none`. */
+  drains: /^(none|[-a-z0-9.]+=\d+\/\d+(,[-a-z0-9.]+=\d+\/\d+|:[-0-9a-f]{36}=[a-z_]{1,20})*)$/,
 } as const;
 
 /** Returns true if the text matches one of `jobOutputPatterns` and is therefore safe to store without redaction. */

@@ -65,8 +65,8 @@ export interface ManagedResource<Spec> {
    * immediately. The rotation then waits until those Pods can be replaced.
    */
   readonly rotationRestarts?: 'self' | 'dependents' | undefined;
-  /** Returns the objects that this resource reads but does not own. The operator watches each one by name. */
-  readonly watches?: (scope: RenderContext<Spec>) => readonly ExternalRef[];
+  /** Returns the objects that this resource reads but does not own. The operator starts a watch for each entry. */
+  readonly watches?: (scope: RenderContext<Spec>) => readonly ExternalWatch[];
 }
 
 /** A mutex for the Jobs of one custom resource. Jobs with the same lock name run one at a time. */
@@ -95,6 +95,14 @@ export interface ExternalRef {
   readonly type: ResourceType;
   readonly ref: ObjectRef;
 }
+
+/** Selects the objects of a cluster-scoped type that a custom resource reads, such as all cordoned Nodes. */
+export interface ObjectQuery {
+  readonly type: ResourceType;
+  readonly fieldSelector: string;
+}
+
+export type ExternalWatch = ExternalRef | ObjectQuery;
 
 /** The effect that reconciles a managed resource. */
 export type ManagedResourceVerb = 'generate' | 'require' | 'apply' | 'run' | 'claim';

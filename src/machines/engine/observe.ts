@@ -6,7 +6,7 @@ import {
   expandInstances,
   type Action,
   type Observation,
-  type ExternalRef,
+  type ExternalWatch,
   type EventSpec,
   type PendingDiagnosis,
 } from './managed-resource.ts';
@@ -57,7 +57,7 @@ export interface ObservedState {
   readonly attempts: FailedJobAttempts;
   readonly events: readonly EventSpec[];
   readonly requeueAt: number | undefined;
-  readonly watches: readonly ExternalRef[];
+  readonly watches: readonly ExternalWatch[];
   readonly pendingDiagnoses: readonly PendingDiagnosis[];
   readonly kindStatus: Readonly<Record<string, unknown>>;
   readonly availability: ServiceAvailability;

@@ -107,6 +107,11 @@ export interface CacheReader {
    * permission. Call this method when `get` returns undefined.
    */
   isExistenceUnknown(type: ResourceType, ref: ObjectRef): boolean;
+  /**
+   * Returns the objects that match a query. A managed resource must list the query in `watches`. The result is undefined
+   * until the first read has succeeded.
+   */
+  query(query: { readonly type: ResourceType; readonly fieldSelector: string }): readonly KubeObject[] | undefined;
   /** Returns true if the API server serves this optional resource type. */
   isServed(type: ResourceType): boolean;
   /**

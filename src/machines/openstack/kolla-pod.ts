@@ -47,14 +47,16 @@ export interface KollaFile {
 /** The value of an environment variable: a literal, or a Pod field from the downward API. */
 export type KollaEnvValue = string | { readonly fieldPath: 'spec.nodeName' | 'status.hostIP' };
 
-/** A host directory that is mounted at the same path in the container, or an `emptyDir` volume. */
+/** A host directory that is mounted at the same path in the container, an `emptyDir` volume, or a whole Secret. */
 export type HostMount =
   | {
       readonly path: string;
       readonly readOnly?: true;
       /** Enables bidirectional mount propagation. */ readonly shared?: true;
     }
-  | { readonly path: string; readonly empty: true };
+  | { readonly path: string; readonly empty: true }
+  /** Changes to the Secret appear without a restart. Only root can read its files. */
+  | { readonly path: string; readonly secret: string };
 
 /** An init container that runs a shell script as root. */
 export interface KollaInitContainer {
@@ -215,7 +217,7 @@ function toVolumeMount(mount: HostMount) {
   return {
     name: volumeName(mount),
     mountPath: mount.path,
-    ...('readOnly' in mount ? { readOnly: true } : {}),
+    ...('readOnly' in mount || 'secret' in mount ? { readOnly: true } : {}),
     ...('shared' in mount ? { mountPropagation: 'Bidirectional' } : {}),
   };
 }
@@ -228,6 +230,7 @@ function volumeName({ path }: HostMount): string {
 function volumeFor(mount: HostMount): V1Volume {
   const name = volumeName(mount);
   if ('empty' in mount) return { name, emptyDir: {} };
+  if ('secret' in mount) return { name, secret: { secretName: mount.secret, defaultMode: 0o400 } };
   // Create a missing host directory even for a read-only mount. For example, a host whose kernel has no modules lacks
   // /lib/modules.
   return { name, hostPath: { path: mount.path, type: 'DirectoryOrCreate' } };

@@ -1,5 +1,6 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
+import { unkeyedHash } from '../engine/digest.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 
 const HOUR_MS = 3_600_000;
@@ -50,7 +51,7 @@ export function driftRepairBackoff(
   fields: readonly string[],
 ): Backoff {
   const counters = activeCounters(live.metadata.annotations?.[Annotation.restored] ?? '', now);
-  const ownKey = hash(JSON.stringify(fields.toSorted()));
+  const ownKey = unkeyedHash(JSON.stringify(fields.toSorted()));
   const key = counters.length < MAX_COUNTERS || counters.some((entry) => entry.key === ownKey) ? ownKey : SHARED_KEY;
   const counter = counters.find((entry) => entry.key === key);
   const times = counter?.times ?? 0;
@@ -63,16 +64,6 @@ export function driftRepairBackoff(
     next: counter === undefined ? now : endOfBackoff(counter),
     annotation: updated.map((entry) => `${entry.key} ${entry.times} ${new Date(entry.last).toISOString()}`).join(','),
   };
-}
-
-/**
- * Returns the FNV-1a hash as 8 hex digits. An unkeyed hash is sufficient, because the hashed field paths are not
- * secret.
- */
-function hash(text: string): string {
-  let value = 0x81_1c_9d_c5;
-  for (const character of text) value = Math.imul(value ^ (character.codePointAt(0) ?? 0), 0x01_00_01_93);
-  return (value >>> 0).toString(16).padStart(8, '0');
 }
 
 /**

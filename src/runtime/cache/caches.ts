@@ -10,7 +10,7 @@ import {
 } from '../../kube/object.ts';
 import type { Clock, Random } from '../../kube/clock.ts';
 import { Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
-import type { ExternalRef } from '../../machines/engine/managed-resource.ts';
+import type { ExternalRef, ExternalWatch, ObjectQuery } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { API_GROUP } from '../../machines/engine/custom-resource.ts';
 import { ExternalObjectCache } from './external-objects.ts';
@@ -111,6 +111,11 @@ export class Caches {
     return this.#external.isUnsynced(type, ref);
   }
 
+  /** Returns the objects that match a watched query, or undefined until the first successful read. */
+  query(query: ObjectQuery): readonly KubeObject[] | undefined {
+    return this.#external.query(query);
+  }
+
   /** Returns true if the API server serves this type. A type is not served while its CRD is missing. */
   isServed(type: ResourceType): boolean {
     return this.#reflectors.some(
@@ -186,7 +191,7 @@ export class Caches {
    */
   setWatches(
     key: string,
-    refs: readonly ExternalRef[],
+    refs: readonly ExternalWatch[],
     onChange: (key: string, change?: StoreChange) => void,
     signal: AbortSignal,
   ): Promise<boolean> {

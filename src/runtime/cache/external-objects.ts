@@ -1,7 +1,7 @@
 import type { KubeClient } from '../../kube/client.ts';
 import { qualifiedResourceName, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
 import { sleep, type Clock, type Random } from '../../kube/clock.ts';
-import type { ExternalRef } from '../../machines/engine/managed-resource.ts';
+import type { ExternalWatch, ObjectQuery } from '../../machines/engine/managed-resource.ts';
 import { Reflector } from './reflector.ts';
 import { Store, type StoreChange } from './store.ts';
 
@@ -15,7 +15,7 @@ const minPollIntervalMs = 10_000;
 const pollSpacingMs = 100;
 
 /**
- * Caches objects that the operator does not manage, such as a user's Secret. An object is tracked by name while any
+ * Caches objects that the operator does not manage, such as a user's Secret. An object (or a query) is tracked while any
  * custom resource refers to it. Custom resources share one entry per object. The number of connections is bounded, even
  * for thousands of objects.
  */
@@ -35,18 +35,24 @@ export class ExternalObjectCache {
   }
 
   storeOf(type: ResourceType, ref: ObjectRef): Store | undefined {
-    return this.#tracked.get(trackingKey(type, ref))?.store;
+    return this.#tracked.get(trackingKey({ type, ref }))?.store;
+  }
+
+  /** Returns the objects that match a tracked query, or undefined if no read has succeeded yet. */
+  query(query: ObjectQuery): readonly KubeObject[] | undefined {
+    const tracked = this.#tracked.get(trackingKey(query));
+    return tracked?.reflector.isSynced === true ? tracked.store.list() : undefined;
   }
 
   /** Returns true if the object was read successfully and does not exist. */
   isKnownMissing(type: ResourceType, ref: ObjectRef): boolean {
-    const tracked = this.#tracked.get(trackingKey(type, ref));
+    const tracked = this.#tracked.get(trackingKey({ type, ref }));
     return tracked?.reflector.isSynced === true && tracked.store.get(ref) === undefined;
   }
 
   /** Returns true if no read of the object has succeeded yet. */
   isUnsynced(type: ResourceType, ref: ObjectRef): boolean {
-    return this.#tracked.get(trackingKey(type, ref))?.reflector.isSynced !== true;
+    return this.#tracked.get(trackingKey({ type, ref }))?.reflector.isSynced !== true;
   }
 
   get reflectors(): readonly Reflector[] {
@@ -66,20 +72,20 @@ export class ExternalObjectCache {
    */
   async setWatches(
     key: string,
-    refs: readonly ExternalRef[],
+    refs: readonly ExternalWatch[],
     onChange: (key: string, change?: StoreChange) => void,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const names = new Set(refs.map(({ type, ref }) => trackingKey(type, ref)));
+    const names = new Set(refs.map(trackingKey));
     for (const name of this.#namesByResource.get(key) ?? []) if (!names.has(name)) this.#release(name, key);
     if (names.size === 0) this.#namesByResource.delete(key);
     else this.#namesByResource.set(key, names);
     // Collect the newly tracked objects, because only their first read is awaited. Waiting for all objects would let
     // one unreadable object delay every reconcile.
     const started: TrackedObject[] = [];
-    for (const { type, ref } of refs) {
-      const existing = this.#tracked.get(trackingKey(type, ref));
-      const tracked = existing ?? this.#track(type, ref, key.split('/')[1] ?? '', onChange);
+    for (const watch of refs) {
+      const existing = this.#tracked.get(trackingKey(watch));
+      const tracked = existing ?? this.#track(watch, key.split('/')[1] ?? '', onChange);
       tracked.subscribers.add(key);
       if (existing === undefined) started.push(tracked);
     }
@@ -119,13 +125,12 @@ export class ExternalObjectCache {
    * requesting custom resource lives. The object itself may have no namespace (a StorageClass, for example).
    */
   #track(
-    type: ResourceType,
-    ref: ObjectRef,
+    watch: ExternalWatch,
     requesterNamespace: string,
     onChange: (key: string, change?: StoreChange) => void,
   ): TrackedObject {
     const { client, clock, random, transform, onError, onVersionRegression } = this.#options;
-    const { namespace } = ref;
+    const { type, namespace, fieldSelector } = toListOptions(watch);
     const namespaceCount = this.#count(
       (tracked) => tracked.isWatched && tracked.requesterNamespace === requesterNamespace,
     );
@@ -140,7 +145,7 @@ export class ExternalObjectCache {
       onError,
       onVersionRegression,
       ...(namespace === undefined ? {} : { namespace }),
-      fieldSelector: `metadata.name=${ref.name}`,
+      fieldSelector,
       ...(isWatched ? {} : { pollIntervalMs: () => this.#pollIntervalMs(requesterNamespace) }),
     });
     const controller = new AbortController();
@@ -156,7 +161,7 @@ export class ExternalObjectCache {
       isWatched,
       stopped,
     };
-    this.#tracked.set(trackingKey(type, ref), tracked);
+    this.#tracked.set(trackingKey(watch), tracked);
     return tracked;
   }
 
@@ -200,6 +205,12 @@ interface TrackedObject {
   readonly stopped: Promise<void>;
 }
 
-function trackingKey(type: ResourceType, { namespace, name }: ObjectRef): string {
-  return `${qualifiedResourceName(type)}/${namespace ?? ''}/${name}`;
+function toListOptions(watch: ExternalWatch): ObjectQuery & { readonly namespace?: string | undefined } {
+  if (!('ref' in watch)) return watch;
+  return { type: watch.type, namespace: watch.ref.namespace, fieldSelector: `metadata.name=${watch.ref.name}` };
+}
+
+function trackingKey(watch: ExternalWatch): string {
+  const { type, namespace = '', fieldSelector } = toListOptions(watch);
+  return `${qualifiedResourceName(type)}/${namespace}/${fieldSelector}`;
 }

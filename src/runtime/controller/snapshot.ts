@@ -139,6 +139,7 @@ export async function buildClusterSnapshot(
   const lookup: CacheReader = {
     get: (type, ref) => caches.get(type, ref),
     isExistenceUnknown: (type, ref) => caches.isUnsynced(type, ref),
+    query: (query) => caches.query(query),
     isServed: (type) => caches.isServed(type),
     diagnosis: (uid) => context.podEventDiagnoser.messageFor(uid),
     listLabeled: (type) => caches.listByOwner(type, namespace, kind.declaration.kind, cr.metadata.name),

@@ -1,6 +1,7 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
 import type { PodBehavior } from './behavior.ts';
+import { emulateNodeMaintenance } from './drain-behavior.ts';
 
 /**
  * The termination message of a successful container, keyed by the Pod's component label. The sandbox does not run
@@ -32,6 +33,7 @@ export function isMemberCountSecret({ metadata }: KubeObject): boolean {
 export function emulateComponentBehavior(
   pod: KubeObject,
   getSecret: (name: string) => KubeObject | undefined,
+  getNode: (name: string) => KubeObject | undefined,
 ): PodBehavior {
   const [, statefulSetName = '', ordinal] = /^(.*)-(\d+)$/.exec(pod.metadata.name) ?? [];
   const count = recordAt(getSecret(`${statefulSetName}${membersSecretSuffix}`), 'data')['count'];
@@ -39,6 +41,7 @@ export function emulateComponentBehavior(
   // Pod count.
   if (count !== undefined && Number(ordinal) >= Number(atob(String(count)))) return { neverReady: true };
   const component = pod.metadata.labels?.['app.kubernetes.io/component'] ?? '';
+  if (component === 'node-maintenance') return emulateNodeMaintenance(pod, getNode);
   const terminationMessage = Object.hasOwn(terminationMessages, component)
     ? terminationMessages[component]?.(pod)
     : undefined;

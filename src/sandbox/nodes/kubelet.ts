@@ -129,7 +129,7 @@ export class Kubelet {
     const getSecret = (name: string): KubeObject | undefined =>
       this.#api.find(Builtin.Secret, { namespace: pod.metadata.namespace ?? '', name });
     return configured.exitCode === undefined
-      ? { ...emulateComponentBehavior(pod, getSecret), ...configured }
+      ? { ...emulateComponentBehavior(pod, getSecret, (name) => this.#api.find(Builtin.Node, { name })), ...configured }
       : configured;
   }
 

@@ -40,6 +40,7 @@ const SELECTABLE_FIELDS: Readonly<Record<string, Paths | ((object: KubeObject) =
       'status.podIP': path('status', 'podIP'),
       'status.nominatedNodeName': path('status', 'nominatedNodeName'),
     },
+    Node: { 'spec.unschedulable': path('spec', 'unschedulable') },
     Secret: { type: path('type') },
     Namespace: { 'status.phase': path('status', 'phase') },
     ReplicaSet: { 'status.replicas': path('status', 'replicas') },

@@ -95,9 +95,12 @@ async function deployControlPlane(): Promise<void> {
 }
 
 async function createSharedResources(): Promise<void> {
+  // Clear the kernel's boot sector signature, which QEMU does not need. During a live migration, Nova would mistake the
+  // kernel for a disk with an invalid partition table and reject it.
   await openstack(
     `cd /usr/share/guest; head -c 8388608 /dev/zero >/tmp/disk
-     kernel=$(openstack image create --public --disk-format aki --container-format aki --file vmlinuz kernel -f value -c id)
+     cp vmlinuz /tmp; dd if=/dev/zero of=/tmp/vmlinuz bs=1 seek=510 count=2 conv=notrunc status=none
+     kernel=$(openstack image create --public --disk-format aki --container-format aki --file /tmp/vmlinuz kernel -f value -c id)
      ramdisk=$(openstack image create --public --disk-format ari --container-format ari --file initrd ramdisk -f value -c id)
      openstack image create --public --disk-format raw --container-format bare --file /tmp/disk guest \\
        --property kernel_id=$kernel --property ramdisk_id=$ramdisk --property os_command_line='console=ttyS0 panic=1'`,

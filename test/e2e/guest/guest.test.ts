@@ -18,7 +18,7 @@ const name = 'cloud';
 const controlPlane = `openstackcontrolplane/${name}`;
 const domain = 'guest.example.org';
 const endpoints = { public: { domains: [domain], gateway: { name: 'public', namespace: 'gateways' }, consoles: true } };
-const nodeAgents = ['ovn-ovs', 'ovn-controller', 'neutron-metadata-agent', 'nova-compute'];
+const nodeAgents = ['ovn-ovs', 'ovn-controller', 'neutron-metadata-agent', 'nova-libvirt', 'nova-compute'];
 
 /** One scenario on one real node. Each test depends on the state that the previous test left. */
 describe('A control plane with a real hypervisor', () => {

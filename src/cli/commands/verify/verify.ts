@@ -1,17 +1,12 @@
-import { randomBytes } from 'node:crypto';
 import { Argument } from 'commander';
-import type { CachedJob } from '../../../machines/engine/render-context.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import { asset } from '../../../machines/engine/asset.ts';
-import { Builtin, type KubeObject, type Deployment } from '../../../kube/object.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { sleep } from '../../../kube/clock.ts';
 import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/identity.ts';
 import { isOpenStackService } from '../../../machines/openstack/service-descriptor.ts';
-import { findPodFailure } from '../../../machines/resources/pods.ts';
-import { kollaVenvBinary } from '../../../machines/openstack/service-container.ts';
-import { listEventsForObject } from '../../../runtime/controller/list-events.ts';
 import { selectResourceOfKind, type ResourceEntry } from '../../resource-entries.ts';
 import {
   ExitCode,
@@ -22,8 +17,7 @@ import {
   type CommandDefinition,
 } from '../../command.ts';
 import { loadResources } from '../../resources.ts';
-import { adminClientPodSpec } from './admin-pod.ts';
-import type { TlsSpec } from '../../../machines/tls/tls-spec.ts';
+import { buildAdminJob, findStartBlocker, isJobRunning, podStartGraceMs } from './admin-job.ts';
 
 interface Flags {
   readonly output: 'text' | 'json';
@@ -83,15 +77,14 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
   const { all } = await loadResources(context, format);
   const keystone = selectResourceOfKind(context, all, 'Keystone');
   const { namespace, name: keystoneName } = keystone.summary;
-  const apiDeployment = await client.get(Builtin.Deployment, { namespace, name: `${keystoneName}-api` });
   const { items } = await client.list(Builtin.Job, { namespace, labelSelector: `app.kubernetes.io/name=${appName}` });
   const runningJobStartTimes = items
-    .filter(isRunning)
+    .filter(isJobRunning)
     .map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? ''));
-  const job = buildVerifyJob(
+  const job = await buildVerifyJob(
+    client,
     keystone,
     all,
-    apiDeployment,
     timeoutMs,
     Math.min(cli.clock.now(), ...runningJobStartTimes),
   );
@@ -114,7 +107,7 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
       if (format === 'text') cli.print(formatStepResult(step));
     }
     hasJobSucceeded = (live.status?.succeeded ?? 0) > 0;
-    if (!isRunning(live)) break;
+    if (!isJobRunning(live)) break;
     if (steps.length === 0 && cli.clock.monotonic() > start + podStartGraceMs)
       startBlocker ??= await reportStartBlocker(context, live);
     if (cli.clock.monotonic() > deadline) {
@@ -160,26 +153,6 @@ async function reportStartBlocker({ cli, client }: CommandContext, job: KubeObje
   return blocker;
 }
 
-/** If the smoke test reports no result within this time, the command checks why its Pod has not started. */
-const podStartGraceMs = 10_000;
-
-/** Returns the reason why the Job's Pod cannot be created or started, if one is known. */
-async function findStartBlocker(client: KubeClient, job: KubeObject): Promise<string | undefined> {
-  const { namespace = '', name, uid = '' } = job.metadata;
-  const { items } = await client.list(Builtin.Pod, {
-    namespace,
-    labelSelector: `batch.kubernetes.io/job-name=${name}`,
-  });
-  if (items.length > 0) return findPodFailure(items)?.message;
-  const events = await listEventsForObject(client, { uid, namespace }, new AbortController().signal);
-  return events.find(({ reason }) => reason === 'FailedCreate')?.note;
-}
-
-function isRunning(job: CachedJob): boolean {
-  const { succeeded = 0, failed = 0 } = job.status ?? {};
-  return succeeded + failed === 0;
-}
-
 function formatStepResult({ step, ok, seconds, message }: StepResult): string {
   return `${step.padEnd(8)} ${ok ? 'ok    ' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${sanitizeForTerminal(message)}\n`;
 }
@@ -188,63 +161,26 @@ function parseStepResults(text: string): StepResult[] {
   return text.split('\n').flatMap((line) => (line.startsWith('{"step"') ? [JSON.parse(line) as StepResult] : []));
 }
 
-/**
- * Builds the smoke test Job, with the image and scheduling constraints of Keystone's Pods. The Job complies with the
- * Pod Security level `restricted`.
- */
 function buildVerifyJob(
-  { cr, summary }: ResourceEntry,
+  client: KubeClient,
+  keystone: ResourceEntry,
   all: readonly ResourceEntry[],
-  apiDeployment: Deployment,
   timeoutMs: number,
   cleanupCutoffMs: number,
-): KubeObject {
-  const { namespace, name: keystone } = summary;
-  const { spec = {} }: StoredResource<KeystoneSpec & TlsSpec> = cr;
-  const { containers, imagePullSecrets, nodeSelector, tolerations } = apiDeployment.spec?.template.spec ?? {};
-  const password = keystoneAdminPasswordRef(keystone, spec);
+): Promise<KubeObject> {
+  const { spec = {} }: StoredResource<KeystoneSpec> = keystone.cr;
   const scriptInput = {
     // The cleanup cutoff, in Unix seconds. The script deletes leftover resources from smoke tests that started before
     // this time.
     cleanupBefore: cleanupCutoffMs / 1000,
-    password: `Secret/${password.secret}`,
+    password: `Secret/${keystoneAdminPasswordRef(keystone.summary.name, spec).secret}`,
     services: listServices(all).map(({ catalogType }) => catalogType),
   };
-  const labels = { 'app.kubernetes.io/name': appName };
-  return {
-    apiVersion: 'batch/v1',
-    kind: 'Job',
-    metadata: { name: `${appName}-${randomBytes(3).toString('hex')}`, namespace, labels },
-    spec: {
-      backoffLimit: 0,
-      ttlSecondsAfterFinished: 600,
-      activeDeadlineSeconds: Math.ceil(timeoutMs / 1000),
-      template: {
-        metadata: { labels },
-        spec: {
-          ...adminClientPodSpec(
-            {
-              keystone,
-              namespace,
-              ...(spec.region === undefined ? {} : { region: spec.region }),
-              password,
-              tls: spec.tls,
-            },
-            {
-              name: 'verify',
-              image: containers?.[0]?.image ?? '',
-              command: [kollaVenvBinary('python3'), '-c', smokeTestScript],
-              env: { VERIFY_INPUT: JSON.stringify(scriptInput), PYTHONWARNINGS: 'ignore' },
-              resources: { requests: { cpu: '50m', memory: '96Mi' } },
-            },
-          ),
-          imagePullSecrets,
-          nodeSelector,
-          tolerations,
-          // The script needs this time to delete its test resources after SIGTERM.
-          terminationGracePeriodSeconds: 150,
-        },
-      },
-    },
-  };
+  return buildAdminJob(client, keystone, {
+    name: 'verify',
+    script: smokeTestScript,
+    env: { VERIFY_INPUT: JSON.stringify(scriptInput) },
+    timeoutMs,
+    gracePeriodSeconds: 150,
+  });
 }

@@ -41,7 +41,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   NodeUnreachable: {
     requiresUserAction: true,
     description:
-      'A node is unreachable. Rollouts skip the node, and its Pods are updated when it returns. If the node stays down, evacuate its instances. To remove the node permanently, delete the Node object.',
+      'A node is unreachable. Rollouts skip the node, and its Pods are updated when it returns. If the node stays down, power it off and evacuate its instances with `kubectl openstack evacuate`. To remove the node permanently, delete the Node object.',
     commands: ['kubectl get nodes'],
     docsPage: 'operate/node-maintenance.md',
   },
@@ -65,6 +65,13 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
       'No node is an OVN gateway chassis, so routers and floating IPs carry no external traffic. Add a node group with the role `gateway` and a network mapping, and check that its selector matches a network node.',
     commands: ['kubectl get nodes --show-labels', editSpecCommand],
     docsPage: 'configure/provider-networks.md',
+  },
+  DrainBlocked: {
+    requiresUserAction: true,
+    description:
+      'The drain of a compute node is waiting for an instance that cannot be migrated. The condition message names the instance and the cause. Free capacity on another node, or stop the instance so that the operator cold-migrates it. To cancel the drain, uncordon the node.',
+    commands: ['openstack server event list INSTANCE', 'kubectl uncordon NODE'],
+    docsPage: 'operate/node-maintenance.md',
   },
   NetworkLabelMissing: {
     requiresUserAction: true,

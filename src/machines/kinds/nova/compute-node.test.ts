@@ -12,7 +12,7 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { Observation } from '../../engine/managed-resource.ts';
 import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { nova } from './index.ts';
-import { prepareNodeScript } from './compute-node.ts';
+import { prepareNodeScript } from './libvirt.ts';
 
 const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
   metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
@@ -38,8 +38,8 @@ function observeResource(
   );
 }
 
-function renderPodSpec(spec: object): V1PodSpec {
-  const { action } = observeResource('compute-node', spec);
+function renderPodSpec(spec: object, id = 'compute-node'): V1PodSpec {
+  const { action } = observeResource(id, spec);
   if (action?.verb !== 'create') throw new Error('not created');
   return (action.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
 }
@@ -50,10 +50,7 @@ function computePodOn(nodeName: string, ready = true, metadata: object = {}): Ku
     'app.kubernetes.io/instance': 'a',
     'app.kubernetes.io/component': 'compute-node',
   };
-  const containerStatuses = [
-    { name: 'nova-libvirt', ready: true },
-    { name: 'nova-compute', ready },
-  ];
+  const containerStatuses = [{ name: 'nova-compute', ready }];
   return buildLiveObject(Builtin.Pod, `a-compute-${nodeName}`, {
     metadata: { labels, ...metadata },
     nodeName,
@@ -81,18 +78,20 @@ function renderConfig(virtType: string): (name: string) => string {
 }
 
 describe('libvirt compute node', () => {
-  it('runs libvirt and nova-compute privileged, in the host namespaces', () => {
-    const pod = renderPodSpec({ virtType: 'kvm' });
+  it.each([
+    { id: 'compute-node', privileged: { 'nova-compute': true } },
+    { id: 'libvirt', privileged: { 'nova-libvirt': true, 'nova-ssh': undefined } },
+  ])('runs the $id Pod in the host namespaces of each compute node', ({ id, privileged }) => {
+    const pod = renderPodSpec({ virtType: 'kvm' }, id);
     expect(pod).toMatchObject({ hostNetwork: true, hostPID: true, hostIPC: true });
     expect(pod.nodeSelector).toEqual({ 'openstack.k8s.io/compute': 'ns.a' });
-    expect(pod.containers.map(({ name, securityContext }) => [name, securityContext?.privileged])).toEqual([
-      ['nova-libvirt', true],
-      ['nova-compute', true],
-    ]);
+    expect(pod.containers.map(({ name, securityContext }) => [name, securityContext?.privileged])).toEqual(
+      Object.entries(privileged),
+    );
   });
 
   it('uses the node name as its host name and stores its state on the node', () => {
-    const [, compute] = renderPodSpec({ virtType: 'kvm' }).containers;
+    const [compute] = renderPodSpec({ virtType: 'kvm' }).containers;
     const env = Object.fromEntries(
       (compute?.env ?? []).map(({ name, valueFrom }) => [name, valueFrom?.fieldRef?.fieldPath]),
     );
@@ -114,21 +113,20 @@ describe('libvirt compute node', () => {
   it('mounts no file that contains a database password', () => {
     const keys = renderPodSpec({ virtType: 'kvm' }).volumes?.flatMap(({ secret }) => secret?.items ?? []);
     expect(keys?.map(({ key }) => key)).toEqual([
-      'nova-libvirt.json',
-      'libvirtd.conf',
-      'qemu.conf',
       'nova-compute.json',
       'nova-compute.conf',
       'sitecustomize.py',
+      'ssh_config',
     ]);
   });
 
-  it.each(['kvm', 'qemu'])('configures virtType %s, and libvirtd does not listen on the network', (virtType) => {
+  it.each(['kvm', 'qemu'])('configures virtType %s, and accepts migrations only over TLS', (virtType) => {
     const text = renderConfig(virtType);
     expect(text('nova-compute.conf')).toContain('compute_driver = libvirt.LibvirtDriver\n');
     expect(text('nova-compute.conf')).toContain(`virt_type = ${virtType}\n`);
     expect(text('libvirtd.conf')).toContain('listen_tcp = 0\n');
-    expect(text('libvirtd.conf')).toContain('listen_tls = 0\n');
+    expect(text('qemu.conf')).toContain('migrate_tls_force = 1\nmigrate_tls_x509_verify = 1\n');
+    expect(text('nova-compute.conf')).toContain('live_migration_inbound_addr = $my_ip\n');
   });
 
   // detects-mutation: compute-has-database-access

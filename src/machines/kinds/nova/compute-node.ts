@@ -1,25 +1,17 @@
-import { asset } from '../../engine/asset.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { configSourceDigest } from '../../openstack/config-secret.ts';
 import { caFilesByMountPath } from '../../tls/server-tls.ts';
-import { qemuVncTlsConfig, computeVncEnv, type VncConsoleSpec } from './consoles.ts';
-import {
-  renderKollaConfigJsonFiles,
-  kollaPodSpec,
-  type KollaFile,
-  type KollaContainer,
-  type HostMount,
-} from '../../openstack/kolla-pod.ts';
+import { qemuVncCertificate, type VncConsoleSpec } from './consoles.ts';
+import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '../../openstack/kolla-pod.ts';
 import type { ImageSpec } from '../../openstack/releases.ts';
 import { nodesWithReadyPods, listComponentPods } from '../../resources/pods.ts';
 import { opensslErrorWorkaround } from './openssl-workaround.ts';
 import { isPodNodeDown } from '../../resources/daemon-set.ts';
-import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
-import { openVSwitchRunMount } from '../ovn/node-agents.ts';
+import { privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
 import { getNodeGroup, defaultGroupName, nodeGroupDaemonSets } from '../../openstack/node-groups.ts';
+import { computeNodeSelector, hypervisorInitContainers, hypervisorMounts, sshClientConfig } from './libvirt.ts';
 import { computeConfigKey, computeNodeId, type ComputeGroupsSpec } from './node-groups.ts';
 
 /** The fields of the Nova spec that the compute nodes depend on. */
@@ -27,24 +19,12 @@ export interface ComputeNodeSpec extends ImageSpec, VncConsoleSpec, ComputeGroup
   readonly tolerations?: readonly object[] | undefined;
 }
 
-/** Returns the `nova.conf` sections for a compute host that runs instances with libvirt. */
-export function libvirtConfigSections(virtType: string): IniSections {
-  return {
-    libvirt: { virt_type: virtType },
-    privsep_entrypoint: {
-      helper_command: 'sudo nova-rootwrap /etc/nova/rootwrap.conf privsep-helper --config-file /etc/nova/nova.conf',
-    },
-  };
-}
-
-/** Returns the files that the compute nodes read from the `-config` Secret. */
+/** Returns the files, apart from `nova.conf`, that the nova-compute Pods read from the `-config` Secret. */
 export function computeNodeConfigFiles<Spec extends ComputeNodeSpec>(scope: RenderContext<Spec>): FileTemplates {
-  const { qemuConfLines, files } = qemuVncTlsConfig(scope);
   return {
-    ...renderKollaConfigJsonFiles(computeContainers(scope)),
-    'libvirtd.conf': [libvirtdConf],
-    'qemu.conf': [qemuConf + qemuConfLines],
-    ...files,
+    ...renderKollaConfigJsonFiles([novaComputeContainer(scope, [], defaultGroupName)]),
+    [sshClientConfig.file.key]: [sshClientConfig.text],
+    ...qemuVncCertificate(scope).files,
   };
 }
 
@@ -59,9 +39,9 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
     suffix: 'compute',
     isEnabled: (spec, group) => getNodeGroup(spec, group).enabled !== false,
     wrap: (resource) =>
-      privilegedNodeAgent(resource, { displayName: 'nova-compute with libvirt', nodeSelector: computeNodeSelector }),
+      privilegedNodeAgent(resource, { displayName: 'nova-compute', nodeSelector: computeNodeSelector }),
     daemonSet: (group) => ({
-      image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-libvirt'),
+      image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-compute'),
       config: (scope) =>
         configSourceDigest(
           scope,
@@ -74,16 +54,8 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
           nodeSelector: computeNodeSelector(scope),
           tolerations: scope.cr.spec.tolerations,
           hostNamespaces: 'all',
-          initContainers: [
-            {
-              name: 'instances',
-              image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
-              script: prepareNodeScript,
-              env: { CLOUD: `${scope.namespace}/${scope.name}` },
-              mounts: [{ path: novaStateMount.path }],
-            },
-          ],
-          containers: computeContainers(scope, options.ports(scope), group),
+          initContainers: hypervisorInitContainers(scope),
+          containers: [novaComputeContainer(scope, options.ports(scope), group)],
         }),
     }),
   });
@@ -101,62 +73,6 @@ export function listNodesWithComputePod<Spec>(scope: RenderContext<Spec>): strin
   );
 }
 
-function computeNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
-  return nodeRoleLabel('compute', scope.namespace, scope.name);
-}
-
-function computeContainers<Spec extends ComputeNodeSpec>(
-  scope: RenderContext<Spec>,
-  ports: readonly number[] = [],
-  group = defaultGroupName,
-): KollaContainer[] {
-  return [
-    libvirtContainer(relatedServiceImage(scope, 'nova-api', 'nova-libvirt'), qemuVncTlsConfig(scope).kollaFileMappings),
-    novaComputeContainer(scope, ports, group),
-  ];
-}
-
-/**
- * The host directory that holds the compute node's UUID, the instance disks and the volumes that are mounted for
- * instances.
- */
-const novaStateMount: HostMount = { path: '/var/lib/nova', shared: true };
-
-/**
- * The init script that marks a compute node as belonging to this Nova deployment. It fails if the node has instances of
- * another deployment.
- */
-export const prepareNodeScript = asset(import.meta.url, 'scripts/prepare_node.sh');
-
-/**
- * Host directories that libvirt and nova-compute share. Instances outlive the Pod, so their state must be stored on the
- * node.
- */
-const sharedMounts: readonly HostMount[] = [
-  { path: '/dev' },
-  { path: '/lib/modules', readOnly: true },
-  { path: '/run/libvirt' },
-  openVSwitchRunMount,
-  { path: '/var/lib/libvirt' },
-  novaStateMount,
-];
-
-function libvirtContainer(image: string, extraFiles: readonly KollaFile[]): KollaContainer {
-  return {
-    name: 'nova-libvirt',
-    image,
-    command: ['/usr/local/bin/kolla_nova_libvirt_start'],
-    files: [
-      { key: 'libvirtd.conf', dest: '/etc/libvirt/libvirtd.conf', owner: 'root' },
-      { key: 'qemu.conf', dest: '/etc/libvirt/qemu.conf', owner: 'root' },
-      ...extraFiles,
-    ],
-    privileged: true,
-    mounts: [...sharedMounts, { path: '/sys/fs/cgroup' }, { path: '/etc/libvirt/qemu' }],
-    readiness: { exec: { command: ['virsh', 'version', '--daemon'] }, periodSeconds: 10, timeoutSeconds: 10 },
-  };
-}
-
 function novaComputeContainer(
   scope: RenderContext<ComputeNodeSpec>,
   [port]: readonly number[],
@@ -172,18 +88,19 @@ function novaComputeContainer(
       { key: 'nova-compute.conf', substituteKey: computeConfigKey(group), dest: '/etc/nova/nova.conf', owner: 'nova' },
       ...Object.entries(caPaths).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
       ...sslWorkaround.files,
+      sshClientConfig.file,
+      ...qemuVncCertificate(scope).kollaFileMappings,
     ],
     env: {
       // The host name must equal the OVN chassis name, which is the node name. Otherwise, Neutron cannot bind ports on
       // this host.
       OS_DEFAULT__HOST: { fieldPath: 'spec.nodeName' },
       OS_DEFAULT__MY_IP: { fieldPath: 'status.hostIP' },
-      ...computeVncEnv(scope.cr.spec),
       ...sslWorkaround.env,
     },
     scheduling: getNodeGroup(scope.cr.spec, group),
     privileged: true,
-    mounts: sharedMounts,
+    mounts: hypervisorMounts,
     ...(port === undefined
       ? {}
       : {
@@ -195,17 +112,3 @@ function novaComputeContainer(
         }),
   };
 }
-
-/** libvirtd does not listen on the network. Only root and nova-compute can connect, through the Unix socket. */
-const libvirtdConf = `listen_tls = 0
-listen_tcp = 0
-unix_sock_group = "nova"
-unix_sock_rw_perms = "0770"
-auth_unix_rw = "none"
-log_outputs = "3:stderr"
-`;
-
-const qemuConf = `stdio_handler = "logd"
-user = "nova"
-group = "nova"
-`;

@@ -19,10 +19,12 @@ import { uwsgiConfigFiles } from '../../openstack/uwsgi.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { metadataProxySecret, neutronApiUrl } from '../neutron/client.ts';
 import { novaBrokerAccess } from './broker-access.ts';
-import { computeNodeConfigFiles, libvirtConfigSections, type ComputeNodeSpec } from './compute-node.ts';
+import { computeNodeConfigFiles, type ComputeNodeSpec } from './compute-node.ts';
 import { computeVncConfigSection, proxyVncConfigSection } from './consoles.ts';
 import { fakeChassisCertificateFiles } from './fake-chassis.ts';
 import { deregisterComputeHostsScript } from './host-jobs.ts';
+import { libvirtConfigFiles, libvirtConfigSections } from './libvirt.ts';
+import { nodeMaintenanceScript } from './maintenance.ts';
 import { computeConfigKey } from './node-groups.ts';
 import { opensslErrorWorkaroundFiles } from './openssl-workaround.ts';
 
@@ -47,6 +49,7 @@ const jobScripts: FileTemplates = {
   'create_cell.sh': [asset(import.meta.url, 'scripts/create_cell.sh')],
   'discover_hosts.sh': [asset(import.meta.url, 'scripts/discover_hosts.sh')],
   'deregister_hosts.py': [deregisterComputeHostsScript],
+  'node_maintenance.py': [nodeMaintenanceScript],
 };
 
 /** Returns the name of the cell0 database on the database server. */
@@ -136,7 +139,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
   };
   return {
     'nova.conf': renderOsloConfig('nova.conf', extra, {
-      DEFAULT: defaultSection,
+      DEFAULT: { ...defaultSection, allow_resize_to_same_host: true },
       api_database: databaseConfigSection(database, actualDatabaseName(databases.api)),
       database: databaseConfigSection(database, actualDatabaseName(databases.cell)),
       cache: cacheConfigSection(scope),
@@ -155,6 +158,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
         ...defaultSection,
         transport_url: messagingTransportUrl(scope, novaBrokerAccess, 'compute'),
         compute_driver: virtType === 'fake' ? 'fake.FakeDriverWithoutFakeNodes' : 'libvirt.LibvirtDriver',
+        ...(virtType === 'fake' ? {} : { resume_guests_state_on_host_boot: true }),
       },
       ...(virtType === 'fake' ? {} : libvirtConfigSections(virtType)),
       // Give nova-compute a longer timeout for calls to Neutron. Creating and binding ports can be slow, and the wait
@@ -164,7 +168,9 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
       ...sharedSections,
       glance: { ...sharedSections['glance'], ...apiCallTimeoutOptions(scope, 600) },
     }),
-    ...(virtType === 'fake' ? fakeChassisCertificateFiles(scope) : computeNodeConfigFiles(scope)),
+    ...(virtType === 'fake'
+      ? fakeChassisCertificateFiles(scope)
+      : { ...computeNodeConfigFiles(scope), ...libvirtConfigFiles(scope) }),
     ...uwsgiConfigFiles(
       scope,
       {

@@ -113,21 +113,11 @@ export function proxyVncConfigSection(spec: VncConsoleSpec): IniSections[string]
   };
 }
 
-/**
- * Returns the environment variable that enables VNC in nova-compute.
- *
- * A variable takes effect only when the whole Pod is replaced. A configuration option would take effect when
- * nova-compute alone restarts. The old libvirt container would then serve consoles without authentication.
- */
-export function computeVncEnv(spec: VncConsoleSpec): Readonly<Record<string, string>> {
-  return hasVncConsoles(spec) ? { OS_VNC__ENABLED: 'true' } : {};
-}
-
 /** Returns the `[vnc]` configuration section for nova-compute. */
 export function computeVncConfigSection(spec: VncConsoleSpec): IniSections[string] {
   if (!hasVncConsoles(spec)) return { enabled: false };
   return {
-    enabled: false,
+    enabled: true,
     server_listen: ['$my_ip'],
     server_proxyclient_address: ['$my_ip'],
     novncproxy_base_url: `${spec.consoleEndpoint}/vnc_lite.html`,
@@ -137,28 +127,29 @@ export function computeVncConfigSection(spec: VncConsoleSpec): IniSections[strin
 /** Maps the file names that QEMU expects to the keys of the certificate Secret. */
 const qemuCertificateFileNames = { 'ca-cert.pem': 'ca.crt', 'server-cert.pem': 'tls.crt', 'server-key.pem': 'tls.key' };
 
+/** The host directory from which QEMU reads its VNC certificate when an instance starts. */
+export const qemuVncCertificateDirectory = '/run/libvirt/vnc-pki';
+
 /**
- * Returns the settings that make QEMU require TLS for VNC: lines for `qemu.conf`, files for the `-config` Secret, and
- * their paths in the libvirt container.
+ * Returns QEMU's VNC certificate as files for the `-config` Secret, and their paths on the node. The nova-compute
+ * container installs them, so that a renewal does not restart libvirt.
  */
-export function qemuVncTlsConfig(scope: RenderContext<VncConsoleSpec>): {
-  qemuConfLines: string;
+export function qemuVncCertificate(scope: RenderContext<VncConsoleSpec>): {
   files: FileTemplates;
   kollaFileMappings: KollaFile[];
 } {
   const secret = transportSecretName(scope);
-  // Keep QEMU's TLS settings as long as the certificate exists, even if consoles are now disabled. An existing instance
+  // Install the certificate as long as it exists, even if consoles are now disabled. An existing instance
   // keeps its VNC console across a soft reboot.
   const hasCertificate = secretDigest(scope, { secret, key: 'tls.key' }) !== undefined;
-  if (!hasVncConsoles(scope.cr.spec) && !hasCertificate) return { qemuConfLines: '', files: {}, kollaFileMappings: [] };
+  if (!hasVncConsoles(scope.cr.spec) && !hasCertificate) return { files: {}, kollaFileMappings: [] };
   return {
-    qemuConfLines: 'vnc_tls = 1\nvnc_tls_x509_verify = 1\nvnc_tls_x509_cert_dir = "/etc/pki/libvirt-vnc"\n',
     files: Object.fromEntries(
       Object.entries(qemuCertificateFileNames).map(([name, key]) => [name, [{ secret, key, encoding: 'pem' }]]),
     ),
     kollaFileMappings: Object.keys(qemuCertificateFileNames).map((key) => ({
       key,
-      dest: `/etc/pki/libvirt-vnc/${key}`,
+      dest: `${qemuVncCertificateDirectory}/${key}`,
       owner: 'nova',
     })),
   };

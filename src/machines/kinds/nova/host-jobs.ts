@@ -119,7 +119,14 @@ function readHostMappingState<Spec>(scope: RenderContext<Spec>): HostMappingStat
   };
 }
 
-function splitHostList(text = ''): string[] {
+/** Returns the hosts that are mapped to the cell and are not being deregistered. A Pod restart does not change them. */
+export function listRegisteredHosts<Spec>(scope: RenderContext<Spec>): string[] {
+  const { mapped, deregistrationRequested } = readHostMappingState(scope);
+  return mapped.filter((host) => !deregistrationRequested.includes(host));
+}
+
+/** Splits the comma-separated host names of a Job input. */
+export function splitHostList(text = ''): string[] {
   return text.split(',').filter((name) => name !== '');
 }
 
@@ -178,7 +185,8 @@ function deregistrationJob<Spec>(
       missingMessage: 'the Job that deregisters removed compute hosts from Nova finished without reporting its result',
       pattern: jobOutputPatterns.hosts,
     },
-    container: (scope) => deregistrationContainer(scope, options, removedHosts(scope)),
+    container: (scope) =>
+      novaApiClientContainer(scope, options, 'deregister-hosts', { HOSTS: removedHosts(scope).join(' ') }),
   });
   const observeJob = (scope: RenderContext<Spec>): Observation => {
     const jobRef = { kind: Builtin.Job.kind, name: baseJob.name(scope) };
@@ -269,23 +277,26 @@ function parseRetainedHosts(jobOutput = ''): ReadonlyMap<string, string> {
   );
 }
 
-function deregistrationContainer<Spec>(
+/** Returns a Job container that runs the script `<name>.py` of the `-config` Secret as Nova's Keystone user. */
+export function novaApiClientContainer<Spec>(
   scope: RenderContext<Spec>,
-  options: ComputeHostJobOptions<Spec>,
-  hosts: readonly string[],
+  options: Pick<ComputeHostJobOptions<Spec>, 'buildContainer' | 'apiUrl'>,
+  name: string,
+  env: Record<string, string>,
 ): ContainerOptions {
-  const container = options.buildContainer(scope, 'deregister-hosts', 'deregister_hosts.py', {
+  const script = `${name.replaceAll('-', '_')}.py`;
+  const container = options.buildContainer(scope, name, script, {
     AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
     NOVA_URL: options.apiUrl(scope),
-    HOSTS: hosts.join(' '),
+    ...env,
     ...apiCABundleEnv(scope),
   });
   const secret = managedResourceName(scope, 'service-password');
   return {
     ...container,
-    command: [kollaVenvBinary('python3'), '/etc/nova/deregister_hosts.py'],
+    command: [kollaVenvBinary('python3'), '-u', `/etc/nova/${script}`],
     mounts: [
-      ...configFileMounts(scope, { '/etc/nova/deregister_hosts.py': 'deregister_hosts.py' }),
+      ...configFileMounts(scope, { [`/etc/nova/${script}`]: script }),
       { path: '/etc/nova/service-password', secret, file: 'password' },
     ],
   };

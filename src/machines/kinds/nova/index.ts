@@ -37,7 +37,9 @@ import {
 } from './config.ts';
 import { consoleCertificate, consoleProxyContainer, consoleProxyService, noVncProxyPort } from './consoles.ts';
 import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis.ts';
-import { computeHostJobs } from './host-jobs.ts';
+import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
+import { libvirtDaemonSet, migrationKeysSecret } from './libvirt.ts';
+import { nodeMaintenance, nodeMaintenanceResources } from './maintenance.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
 import { availabilityZonesJob } from './node-groups.ts';
 import { opensslErrorWorkaround } from './openssl-workaround.ts';
@@ -129,6 +131,8 @@ const computeWorkloads = [
   ),
 ];
 
+const libvirt = optionalResource(libvirtDaemonSet<Spec>(), (scope) => skipForOtherDriver(scope, false));
+
 const rpcServers = [rpcServerDeployment('conductor'), rpcServerDeployment('scheduler')];
 
 const frontends = [
@@ -171,8 +175,8 @@ export const nova = defineServiceKind({
   },
   messaging: novaBrokerAccess,
   api: { port: novaApiPorts.api, otherServices: ['metadata', 'novncproxy'] },
-  secrets: consoleCertificate.secrets,
-  workflows: [consoleCertificate.caRollover],
+  secrets: [...consoleCertificate.secrets, migrationKeysSecret],
+  workflows: [consoleCertificate.caRollover, nodeMaintenance],
   files: renderNovaConfigFiles,
   configFileNames: ['nova.conf'],
   configBlocker: (scope) => (usesFakeDriver(scope) ? southboundAddressBlocker(scope) : undefined),
@@ -200,7 +204,7 @@ export const nova = defineServiceKind({
     {
       rpcServers: rpcServers.map(({ id }) => id),
       frontends: frontends.map(({ id }) => id),
-      computes: computeWorkloads.map(({ id }) => id),
+      computes: [libvirt, ...computeWorkloads].map(({ id }) => id),
     },
     image,
   ),
@@ -239,6 +243,7 @@ export const nova = defineServiceKind({
           ports: { none: 8888 },
           headless: true,
         }),
+        libvirt,
         ...computeWorkloads,
         perReplicaVolumes<Spec>({
           id: 'compute-data',
@@ -248,6 +253,11 @@ export const nova = defineServiceKind({
           storage: () => ({ size: '1Gi' }),
         }),
         ...hostJobs(url),
+        ...nodeMaintenanceResources<Spec>({
+          user: serviceUid,
+          container: (scope, name, env) =>
+            novaApiClientContainer(scope, { buildContainer: novaManageContainer, apiUrl: url }, name, env),
+        }),
         computeVersionCheckJob<Spec>(upgradeOptions),
         ...credentialRotation.revokeJobs,
       ],
@@ -317,7 +327,7 @@ function skipForOtherDriver(scope: RenderContext<Spec>, requiresFakeDriver: bool
     ...unneeded,
     message: requiresFakeDriver
       ? 'Simulated compute hosts are not needed, because spec.virtType selects a real hypervisor'
-      : "The DaemonSet that runs nova-compute on real hypervisor nodes is not needed, because spec.virtType is 'fake' (simulated compute hosts)",
+      : "The DaemonSets for real hypervisor nodes are not needed, because spec.virtType is 'fake' (simulated compute hosts)",
   };
 }
 

@@ -10,7 +10,8 @@ export const nodeGroupRestrictedOptions: RestrictedOptions = {
   credential: 'host_password metadata_proxy_shared_secret',
   destination: `
     api_servers cloud_connector_url connection_uri endpoint_template host_ip injected_network_template
-    live_migration_uri vendordata_dynamic_targets vendordata_jsonfile_path DEFAULT/web ovsdb_connection`,
+    live_migration_uri live_migration_inbound_addr migration_inbound_addr
+    vendordata_dynamic_targets vendordata_jsonfile_path DEFAULT/web ovsdb_connection`,
   access: 'disable_deep_image_inspection server_listen vmdk_allowed_types auth_strategy',
   code: `
     available_filters images_rbd_ceph_conf mkisofs_cmd quobyte_client_cfg rbd_ceph_conf virt_mkfs weight_classes
@@ -20,7 +21,8 @@ export const nodeGroupRestrictedOptions: RestrictedOptions = {
     passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path`,
   wiring: `
     compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port
-    osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type DEFAULT/host tempdir state_path`,
+    osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type DEFAULT/host tempdir state_path
+    live_migration_scheme live_migration_tunnelled live_migration_with_native_tls`,
   multiValued: `${multiValued} device_spec`,
 };
 

@@ -6,6 +6,7 @@ import { membershipScenarios } from './membership.ts';
 import { rotationScenarios } from './rotation.ts';
 import { tlsScenarios } from './tls.ts';
 import { upgradeScenarios } from './upgrade.ts';
+import { nodeMaintenanceScenarios } from './node-maintenance.ts';
 
 /** The scenarios of all workflows. Each workflow of each registered kind needs at least one. */
 export const scenarios: readonly WorkflowScenario[] = [
@@ -14,6 +15,7 @@ export const scenarios: readonly WorkflowScenario[] = [
   ...tlsScenarios,
   ...upgradeScenarios,
   ...membershipScenarios,
+  ...nodeMaintenanceScenarios,
 ];
 
 export const registeredWorkflows = listWorkflows(kinds, scenarios);

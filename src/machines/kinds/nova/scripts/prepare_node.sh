@@ -13,6 +13,8 @@ if [ "$previous" != "$CLOUD" ]; then
   fi
   rm -f /var/lib/nova/compute_id
 fi
-echo "$CLOUD" >"$marker"
+# The libvirt Pod and the nova-compute Pod both run this script, so neither may see a partly written marker.
+echo "$CLOUD" >"$marker.$$"
+mv "$marker.$$" "$marker"
 # nova-compute checks the free space of this directory before the first instance is created.
 install -d -o nova -g nova /var/lib/nova /var/lib/nova/instances

@@ -1,0 +1,119 @@
+import { Argument, Option } from 'commander';
+import { sleep } from '../../../kube/clock.ts';
+import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
+import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
+import { asset } from '../../../machines/engine/asset.ts';
+import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
+import { nodeRoleLabel } from '../../../machines/openstack/node-agent.ts';
+import { CommandError, ExitCode, timeoutOption, type CommandContext, type CommandDefinition } from '../../command.ts';
+import type { ResourceEntry } from '../../resource-entries.ts';
+import { loadResources } from '../../resources.ts';
+import { buildAdminJob, findStartBlocker, isJobRunning, podStartGraceMs } from '../verify/admin-job.ts';
+
+interface Flags {
+  readonly poweredOff?: boolean;
+  /** The maximum time to wait for the evacuation, in milliseconds. */
+  readonly timeout: number;
+}
+
+const evacuateScript = asset(import.meta.url, 'scripts/evacuate.py');
+
+export const evacuateCommand: CommandDefinition<Flags> = {
+  name: 'evacuate',
+  summary: 'Rebuild the instances of a failed compute node on other nodes',
+  description:
+    'Run a Job that evacuates all instances of a failed compute node. Each instance is rebuilt from its image, so the ' +
+    'data on its local disks is lost. It keeps its ID and its IP addresses. The node must be powered off. To move the ' +
+    'instances of a working node, use kubectl drain instead.\n\n' +
+    'Requires permission to get the Node, to list the custom resources, to get Deployments, to create and get Jobs and to read Pods and their logs.',
+  arguments: [new Argument('<node>', 'Name of the failed compute node')],
+  options: [
+    new Option(
+      '--powered-off',
+      'Confirm that the node is powered off and that its local disks may be lost, instead of prompting',
+    ),
+    timeoutOption,
+  ],
+  examples: { 'Evacuate the instances of node7': 'evacuate node7 -n openstack' },
+  async run(context, { poweredOff = false, timeout }) {
+    const { cli, client, args } = context;
+    const node = await client.get(Builtin.Node, { name: args[0] ?? '' });
+    const { name } = node.metadata;
+    const keystone = findKeystoneOfNode(node, (await loadResources(context, 'text')).all, context.namespace);
+    if (node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true)
+      throw new CommandError(
+        `Node/${name} is Ready. To move its instances without losing data, run: kubectl drain ${name} --ignore-daemonsets --delete-emptydir-data`,
+      );
+    cli.print(
+      `Warning: The instances of Node/${name} will be rebuilt from their images. All data on their local disks is lost, even if the node returns.\n` +
+        'If the node is only disconnected, each instance will run twice with the same IP address.\n',
+    );
+    if (!poweredOff && !(await cli.prompt(`Have you confirmed that Node/${name} is powered off?`)))
+      throw new CommandError(
+        'The command made no changes, because you did not confirm that the node is powered off. To skip the prompt, use --powered-off.',
+        ExitCode.incomplete,
+      );
+    const job = await buildAdminJob(client, keystone, {
+      name: 'evacuate',
+      script: evacuateScript,
+      env: { HOST: name, PYTHONUNBUFFERED: '1' },
+      timeoutMs: timeout,
+    });
+    await client.create(Builtin.Job, job);
+    cli.print(`Running Job/${job.metadata.name}. It waits until Nova reports the compute service as down.\n`);
+    return followJob(context, job, timeout);
+  },
+};
+
+/** Returns the Keystone resource of the Nova that the node's compute label names. Throws `CommandError` if there is none. */
+function findKeystoneOfNode({ metadata }: KubeObject, all: readonly ResourceEntry[], namespace = ''): ResourceEntry {
+  const nova = all.find(
+    ({ summary }) =>
+      summary.kind === 'Nova' &&
+      Object.entries(nodeRoleLabel('compute', namespace, summary.name)).every(
+        ([key, value]) => metadata.labels?.[key] === value,
+      ),
+  );
+  if (nova === undefined)
+    throw new CommandError(
+      `Node/${metadata.name} is not a compute node of a Nova in namespace ${namespace}. To see its cloud, run: kubectl get node ${metadata.name} -L openstack.k8s.io/compute`,
+    );
+  const { spec }: StoredResource<{ keystoneRef: string }> = nova.cr;
+  const keystone = all.find(({ summary }) => summary.kind === 'Keystone' && summary.name === spec?.keystoneRef);
+  if (keystone === undefined)
+    throw new CommandError(`Keystone/${spec?.keystoneRef}, which Nova/${nova.summary.name} uses, does not exist.`);
+  return keystone;
+}
+
+/** Prints the Job's log until the Job finishes, and returns the exit code of the command. */
+async function followJob(
+  { cli, client, kubectlFlags }: CommandContext,
+  job: KubeObject,
+  timeoutMs: number,
+): Promise<number> {
+  const { namespace = '', name } = job.metadata;
+  const start = cli.clock.monotonic();
+  let printedLines = 0;
+  let startBlocker: string | undefined;
+  while (cli.clock.monotonic() < start + timeoutMs) {
+    const live = await client.get(Builtin.Job, refOf(job));
+    const log = await cli.captureKubectl([...kubectlFlags, 'logs', '-n', namespace, `job/${name}`]);
+    // Skip the errors that kubectl prints until the container has started.
+    const lines = log.split('\n').filter((line) => !/^(Error from server|error:)/.test(line));
+    for (const line of lines.slice(printedLines, -1)) {
+      cli.print(`${sanitizeForTerminal(line)}\n`);
+      printedLines++;
+    }
+    if (!isJobRunning(live)) return (live.status?.succeeded ?? 0) > 0 ? ExitCode.success : ExitCode.failing;
+    if (startBlocker === undefined && cli.clock.monotonic() > start + podStartGraceMs) {
+      startBlocker = await findStartBlocker(client, live);
+      if (startBlocker !== undefined)
+        cli.printError(`The Job cannot start yet: ${sanitizeForTerminal(startBlocker)}\n`);
+    }
+    await sleep(cli.clock, 2000);
+  }
+  throw new CommandError(
+    `Job/${name} timed out. Evacuations that have started continue in Nova. Run the command again to evacuate the remaining instances.`,
+    ExitCode.incomplete,
+  );
+}

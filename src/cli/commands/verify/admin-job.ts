@@ -1,0 +1,94 @@
+/** Jobs that run a Python script as the OpenStack admin user on behalf of a command. */
+
+import { randomBytes } from 'node:crypto';
+import type { KubeClient } from '../../../kube/client.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import type { CachedJob } from '../../../machines/engine/render-context.ts';
+import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
+import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/identity.ts';
+import { kollaVenvBinary } from '../../../machines/openstack/service-container.ts';
+import { findPodFailure } from '../../../machines/resources/pods.ts';
+import type { TlsSpec } from '../../../machines/tls/tls-spec.ts';
+import { listEventsForObject } from '../../../runtime/controller/list-events.ts';
+import type { ResourceEntry } from '../../resource-entries.ts';
+import { adminClientPodSpec } from './admin-pod.ts';
+
+interface AdminJobOptions {
+  /** The name of the container. The Job is named `openstack-<name>-<random suffix>`. */
+  readonly name: string;
+  readonly script: string;
+  readonly env: Record<string, string>;
+  readonly timeoutMs: number;
+  /** The time that the script needs to clean up after SIGTERM. */
+  readonly gracePeriodSeconds?: number;
+}
+
+/**
+ * Builds a Job with the image and scheduling constraints of Keystone's Pods. The Job complies with the Pod Security
+ * level `restricted`.
+ */
+export async function buildAdminJob(
+  client: KubeClient,
+  { cr, summary: { namespace, name: keystone } }: ResourceEntry,
+  { name, script, env, timeoutMs, gracePeriodSeconds }: AdminJobOptions,
+): Promise<KubeObject> {
+  const { spec = {} }: StoredResource<KeystoneSpec & TlsSpec> = cr;
+  const apiDeployment = await client.get(Builtin.Deployment, { namespace, name: `${keystone}-api` });
+  const { containers, imagePullSecrets, nodeSelector, tolerations } = apiDeployment.spec?.template.spec ?? {};
+  const labels = { 'app.kubernetes.io/name': `openstack-${name}` };
+  return {
+    apiVersion: 'batch/v1',
+    kind: 'Job',
+    metadata: { name: `openstack-${name}-${randomBytes(3).toString('hex')}`, namespace, labels },
+    spec: {
+      backoffLimit: 0,
+      ttlSecondsAfterFinished: 600,
+      activeDeadlineSeconds: Math.ceil(timeoutMs / 1000),
+      template: {
+        metadata: { labels },
+        spec: {
+          ...adminClientPodSpec(
+            {
+              keystone,
+              namespace,
+              ...(spec.region === undefined ? {} : { region: spec.region }),
+              password: keystoneAdminPasswordRef(keystone, spec),
+              tls: spec.tls,
+            },
+            {
+              name,
+              image: containers?.[0]?.image ?? '',
+              command: [kollaVenvBinary('python3'), '-c', script],
+              env: { ...env, PYTHONWARNINGS: 'ignore' },
+              resources: { requests: { cpu: '50m', memory: '96Mi' } },
+            },
+          ),
+          imagePullSecrets,
+          nodeSelector,
+          tolerations,
+          terminationGracePeriodSeconds: gracePeriodSeconds,
+        },
+      },
+    },
+  };
+}
+
+/** If a Job reports no result within this time, the command checks why its Pod has not started. */
+export const podStartGraceMs = 10_000;
+
+/** Returns the reason why the Job's Pod cannot be created or started, if one is known. */
+export async function findStartBlocker(client: KubeClient, job: KubeObject): Promise<string | undefined> {
+  const { namespace = '', name, uid = '' } = job.metadata;
+  const { items } = await client.list(Builtin.Pod, {
+    namespace,
+    labelSelector: `batch.kubernetes.io/job-name=${name}`,
+  });
+  if (items.length > 0) return findPodFailure(items)?.message;
+  const events = await listEventsForObject(client, { uid, namespace }, new AbortController().signal);
+  return events.find(({ reason }) => reason === 'FailedCreate')?.note;
+}
+
+export function isJobRunning(job: CachedJob): boolean {
+  const { succeeded = 0, failed = 0 } = job.status ?? {};
+  return succeeded + failed === 0;
+}

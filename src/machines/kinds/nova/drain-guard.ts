@@ -1,0 +1,121 @@
+/**
+ * Makes `kubectl drain` wait for the instances of a compute node (ADR 43).
+ *
+ * A drain ignores DaemonSet Pods, and Kubernetes does not record a refused eviction. Each compute node therefore runs
+ * two idle Pods, of which a PodDisruptionBudget protects one. The eviction of the first Pod shows that a drain has
+ * started. The eviction of the second Pod is refused until the operator removes the guard.
+ */
+
+import type { V1PodSpec } from '@kubernetes/client-node';
+import { Builtin, type ResourceType } from '../../../kube/object.ts';
+import { Label, MANAGED_BY } from '../../engine/annotations.ts';
+import { unkeyedHash } from '../../engine/digest.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { relatedServiceImage } from '../../openstack/images.ts';
+import { serverSideAppliedResource } from '../../resources/applied-resource.ts';
+import { resourcePerName } from '../../resources/for-each.ts';
+import { restrictedPodSpec } from '../../resources/pod-spec.ts';
+import { hasPodFinished, isPodTerminating, listComponentPods } from '../../resources/pods.ts';
+import type { LibvirtSpec } from './libvirt.ts';
+
+const guardId = 'drain-guard';
+const guardReplicas = 2;
+
+/** Returns true if one of the node's guard Pods is missing. A cordoned node gets no replacement for an evicted Pod. */
+export function isGuardPodMissing<Spec>(scope: RenderContext<Spec>, host: string): boolean {
+  const pods = listComponentPods(scope, `${guardId}-${shortHostName(host)}`);
+  return (
+    pods.filter((pod) => pod.nodeName !== undefined && !isPodTerminating(pod) && !hasPodFinished(pod)).length <
+    guardReplicas
+  );
+}
+
+/** Declares a Deployment and a PodDisruptionBudget for each of `guardedHosts`. They do not affect readiness. */
+export function drainGuards<Spec extends LibvirtSpec>(options: {
+  readonly guardedHosts: (scope: RenderContext<Spec>) => readonly string[];
+  readonly user: number;
+}): ManagedResource<Spec>[] {
+  const perHost = (id: string, type: ResourceType, spec: (scope: RenderContext<Spec>, host: string) => object) => {
+    const resourceFor = (hosts: ReadonlyMap<string, string>) => (instanceId: string, name: string) =>
+      serverSideAppliedResource<Spec>({
+        id: instanceId,
+        suffix: `${guardId}-${name}`,
+        type,
+        desired: (scope, self) => ({
+          object: { ...buildManagedObject(scope, self, instanceId), spec: spec(scope, hosts.get(name) ?? name) },
+        }),
+      });
+    const instances = (scope: RenderContext<Spec>) => {
+      const hosts = new Map(options.guardedHosts(scope).map((host) => [shortHostName(host), host]));
+      const all = resourcePerName<Spec>({ id, names: () => [...hosts.keys()], resourceFor: resourceFor(hosts) });
+      return (all.instances?.(scope) ?? []).map(withActionOnly);
+    };
+    return { ...resourceFor(new Map())(id, 'node'), instances };
+  };
+  const podLabels = (scope: RenderContext<Spec>, host: string) =>
+    selectorLabels(scope, `${guardId}-${shortHostName(host)}`);
+  return [
+    perHost('drain-budget', Builtin.PodDisruptionBudget, (scope, host) => ({
+      minAvailable: guardReplicas - 1,
+      selector: { matchLabels: podLabels(scope, host) },
+    })),
+    perHost(guardId, Builtin.Deployment, (scope, host) => ({
+      replicas: guardReplicas,
+      selector: { matchLabels: podLabels(scope, host) },
+      template: {
+        metadata: { labels: { ...podLabels(scope, host), [Label.managedBy]: MANAGED_BY } },
+        spec: guardPodSpec(scope, host, options.user),
+      },
+    })),
+  ];
+}
+
+/** Keeps a guard out of the status and the checkpoint, whose sizes must not grow with the number of nodes. */
+function withActionOnly<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
+  return {
+    ...resource,
+    observe: (scope) => {
+      const { checkpointPatch: _, action, ...observation } = resource.observe(scope);
+      const why = 'the node has no instances left, or is no longer a compute node';
+      return {
+        ...observation,
+        ...(action && { action: action.verb === 'delete' ? { ...action, why } : action }),
+        isUnneeded: true,
+        nonBlocking: true,
+      };
+    },
+  };
+}
+
+function guardPodSpec(scope: RenderContext<LibvirtSpec>, host: string, user: number): V1PodSpec {
+  // Keep the Pods on an unreachable node. Their removal from a cordoned node would look like the start of a drain.
+  const lostNode = ['unreachable', 'not-ready'].map((taint) => ({
+    key: `node.kubernetes.io/${taint}`,
+    operator: 'Exists',
+  }));
+  const matchFields = [{ key: 'metadata.name', operator: 'In', values: [host] }];
+  return {
+    ...restrictedPodSpec(scope, {
+      name: guardId,
+      // The node already has this image.
+      image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
+      user,
+      command: ['sleep', 'infinity'],
+      mounts: [],
+      requests: { cpu: '1m', memory: '4Mi' },
+      gracePeriodSeconds: 1,
+      scheduling: { tolerations: [...(scope.cr.spec.tolerations ?? []), ...lostNode] },
+    }),
+    affinity: {
+      nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchFields }] } },
+    },
+  };
+}
+
+/** Returns a unique form of a node name that fits into a label value and has no dots. */
+function shortHostName(host: string): string {
+  if (/^[^.]{1,40}$/.test(host)) return host;
+  return `${host.slice(0, 31).replaceAll('.', '-')}-${unkeyedHash(host)}`;
+}

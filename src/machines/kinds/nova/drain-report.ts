@@ -1,0 +1,44 @@
+/** The progress of node drains, as the maintenance Job reports it. `scripts/node_maintenance.py` defines the format. */
+
+/** The state of one draining compute host. */
+export interface HostDrainReport {
+  readonly host: string;
+  /** The number of instances that are still on the host. */
+  readonly remaining: number;
+  /** The highest number of instances on the host since the drain started. */
+  readonly total: number;
+  /** Some of the instances that cannot move. `cause` is `failed`, `rejected`, `down` or a Nova status in lowercase. */
+  readonly blocked: readonly { readonly instance: string; readonly cause: string }[];
+}
+
+export function parseDrainReport(text = ''): HostDrainReport[] {
+  return [...text.matchAll(/([^,=]+)=(\d+)\/(\d+)([^,]*)/g)].map(([, host = '', remaining, total, causes = '']) => ({
+    host,
+    remaining: Number(remaining),
+    total: Number(total),
+    blocked: [...causes.matchAll(/:([^=]+)=(\w+)/g)].map(([, instance = '', cause = '']) => ({ instance, cause })),
+  }));
+}
+
+export function formatDrainReport(reports: readonly HostDrainReport[]): string {
+  const entries = reports.map(({ host, remaining, total, blocked }) =>
+    [`${host}=${remaining}/${total}`, ...blocked.map(({ instance, cause }) => `${instance}=${cause}`)].join(':'),
+  );
+  return entries.join(',') || 'none';
+}
+
+const explanations: Readonly<Record<string, string>> = {
+  failed: 'its last migration failed, for example because no other compute node has capacity',
+  rejected: 'Nova rejected the request to migrate it',
+  down: 'the compute service of the node is down',
+};
+
+/** Returns one clause for each instance that cannot move. The clause names the instance, its node and the cause. */
+export function describeBlockedInstances(reports: readonly HostDrainReport[]): string[] {
+  return reports.flatMap(({ host, blocked }) =>
+    blocked.map(({ instance, cause }) => {
+      const explanation = explanations[cause] ?? `its status is ${cause.toUpperCase()}`;
+      return `Instance ${instance} cannot leave Node/${host}, because ${explanation}`;
+    }),
+  );
+}

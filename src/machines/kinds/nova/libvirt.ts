@@ -1,0 +1,229 @@
+/**
+ * The Pod with libvirt and the migration endpoints of a compute node (ADR 43). Its template depends on no Nova option
+ * and on no credential, so a configuration change or a rotation does not restart it.
+ */
+
+import { asset } from '../../engine/asset.ts';
+import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { IniSections } from '../../engine/secret-template.ts';
+import { relatedServiceImage } from '../../openstack/images.ts';
+import {
+  kollaPodSpec,
+  renderKollaConfigJsonFiles,
+  type HostMount,
+  type KollaContainer,
+  type KollaFile,
+  type KollaInitContainer,
+} from '../../openstack/kolla-pod.ts';
+import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
+import type { ImageSpec } from '../../openstack/releases.ts';
+import { kollaVenvBinary } from '../../openstack/service-container.ts';
+import { daemonSetResource } from '../../resources/daemon-set.ts';
+import { minimalResourceRequests } from '../../resources/pod-spec.ts';
+import { generatedSecret } from '../../resources/secret.ts';
+import { openVSwitchRunMount } from '../ovn/node-agents.ts';
+import { qemuVncCertificateDirectory } from './consoles.ts';
+
+/** The fields of the Nova spec that the libvirt Pod depends on. */
+export interface LibvirtSpec extends ImageSpec {
+  readonly virtType: string;
+  readonly tolerations?: readonly object[] | undefined;
+}
+
+const migrationKeysId = 'migration-keys';
+const sshPort = 8022;
+
+/** The host directory with this node's certificates and SSH keys. Instances read it too, and they outlive the Pod. */
+const credentialsMount: HostMount = { path: '/run/nova-migration' };
+const credentials = `${credentialsMount.path}/current`;
+
+/** The host directory that holds the compute node's UUID, the instance disks and the volumes that are mounted for instances. */
+const novaStatePath = '/var/lib/nova';
+
+/** Host directories that libvirt and nova-compute share. Instances outlive the Pods, so their state is stored on the node. */
+export const hypervisorMounts: readonly HostMount[] = [
+  { path: '/dev' },
+  { path: '/lib/modules', readOnly: true },
+  { path: '/run/libvirt' },
+  credentialsMount,
+  openVSwitchRunMount,
+  { path: '/var/lib/libvirt' },
+  { path: novaStatePath, shared: true },
+];
+
+/**
+ * The keys from which each node derives its migration credentials. They rotate like Fernet keys: the next key is
+ * distributed one rotation before its use, and the previous key stays valid until the next rotation.
+ */
+export const migrationKeysSecret: ManagedResource<LibvirtSpec> = generatedSecret<LibvirtSpec>({
+  id: migrationKeysId,
+  keys: { '0': { generate: 'fernet', keep: 3 } },
+  isUnused: ({ virtType }) => virtType === 'fake',
+  rotate: { target: migrationKeysId, everyHours: () => 30 * 24 },
+});
+
+/** Returns the label that selects the compute nodes of this Nova. */
+export function computeNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
+  return nodeRoleLabel('compute', scope.namespace, scope.name);
+}
+
+/** Returns the DaemonSet that runs libvirt and the SSH server on each compute node. */
+export function libvirtDaemonSet<Spec extends LibvirtSpec>(): ManagedResource<Spec> {
+  return privilegedNodeAgent(
+    daemonSetResource<Spec>({
+      id: 'libvirt',
+      isNodeLocal: true,
+      image: (scope) => novaImage(scope, 'nova-libvirt'),
+      config: (scope) => scope.digest(JSON.stringify(libvirtConfigFiles(scope))),
+      pod: (scope) =>
+        kollaPodSpec(scope, {
+          nodeSelector: computeNodeSelector(scope),
+          tolerations: scope.cr.spec.tolerations,
+          hostNamespaces: 'all',
+          initContainers: [prepareNodeContainer(scope)],
+          containers: [libvirtContainer(scope), migrationServerContainer(scope)],
+        }),
+    }),
+    { displayName: 'libvirt', nodeSelector: computeNodeSelector },
+  );
+}
+
+/** Returns the files that the libvirt Pod reads from the `-config` Secret. */
+export function libvirtConfigFiles(scope: RenderContext<LibvirtSpec>): FileTemplates {
+  return {
+    ...renderKollaConfigJsonFiles([libvirtContainer(scope), migrationServerContainer(scope)]),
+    'libvirtd.conf': [libvirtdConf],
+    'qemu.conf': [qemuConf],
+    sshd_config: [sshdConfig],
+    'start_libvirt.sh': [startLibvirtScript],
+    'migration_server.py': [migrationServerScript],
+  };
+}
+
+/** Returns the `nova.conf` sections for a compute host that runs instances with libvirt. */
+export function libvirtConfigSections(virtType: string): IniSections {
+  return {
+    libvirt: {
+      virt_type: virtType,
+      live_migration_scheme: 'tls',
+      live_migration_with_native_tls: true,
+      // The certificate of a node names this address. Node names are often not resolvable.
+      live_migration_inbound_addr: ['$my_ip'],
+      // Slow down an instance that changes its memory faster than it is copied. It would otherwise block a drain.
+      live_migration_permit_auto_converge: true,
+    },
+    privsep_entrypoint: {
+      helper_command: 'sudo nova-rootwrap /etc/nova/rootwrap.conf privsep-helper --config-file /etc/nova/nova.conf',
+    },
+  };
+}
+
+/** The SSH client configuration with which nova-compute copies disks to other nodes. */
+export const sshClientConfig: { readonly file: KollaFile; readonly text: string } = {
+  file: { key: 'ssh_config', dest: '/etc/ssh/ssh_config', owner: 'nova' },
+  text: `Port ${sshPort}
+IdentityFile ${credentials}/ssh/client_key
+HostKeyAlias nova-compute
+UserKnownHostsFile ${credentials}/ssh/known_hosts
+StrictHostKeyChecking yes
+UpdateHostKeys no
+ConnectTimeout 30
+ServerAliveInterval 30
+`,
+};
+
+/**
+ * The init script that marks a compute node as belonging to this Nova deployment. It fails if the node has instances of
+ * another deployment.
+ */
+export const prepareNodeScript = asset(import.meta.url, 'scripts/prepare_node.sh');
+const waitForHypervisorScript = asset(import.meta.url, 'scripts/wait_for_hypervisor.sh');
+const startLibvirtScript = asset(import.meta.url, 'scripts/start_libvirt.sh');
+const migrationServerScript = asset(import.meta.url, 'scripts/migration_server.py');
+
+/** Returns the init containers of the nova-compute Pod. They claim the node and wait for libvirt and Open vSwitch. */
+export function hypervisorInitContainers(scope: RenderContext<LibvirtSpec>): KollaInitContainer[] {
+  const prepare = prepareNodeContainer(scope);
+  const mounts = [...prepare.mounts, { path: '/run/libvirt' }, openVSwitchRunMount];
+  return [prepare, { name: 'wait-for-hypervisor', image: prepare.image, script: waitForHypervisorScript, mounts }];
+}
+
+function prepareNodeContainer(scope: RenderContext<LibvirtSpec>): KollaInitContainer {
+  return {
+    name: 'instances',
+    image: novaImage(scope, 'nova-compute'),
+    script: prepareNodeScript,
+    env: { CLOUD: `${scope.namespace}/${scope.name}` },
+    mounts: [{ path: novaStatePath }],
+  };
+}
+
+function novaImage(scope: RenderContext<LibvirtSpec>, name: string): string {
+  return relatedServiceImage(scope, 'nova-api', name);
+}
+
+const rootFile = (directory: string, key: string): KollaFile => ({ key, dest: `${directory}/${key}`, owner: 'root' });
+const nodeAddressEnv = { NODE_IP: { fieldPath: 'status.hostIP' } } as const;
+
+function libvirtContainer(scope: RenderContext<LibvirtSpec>): KollaContainer {
+  return {
+    name: 'nova-libvirt',
+    image: novaImage(scope, 'nova-libvirt'),
+    command: ['bash', '/etc/libvirt/start_libvirt.sh'],
+    files: ['libvirtd.conf', 'qemu.conf', 'start_libvirt.sh'].map((key) => rootFile('/etc/libvirt', key)),
+    env: nodeAddressEnv,
+    privileged: true,
+    mounts: [
+      ...hypervisorMounts,
+      { path: '/sys/fs/cgroup' },
+      { path: '/etc/libvirt/qemu' },
+      { path: '/var/log/libvirt' },
+    ],
+    readiness: { exec: { command: ['virsh', 'version', '--daemon'] }, periodSeconds: 10, timeoutSeconds: 10 },
+  };
+}
+
+function migrationServerContainer(scope: RenderContext<LibvirtSpec>): KollaContainer {
+  const keys = { path: '/etc/migration-keys', secret: managedResourceName(scope, migrationKeysId) };
+  return {
+    name: 'nova-ssh',
+    image: novaImage(scope, 'nova-ssh'),
+    command: [kollaVenvBinary('python3'), '/etc/ssh/migration_server.py'],
+    files: ['sshd_config', 'migration_server.py'].map((key) => rootFile('/etc/ssh', key)),
+    env: { ...nodeAddressEnv, KEY_DIRECTORY: keys.path, OUTPUT_DIRECTORY: credentialsMount.path },
+    mounts: [keys, credentialsMount, { path: novaStatePath }],
+    requests: minimalResourceRequests,
+  };
+}
+
+/** Other compute nodes connect with a client certificate. nova-compute connects through the Unix socket. */
+const libvirtdConf = `listen_tls = 1
+listen_tcp = 0
+unix_sock_group = "nova"
+unix_sock_rw_perms = "0770"
+auth_unix_rw = "none"
+log_outputs = "3:stderr"
+`;
+
+/** The VNC settings apply only to instances that have a console. */
+const qemuConf = `stdio_handler = "logd"
+user = "nova"
+group = "nova"
+migrate_tls_force = 1
+migrate_tls_x509_verify = 1
+migrate_tls_x509_cert_dir = "${credentials}/qemu"
+vnc_tls = 1
+vnc_tls_x509_verify = 1
+vnc_tls_x509_cert_dir = "${qemuVncCertificateDirectory}"
+`;
+
+/** Without PAM, sshd would reject the nova user, whose password is locked. */
+const sshdConfig = `Port ${sshPort}
+HostKey ${credentials}/sshd/host_key
+AuthorizedKeysFile ${credentials}/ssh/authorized_keys
+AllowUsers nova
+AuthenticationMethods publickey
+UsePAM yes
+Subsystem sftp internal-sftp
+`;

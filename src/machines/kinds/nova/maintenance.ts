@@ -1,0 +1,221 @@
+/** The NodeMaintenance workflow, which follows `kubectl cordon`, `drain` and `uncordon` of compute nodes (ADR 43). */
+
+import { Builtin } from '../../../kube/object.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import { asset } from '../../engine/asset.ts';
+import { invalidateJobRun, isJobRunInvalidated, parseJobInputs } from '../../engine/checkpoint.ts';
+import { jobOutputPatterns } from '../../engine/job-outputs.ts';
+import { type ManagedResource, type Observation, type ObjectQuery, unneeded } from '../../engine/managed-resource.ts';
+import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import type { WorkflowProgress } from '../../engine/status/workflow-status.ts';
+import { defineWorkflow } from '../../engine/workflow.ts';
+import { withKeystoneClient } from '../../openstack/keystone-client-script.ts';
+import { formatNodeList } from '../../resources/daemon-set-rollout.ts';
+import { deleteJobForRerun } from '../../resources/job-failure.ts';
+import { getLiveJob, jobResource } from '../../resources/job.ts';
+import type { ContainerOptions } from '../../resources/pod-spec.ts';
+import { drainGuards, isGuardPodMissing } from './drain-guard.ts';
+import { describeBlockedInstances, formatDrainReport, parseDrainReport } from './drain-report.ts';
+import { listRegisteredHosts, splitHostList } from './host-jobs.ts';
+import type { LibvirtSpec } from './libvirt.ts';
+
+type Scope = RenderContext<LibvirtSpec>;
+
+const jobId = 'node-maintenance';
+
+/** The Python program of the maintenance Job. */
+export const nodeMaintenanceScript = withKeystoneClient(asset(import.meta.url, 'scripts/node_maintenance.py'));
+
+/** One watch covers all cordoned nodes, however many compute nodes there are. */
+const cordonedNodes: ObjectQuery = { type: Builtin.Node, fieldSelector: 'spec.unschedulable=true' };
+
+function listComputeHosts(scope: Scope): readonly string[] {
+  return scope.cr.spec.virtType === 'fake' ? [] : listRegisteredHosts(scope);
+}
+
+const readMaintenance = cachedPerContext((scope: Scope) => {
+  const lastRun = scope.checkpoint.jobs[jobId];
+  const disabled = splitHostList(lastRun?.['cordoned']);
+  // Until the Nodes have been read, assume that nothing has changed since the last Job.
+  const nodes = scope.lookup.query(cordonedNodes)?.map(({ metadata }) => metadata.name) ?? disabled;
+  const cordoned = listComputeHosts(scope).filter((host) => nodes.includes(host));
+  const draining = cordoned.filter((host) => isGuardPodMissing(scope, host));
+  const reports = parseDrainReport(scope.checkpoint.jobOutputs[jobId]).filter(({ host }) => draining.includes(host));
+  const drained = reports.filter(({ remaining }) => remaining === 0).map(({ host }) => host);
+  return {
+    lastRun,
+    cordoned,
+    /** The cordoned hosts that are being drained or have been drained. */
+    draining,
+    drained,
+    reports,
+    notDisabled: cordoned.filter((host) => !disabled.includes(host)),
+    /** True if a compute service may be disabled because of a cordon. An interrupted Job may have disabled any host. */
+    mayHaveDisabled: disabled.length > 0 || (lastRun !== undefined && isJobRunInvalidated(lastRun)),
+  };
+});
+
+const hostGuard = (hosts: readonly string[], state: string) =>
+  hosts.length > 0 && { satisfied: true, message: `${formatNodeList(hosts)}: ${state}` };
+
+/** With several nodes in maintenance, the state shows the node that has made the least progress. */
+export const nodeMaintenance = defineWorkflow({
+  name: 'NodeMaintenance',
+  description: 'Disables cordoned compute nodes, and moves their instances to other nodes during a drain.',
+  activity: 'Progressing',
+  guards: {
+    'compute node cordoned': (scope: Scope) => hostGuard(readMaintenance(scope).cordoned, 'cordoned'),
+    'compute services disabled': (scope: Scope) => readMaintenance(scope).notDisabled.length === 0,
+    'drain started': (scope: Scope) => hostGuard(readMaintenance(scope).draining, 'drain started'),
+    'no instances left': (scope: Scope) => {
+      const { draining, drained } = readMaintenance(scope);
+      return drained.length === draining.length && hostGuard(drained, 'no instances left');
+    },
+    'instance cannot move': (scope: Scope) => {
+      const [message] = describeBlockedInstances(readMaintenance(scope).reports);
+      return message !== undefined && { satisfied: true, message };
+    },
+    'last node uncordoned': (scope: Scope) => readMaintenance(scope).mayHaveDisabled,
+  },
+  states: {
+    Idle: {
+      description: 'No compute node is cordoned.',
+      transitions: [
+        { guard: 'compute node cordoned', target: 'Disabling' },
+        { guard: 'last node uncordoned', target: 'Enabling' },
+      ],
+    },
+    Disabling: {
+      description: 'A Job disables the compute services of the cordoned nodes.',
+      transitions: [{ guard: 'compute services disabled', target: 'Cordoned' }],
+    },
+    Cordoned: {
+      description: 'Nova schedules no instances to the cordoned nodes. Their instances keep running.',
+      category: 'idle',
+      transitions: [{ guard: 'drain started', target: 'Migrating' }],
+    },
+    Migrating: {
+      description: 'A Job migrates the instances to other nodes. The drain waits.',
+      progress: drainProgress,
+      transitions: [
+        { guard: 'no instances left', target: 'Drained' },
+        { guard: 'instance cannot move', target: 'Blocked' },
+      ],
+    },
+    Drained: { description: 'The drained nodes have no instances and can be rebooted.', category: 'idle' },
+    Blocked: {
+      description: 'An instance cannot move. The drain waits, and the Job retries the migration.',
+      progress: (scope: Scope) => ({ ...drainProgress(scope), message: describeBlockedDrain(scope) }),
+    },
+    Enabling: { description: 'A Job enables the compute services that the operator disabled.' },
+  },
+});
+
+function drainProgress(scope: Scope): WorkflowProgress {
+  const { draining, drained, reports } = readMaintenance(scope);
+  const nodes = formatNodeList(draining.filter((host) => !drained.includes(host)));
+  const total = reports.reduce((sum, report) => sum + report.total, 0);
+  const moved = reports.reduce((sum, report) => sum + report.total - report.remaining, 0);
+  if (total === 0) return { step: 1, total: 1, message: `Draining ${nodes}: listing the instances` };
+  const message = `Draining ${nodes}: ${moved} of ${total} instances migrated`;
+  return { step: Math.min(moved + 1, total), total, message };
+}
+
+function describeBlockedDrain(scope: Scope): string {
+  return describeBlockedInstances(readMaintenance(scope).reports).slice(0, 3).join('. ');
+}
+
+/** Returns the maintenance Job, and the objects that make a drain wait until the Job reports an empty node. */
+export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
+  readonly user: number;
+  /** Returns a container that runs a script of the `-config` Secret with credentials for the Nova API. */
+  readonly container: (scope: RenderContext<Spec>, name: string, env: Record<string, string>) => ContainerOptions;
+}): ManagedResource<Spec>[] {
+  const job = jobResource<Spec>({
+    id: jobId,
+    inputs: jobInputs,
+    output: {
+      missingMessage: 'the Job did not report the number of instances on the drained nodes',
+      pattern: jobOutputPatterns.drains,
+    },
+    container: (scope) => {
+      const { cordoned, draining } = jobInputs(scope);
+      return options.container(scope, jobId, {
+        CORDONED: cordoned,
+        DRAINING: draining,
+        PREVIOUS_REPORT: formatDrainReport(readMaintenance(scope).reports),
+        WAIT_SECONDS: String(Math.min(600, Math.floor(scope.settings.jobDeadlineSeconds / 2))),
+      });
+    },
+  });
+  const guardedHosts = (scope: Scope) =>
+    listComputeHosts(scope).filter((host) => !readMaintenance(scope).drained.includes(host));
+  return [
+    {
+      ...job,
+      watches: (scope) => (listComputeHosts(scope).length === 0 ? [] : [cordonedNodes]),
+      observe: (scope) => ({ ...withDrainReport(scope, observeJob(scope, job)), nonBlocking: true, isUnneeded: true }),
+    },
+    ...drainGuards<Spec>({ guardedHosts, user: options.user }),
+  ];
+}
+
+/** The Job exits whenever it has progress to report. A new `round` runs it again until the draining hosts are empty. */
+function jobInputs(scope: Scope) {
+  const { lastRun, cordoned, draining } = readMaintenance(scope);
+  const state = scope.workflowState(nodeMaintenance);
+  const needsAnotherRound = state === 'Migrating' || state === 'Blocked';
+  return {
+    cordoned: cordoned.join(','),
+    draining: needsAnotherRound || state === 'Drained' ? draining.join(',') : '',
+    round: String(Number(lastRun?.['round'] ?? 0) + Number(needsAnotherRound)),
+  };
+}
+
+function observeJob<Spec extends LibvirtSpec>(scope: RenderContext<Spec>, job: ManagedResource<Spec>): Observation {
+  if (scope.workflowState(nodeMaintenance) === 'Idle') {
+    const involvedObject = { kind: job.type.kind, name: job.name(scope) };
+    return { health: 'ready', completed: true, ...unneeded, message: 'No compute node is cordoned', involvedObject };
+  }
+  const observation = job.observe(scope);
+  const live = getLiveJob(scope, jobId);
+  if (observation.reason === 'OldRunActive' && live !== undefined && !hasSameHosts(scope, live.metadata.annotations))
+    return { ...observation, ...deleteJobForRerun(live, 'a compute node was cordoned, drained or uncordoned') };
+  // Record the first run before it starts. An uncordon must undo its work, even if the run never reports success.
+  if (observation.action?.verb === 'create' && readMaintenance(scope).lastRun === undefined)
+    return {
+      ...observation,
+      action: { ...observation.action, writeAhead: { jobs: { [jobId]: invalidateJobRun({}) } } },
+    };
+  return observation;
+}
+
+function hasSameHosts(scope: Scope, annotations: Readonly<Record<string, string>> = {}): boolean {
+  const [running, desired] = [parseJobInputs(annotations[Annotation.key]), jobInputs(scope)];
+  return running?.['cordoned'] === desired.cordoned && running['draining'] === desired.draining;
+}
+
+/**
+ * Stores the latest report of each draining host, and reports what blocks the maintenance. The report of an uncordoned
+ * host is dropped immediately, so that the next drain cannot mistake that host for an empty one.
+ */
+function withDrainReport(scope: Scope, observation: Observation): Observation {
+  const { checkpointPatch, health, reason, message } = observation;
+  const { reports } = readMaintenance(scope);
+  const latest = parseDrainReport(checkpointPatch?.jobOutputs?.[jobId]);
+  const merged = [...latest, ...reports.filter(({ host }) => !latest.some((report) => report.host === host))];
+  const output = formatDrainReport(merged.toSorted((a, b) => (a.host < b.host ? -1 : 1)));
+  const hasOutput = merged.length > 0 || jobId in scope.checkpoint.jobOutputs;
+  const jobProblem = health === 'failed' || observation.warning === true ? { reason, message } : undefined;
+  const isBlocked = scope.workflowState(nodeMaintenance) === 'Blocked';
+  const problem =
+    jobProblem ?? (isBlocked ? { reason: 'DrainBlocked', message: describeBlockedDrain(scope) } : undefined);
+  return {
+    ...observation,
+    checkpointPatch: { ...checkpointPatch, jobOutputs: hasOutput ? { [jobId]: output } : {} },
+    ...(problem && {
+      condition: { type: 'NodesDrainable', status: 'False', ...problem },
+      events: [{ type: 'Warning', ...problem }],
+    }),
+  };
+}

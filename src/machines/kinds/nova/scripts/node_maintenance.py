@@ -1,0 +1,167 @@
+"""Disables the compute services of cordoned nodes, re-enables those of other nodes, and moves instances off drained nodes.
+
+Environment:
+  CORDONED, DRAINING  host names, separated by commas
+  PREVIOUS_REPORT     the termination message of the previous run
+  WAIT_SECONDS        how long to wait for the report to change
+
+The program keeps no state, and can be interrupted at any time. It exits when its report differs from the previous one,
+so that the operator can show the progress. Migrations continue in Nova until the next run.
+
+The termination message is "none", or one entry for each draining host, separated by commas:
+HOST=REMAINING/TOTAL, followed by :INSTANCE=CAUSE for some of the instances that cannot move.
+"""
+
+import os
+import re
+import signal
+import sys
+import time
+from datetime import datetime, timedelta, timezone
+from typing import Any
+
+from keystone_client import create_session, read_file
+from keystoneauth1 import exceptions
+
+# Identifies the services that this program disabled. It never enables any other service.
+DISABLED_REASON = "Kubernetes node is cordoned (openstack-operator)"
+MAX_CONCURRENT_MIGRATIONS = 2
+MAX_REPORTED_INSTANCES = 3
+RETRY_DELAY = timedelta(minutes=2)
+FAILED = ("error", "failed", "cancelled")
+IN_PROGRESS = ("accepted", "queued", "preparing", "running", "pre-migrating", "migrating", "post-migrating")
+
+session = create_session(os.environ["AUTH_URL"], "nova", read_file("/etc/nova/service-password"), "service")
+
+
+def call_api(method: str, path: str, body: Any = None) -> Any:
+    headers = {"OpenStack-API-Version": "compute 2.80"}
+    url = os.environ["NOVA_URL"] + path
+    reply = session.request(url, method, json=body, connect_retries=6, timeout=60, headers=headers)
+    return reply.json() if reply.content else None
+
+
+def update_services(cordoned: list[str]) -> dict[str, Any]:
+    """Disables and enables the compute services, and returns them by host."""
+    services = {each["host"]: each for each in call_api("GET", "/os-services?binary=nova-compute")["services"]}
+    for host, service in services.items():
+        if "state" not in service:
+            sys.exit(f"Nova cannot report the state of compute host {host}, because its cell database does not respond")
+        reason = service["disabled_reason"] or ""
+        # nova-compute disables itself while libvirt is unreachable, and would later enable itself again.
+        if host in cordoned and (service["status"] == "enabled" or reason.startswith("AUTO: ")):
+            call_api("PUT", f"/os-services/{service['id']}", {"status": "disabled", "disabled_reason": DISABLED_REASON})
+            print("Disabled the compute service of host", host)
+        elif host not in cordoned and reason == DISABLED_REASON:
+            call_api("PUT", f"/os-services/{service['id']}", {"status": "enabled"})
+            print("Enabled the compute service of host", host)
+    return services
+
+
+def has_failed_recently(server: Any, migrations: list[Any]) -> bool:
+    latest = next((each for each in migrations if each["instance_uuid"] == server["id"]), None)
+    if latest is None or latest["status"] not in FAILED:
+        return False
+    failed_at = datetime.fromisoformat(latest["updated_at"] or latest["created_at"]).replace(tzinfo=timezone.utc)
+    return datetime.now(timezone.utc) - failed_at < RETRY_DELAY
+
+
+def find_obstacle(server: Any, service: Any, migrations: list[Any]) -> str | None:
+    """Returns the reason why an instance without a running task cannot move now, or None if it can."""
+    if service["state"] != "up":
+        return "down"
+    if server["status"] not in ("ACTIVE", "PAUSED", "SHUTOFF"):
+        return str(server["status"]).lower()
+    return "failed" if has_failed_recently(server, migrations) else None
+
+
+def request_action(server_id: str, action: dict[str, Any]) -> bool:
+    """Returns false if Nova rejects the action."""
+    try:
+        call_api("POST", f"/servers/{server_id}/action", action)
+        print("Requested", *action, "of instance", server_id)
+    except exceptions.NotFound:
+        pass
+    except (exceptions.BadRequest, exceptions.Conflict, exceptions.Forbidden) as error:
+        print("Nova rejected", *action, f"of instance {server_id}: {error}")
+        return False
+    return True
+
+
+def drain(host: str, service: Any) -> tuple[int, dict[str, str]]:
+    """Starts the next migrations. Returns the number of remaining instances, and the causes of those that cannot move."""
+    # Read the instances before the migrations, so that an instance that leaves the host is in at least one list.
+    servers, query = [], f"/servers/detail?all_tenants=1&host={host}"
+    while page := call_api("GET", query + (f"&marker={servers[-1]['id']}" if servers else ""))["servers"]:
+        servers += page
+    # Nova treats the host filter as a regular expression, so node1 also selects node10.
+    servers = [each for each in servers if each["OS-EXT-SRV-ATTR:host"] == host]
+    migrations = call_api("GET", f"/os-migrations?host={host}")["migrations"]  # newest first
+
+    remaining = {each["id"] for each in servers}
+    remaining |= {each["instance_uuid"] for each in migrations if each["status"] in IN_PROGRESS and is_active(each)}
+    for migration in migrations:
+        # A cold migration keeps the disks on the source host until it is confirmed.
+        if migration["user_id"] == session.get_user_id() and migration["status"] in ("finished", "confirming"):
+            remaining.add(migration["instance_uuid"])
+            if migration["status"] == "finished":
+                request_action(migration["instance_uuid"], {"confirmResize": None})
+
+    obstacles = {}
+    capacity = MAX_CONCURRENT_MIGRATIONS - sum(each["status"] in ("MIGRATING", "RESIZE") for each in servers)
+    for server in servers:
+        if server["OS-EXT-STS:task_state"] is not None and service["state"] == "up":
+            continue
+        if obstacle := find_obstacle(server, service, migrations):
+            obstacles[server["id"]] = obstacle
+        elif capacity > 0:
+            live = {"os-migrateLive": {"host": None, "block_migration": "auto"}}
+            if request_action(server["id"], {"migrate": None} if server["status"] == "SHUTOFF" else live):
+                capacity -= 1
+            else:
+                obstacles[server["id"]] = "rejected"
+    return len(remaining), obstacles
+
+
+def is_active(migration: Any) -> bool:
+    """Returns true if the instance is still moving. After a crash, a migration record can stay in progress forever."""
+    try:
+        return call_api("GET", f"/servers/{migration['instance_uuid']}")["server"]["OS-EXT-STS:task_state"] is not None
+    except exceptions.NotFound:
+        return False
+
+
+def format_report(results: dict[str, tuple[int, dict[str, str]]], previous: str) -> str:
+    totals = {host: int(total) for host, total in re.findall(r"([^,=:]+)=\d+/(\d+)", previous)}
+    report = ""
+    for host, (remaining, obstacles) in results.items():
+        # Kubernetes truncates a termination message to 4096 bytes. The counts are more important than the causes.
+        if len(report) < 3700:
+            report += f",{host}={remaining}/{max(remaining, totals.get(host, 0))}"
+        if len(report) < 1500:
+            report += "".join(f":{id}={cause}" for id, cause in sorted(obstacles.items())[:MAX_REPORTED_INSTANCES])
+    return report[1:] or "none"
+
+
+def main() -> None:
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("Terminated. Migrations that have started continue in Nova"))
+    cordoned, draining = (re.findall("[^,]+", os.environ[name]) for name in ("CORDONED", "DRAINING"))
+    previous = os.environ["PREVIOUS_REPORT"]
+    deadline = time.monotonic() + int(os.environ["WAIT_SECONDS"])
+    last_report = None
+    while True:
+        services = update_services(cordoned)
+        results = {host: drain(host, services[host]) if host in services else (0, {}) for host in draining}
+        report = format_report(results, last_report or previous)
+        # Report a result only after seeing it twice. An instance that was scheduled just before the service was
+        # disabled can still arrive, and a migration that was just requested can fail at once.
+        is_finished = not any(remaining for remaining, _ in results.values())
+        if not draining or report == last_report and (report != previous or is_finished or time.monotonic() > deadline):
+            break
+        last_report = report
+        time.sleep(3)
+    with open("/dev/termination-log", "w", encoding="utf-8") as file:
+        file.write(report)
+
+
+main()

@@ -1,0 +1,71 @@
+#!/bin/bash
+# Runs libvirtd so that instances survive the deletion of the Pod, and reloads its certificate when that changes.
+#
+# When a container stops, the runtime and the kubelet kill every process in its cgroups. libvirt moves QEMU out of only
+# some cgroup hierarchies, so libvirtd itself runs outside the Pod's cgroups. virtlogd also outlives the Pod, because it
+# holds the pipes to which QEMU writes the console logs.
+#
+# $NODE_IP is the address to listen on. migration_server.py writes the certificates to $pki.
+set -euo pipefail
+run=/run/libvirt
+pki=/run/nova-migration/current/libvirt
+
+leave_pod_cgroups() {
+  local hierarchy file
+  while read -r hierarchy; do
+    mkdir -p "$hierarchy/openstack-libvirt"
+    # With cgroup v1, a new cpuset has no CPUs and accepts no processes.
+    for file in cpuset.cpus cpuset.mems; do
+      [ ! -f "$hierarchy/$file" ] || cat "$hierarchy/$file" >"$hierarchy/openstack-libvirt/$file"
+    done
+    echo "$BASHPID" >"$hierarchy/openstack-libvirt/cgroup.procs"
+  done < <(awk '$3 ~ /^cgroup2?$/ && $2 ~ "^/sys/fs/cgroup(/[^/]+)?$" { print $2 }' /proc/mounts | sort -u |
+    while read -r path; do [ ! -f "$path/cgroup.procs" ] || echo "$path"; done)
+}
+
+# is_running DAEMON: the PID file can be stale, so compare the process name.
+is_running() { [ "$(cat "/proc/$(cat "$run/$1.pid" 2>/dev/null)/comm" 2>/dev/null)" = "$1" ]; }
+
+stop() {
+  # Without instances, virtlogd is not needed. The next Pod then starts the version from its own image.
+  if ! compgen -G "$run/qemu/*.xml" >/dev/null && is_running virtlogd; then kill "$(cat "$run/virtlogd.pid")"; fi
+  kill "$libvirtd"
+  wait "$libvirtd" || true
+  exit 0
+}
+
+until [ -d "$pki" ]; do
+  echo "Waiting for the nova-ssh container to issue the certificate of this node"
+  sleep 1
+done
+# libvirtd reloads certificates only from its default paths.
+mkdir -p /etc/pki/CA /etc/pki/libvirt/private /var/log/libvirt/qemu "$run/vnc-pki"
+ln -sf "$pki/ca-cert.pem" /etc/pki/CA/cacert.pem
+for role in server client; do
+  ln -sf "$pki/$role-cert.pem" "/etc/pki/libvirt/${role}cert.pem"
+  ln -sf "$pki/$role-key.pem" "/etc/pki/libvirt/private/${role}key.pem"
+done
+echo "listen_addr = \"$NODE_IP\"" >>/etc/libvirt/libvirtd.conf
+
+# If the previous container was killed, its libvirtd is still running.
+while is_running libvirtd; do
+  kill -KILL "$(cat "$run/libvirtd.pid")" || true
+  sleep 0.2
+done
+
+loaded=$(readlink -f "$pki")
+(
+  leave_pod_cgroups
+  is_running virtlogd || /usr/sbin/virtlogd --daemon --pid-file "$run/virtlogd.pid" </dev/null >/dev/null 2>&1
+  exec /usr/sbin/libvirtd --listen --pid-file "$run/libvirtd.pid"
+) &
+libvirtd=$!
+trap stop TERM
+
+while kill -0 "$libvirtd" 2>/dev/null; do
+  current=$(readlink -f "$pki")
+  if [ "$current" != "$loaded" ] && virt-admin server-update-tls libvirtd; then loaded=$current; fi
+  sleep 2 &
+  wait $!
+done
+wait "$libvirtd"

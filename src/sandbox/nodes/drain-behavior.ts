@@ -1,0 +1,31 @@
+import type { KubeObject } from '../../kube/object.ts';
+import { recordsAt } from '../json.ts';
+import type { PodBehavior } from './behavior.ts';
+
+/** How long a maintenance Job that has no progress to report runs in the sandbox. */
+const idleRunMs = 30_000;
+
+/**
+ * Imitates Nova's node maintenance Job. The Node annotation `sim/instances` is the number of instances at the start of
+ * a drain, and `sim/stuck-instances` is the number of them that cannot move. Each run migrates one instance per node.
+ */
+export function emulateNodeMaintenance(
+  pod: KubeObject,
+  getNode: (name: string) => KubeObject | undefined,
+): PodBehavior {
+  const env = recordsAt(recordsAt(pod, 'spec', 'containers')[0], 'env');
+  const variable = (name: string): string => String(env.find((entry) => entry['name'] === name)?.['value'] ?? '');
+  const previous = variable('PREVIOUS_REPORT');
+  const entries = (variable('DRAINING').match(/[^,]+/g) ?? []).map((host) => {
+    const count = (name: string): number => Number(getNode(host)?.metadata.annotations?.[`sim/${name}`]) || 0;
+    const stuck = count('stuck-instances');
+    const total = Math.max(stuck, count('instances'));
+    const before = previous.split(',').find((entry) => entry.startsWith(`${host}=`));
+    const remaining =
+      before === undefined ? total : Math.max(stuck, Number.parseInt(before.slice(host.length + 1)) - 1);
+    return `${host}=${remaining}/${total}${stuck > 0 ? `:${getNode(host)?.metadata.uid}=failed` : ''}`;
+  });
+  const terminationMessage = entries.join(',') || 'none';
+  const isWaiting = terminationMessage === previous && /=[1-9]/.test(previous);
+  return { terminationMessage, ...(isWaiting && { runMs: idleRunMs }) };
+}

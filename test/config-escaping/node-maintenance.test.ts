@@ -1,0 +1,182 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { jobOutputPatterns } from '../../src/machines/engine/job-outputs.ts';
+import { nodeMaintenanceScript } from '../../src/machines/kinds/nova/maintenance.ts';
+import { FakeKeystoneServer } from './fake-keystone.ts';
+import { runSubprocess, virtualTime } from './subprocess.ts';
+
+interface Instance {
+  readonly id: string;
+  host: string;
+  status: string;
+  /** How the fake Nova API handles a migration. By default, the instance moves immediately. */
+  readonly migration?: 'fails' | 'is rejected' | 'hangs';
+}
+
+let services: { id: string; host: string; state: string; status: string; disabled_reason: string | null }[];
+let instances: Instance[];
+let migrations: { instance_uuid: string; status: string; user_id: string; updated_at: string }[];
+/** The instance actions that Nova received, such as `os-migrateLive`. */
+let actions: string[];
+let nova: Server;
+let keystone: FakeKeystoneServer;
+let folder: string;
+
+const uuid = (digit: number): string => `${digit}`.repeat(8) + '-0000-0000-0000-000000000000';
+const service = (host: string, reason: string | null = null, state = 'up') => ({
+  id: host,
+  host,
+  state,
+  status: reason === null ? 'enabled' : 'disabled',
+  disabled_reason: reason,
+});
+const instance = (digit: number, overrides: Partial<Instance> = {}): Instance => ({
+  id: uuid(digit),
+  host: 'node1',
+  status: 'ACTIVE',
+  ...overrides,
+});
+const toServer = ({ id, host, status }: Instance) => ({
+  id,
+  status,
+  'OS-EXT-SRV-ATTR:host': host,
+  'OS-EXT-STS:task_state': status === 'MIGRATING' ? 'migrating' : null,
+});
+
+function runAction(target: Instance, action: string): number {
+  actions.push(action);
+  if (target.migration === 'is rejected') return 409;
+  if (action === 'confirmResize') {
+    migrations[0]!.status = 'confirmed';
+    return 204;
+  }
+  const outcome = { fails: 'error', hangs: 'running', moves: action === 'migrate' ? 'finished' : 'completed' };
+  const status = outcome[target.migration ?? 'moves'];
+  migrations.unshift({
+    instance_uuid: target.id,
+    status,
+    user_id: 'nova',
+    updated_at: new Date().toISOString().slice(0, 19),
+  });
+  if (target.migration === undefined) target.host = 'node2';
+  if (target.migration === 'hangs') target.status = 'MIGRATING';
+  return 202;
+}
+
+function handleRequest(method: string, { pathname, searchParams }: URL, body: object): [number, object?] {
+  const [, collection, id] = pathname.split('/');
+  if (collection === 'os-migrations') return [200, { migrations }];
+  if (collection === 'os-services') {
+    if (method === 'PUT')
+      Object.assign(
+        services.find((each) => each.id === id)!,
+        { disabled_reason: null },
+        body,
+      );
+    return [200, { services }];
+  }
+  const target = instances.find((each) => each.id === id);
+  if (target !== undefined)
+    return method === 'GET' ? [200, { server: toServer(target) }] : [runAction(target, Object.keys(body).join())];
+  // Like Nova, match a part of the host name and return one page at a time.
+  const matching = instances.filter(({ host }) => host.includes(searchParams.get('host') ?? ''));
+  const start = matching.findIndex((each) => each.id === searchParams.get('marker')) + 1;
+  return [200, { servers: matching.slice(start, start + 2).map(toServer) }];
+}
+
+beforeEach(async () => {
+  [services, instances, migrations, actions] = [[service('node1')], [], [], []];
+  nova = createServer((request, response) => {
+    void text(request).then((body) => {
+      const url = new URL(request.url ?? '', 'http://nova');
+      const [code, reply] = handleRequest(request.method ?? '', url, JSON.parse(body || '{}') as object);
+      response.writeHead(code, { 'Content-Type': 'application/json', Connection: 'close' }).end(JSON.stringify(reply));
+    });
+  });
+  await new Promise<void>((resolve) => nova.listen(0, '127.0.0.1', resolve));
+  keystone = await new FakeKeystoneServer().start();
+  keystone.users.push({ id: 'nova', name: 'nova', domain_id: 'default', password: 'pw' });
+  keystone.grants.add('service/nova/admin');
+  folder = mkdtempSync(join(tmpdir(), 'maintenance-'));
+});
+afterEach(async () => {
+  await Promise.all([keystone.stop(), new Promise((resolve) => nova.close(resolve))]);
+  rmSync(folder, { recursive: true });
+});
+
+/** Runs the Job's program, asserts that it succeeds, and returns its report. */
+async function runJob(cordoned: string, draining = '', previous = 'none'): Promise<string> {
+  const script = nodeMaintenanceScript
+    .replaceAll('/etc/nova/service-password', join(folder, 'password'))
+    .replaceAll('/dev/termination-log', join(folder, 'report'));
+  writeFileSync(join(folder, 'password'), 'pw');
+  const result = await runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', virtualTime + script], '', {
+    AUTH_URL: `http://${keystone.address}/v3`,
+    NOVA_URL: `http://127.0.0.1:${(nova.address() as AddressInfo).port}`,
+    CORDONED: cordoned,
+    DRAINING: draining,
+    PREVIOUS_REPORT: previous,
+    WAIT_SECONDS: '20',
+  });
+  expect(result).toMatchObject({ code: 0, stderr: '' });
+  const report = readFileSync(join(folder, 'report'), 'utf8');
+  expect(report).toMatch(jobOutputPatterns.drains);
+  return report;
+}
+
+describe('the node maintenance Job', () => {
+  it('enables only the services that it disabled, and moves nothing for a cordon', async () => {
+    services = [service('node1'), service('node2', 'bad disk'), service('node3', 'AUTO: libvirt'), service('node4')];
+    instances = [instance(1)];
+    expect(await runJob('node1,node2,node3')).toBe('none');
+    expect(services.map(({ status }) => status)).toEqual(['disabled', 'disabled', 'disabled', 'enabled']);
+    await runJob('');
+    expect(services.map(({ disabled_reason }) => disabled_reason)).toEqual([null, 'bad disk', null, null]);
+    expect(actions).toEqual([]);
+  });
+
+  it('live-migrates running instances, cold-migrates stopped ones, and ignores other hosts', async () => {
+    instances = [instance(1), instance(2, { host: 'node10' }), instance(3), instance(4, { status: 'SHUTOFF' })];
+    expect(await runJob('node1', 'node1', await runJob('node1', 'node1'))).toBe('node1=0/3');
+    expect(actions).toEqual(['os-migrateLive', 'os-migrateLive', 'migrate', 'confirmResize']);
+    expect(instances.map(({ host }) => host)).toEqual(['node2', 'node10', 'node2', 'node2']);
+  });
+
+  it('runs two migrations at a time, also across runs', async () => {
+    instances = [1, 2, 3].map((digit) => instance(digit, { migration: 'hangs' }));
+    expect(await runJob('node1', 'node1', await runJob('node1', 'node1'))).toBe('node1=3/3');
+    expect(actions).toHaveLength(2);
+  });
+
+  it('names the instances that cannot move, moves the others, and delays a retry', async () => {
+    instances = [
+      instance(1, { migration: 'fails' }),
+      instance(2, { migration: 'is rejected' }),
+      instance(3, { status: 'RESCUE' }),
+      instance(4),
+    ];
+    const report = `node1=3/4:${uuid(1)}=failed:${uuid(2)}=rejected:${uuid(3)}=rescue`;
+    expect(await runJob('node1', 'node1')).toBe(report);
+    const failures = () => migrations.filter(({ status }) => status === 'error');
+    expect([await runJob('node1', 'node1', report), failures().length]).toEqual([report, 1]);
+    for (const migration of migrations) migration.updated_at = '2020-01-01T00:00:00';
+    await runJob('node1', 'node1', report);
+    expect(failures()).toHaveLength(2);
+  });
+
+  it('requests no migration from a host that is down', async () => {
+    [services, instances] = [[service('node1', null, 'down')], [instance(1)]];
+    expect([await runJob('node1', 'node1'), actions]).toEqual([`node1=1/1:${uuid(1)}=down`, []]);
+  });
+
+  it('waits for an arriving instance, but not for a stale migration record', async () => {
+    instances = [instance(1, { host: 'node2', status: 'MIGRATING' }), instance(2, { host: 'node2' })];
+    migrations = instances.map(({ id }) => ({ instance_uuid: id, status: 'running', user_id: 'a', updated_at: '' }));
+    expect(await runJob('node1', 'node1')).toBe('node1=1/1');
+  });
+});

@@ -1,0 +1,305 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { runKubectlPlugin } from '../../support/plugin.ts';
+import { waitForCondition } from '../support/cluster.ts';
+import { dumpClusterState } from '../support/dump.ts';
+import { kubectl, kubectlTimeoutFlag, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
+import { additionalTestedReleases, allTestedReleases } from '../support/releases.ts';
+import {
+  addFloatingIP,
+  api,
+  bootInstance,
+  cloudName,
+  computeNodes,
+  consoleLog,
+  controlPlane,
+  deleteInstance,
+  ensureCloud,
+  guestExec,
+  namespace,
+  outsideCommand,
+  powerOn,
+} from './cloud.ts';
+
+interface Guest {
+  readonly id: string;
+  readonly floatingIP: string;
+}
+
+interface Server {
+  readonly status: string;
+  readonly flavor: { readonly ram: number };
+  readonly 'OS-EXT-SRV-ATTR:host': string;
+  readonly 'OS-EXT-STS:task_state': string | null;
+}
+
+const nova = `nova/${cloudName}-nova`;
+const liveMigration = { 'os-migrateLive': { host: null, block_migration: 'auto' } };
+
+const getServer = async ({ id }: Guest) => (await api<{ server: Server }>('compute', 'GET', `/servers/${id}`)).server;
+const hostOf = async (guest: Guest) => (await getServer(guest))['OS-EXT-SRV-ATTR:host'];
+const otherNode = (node: string): string => computeNodes.find((other) => other !== node) ?? '';
+const plugin = (...args: string[]) => runKubectlPlugin(readClusterInfo().kubeconfig, ...args, '-n', namespace);
+const readNova = (path: string) => kubectl(['get', '-n', namespace, nova, '-o', `jsonpath={${path}}`]);
+const waitForMaintenanceState = (state: string) =>
+  waitFor(state, 180, async () => (await readNova('.status.machine.value.NodeMaintenance')) === state, 1000);
+const drain = (node: string) =>
+  kubectl(['drain', node, '--ignore-daemonsets', '--delete-emptydir-data', kubectlTimeoutFlag(400)]);
+
+async function getService(host: string) {
+  type Services = { services: { id: string; status: string; disabled_reason: string | null }[] };
+  return (await api<Services>('compute', 'GET', `/os-services?binary=nova-compute&host=${host}`)).services[0]!;
+}
+
+async function waitForStatus(guest: Guest, status: string): Promise<void> {
+  const hasStatus = async () => {
+    const server = await getServer(guest);
+    expect(server.status).not.toBe('ERROR');
+    return server.status === status && server['OS-EXT-STS:task_state'] === null;
+  };
+  await waitFor(`instance ${guest.id} to be ${status}`, 240, hasStatus, 2000);
+}
+
+async function runAction(guest: Guest, action: object, status = 'ACTIVE'): Promise<void> {
+  await api('compute', 'POST', `/servers/${guest.id}/action`, action);
+  await waitForStatus(guest, status);
+}
+
+/** Runs a command in a guest as soon as the guest is reachable. */
+async function run({ floatingIP }: Guest, command: string): Promise<string> {
+  const attempt = () => guestExec(floatingIP, `${command}; echo`).catch(() => undefined);
+  return (await waitFor(`${floatingIP} to run '${command}'`, 180, attempt, 1000)).trim();
+}
+
+/** Asserts that the guests keep running during `change`: the boot ID stays the same, and the uptime increases. */
+async function expectNoReboot(guests: readonly Guest[], change: () => Promise<unknown>): Promise<void> {
+  const read = (guest: Guest) => run(guest, 'echo $(cat /proc/sys/kernel/random/boot_id /proc/uptime)');
+  const readAll = async () => (await Promise.all(guests.map(read))).map((text) => text.split(' '));
+  const before = await readAll();
+  await change();
+  for (const [index, [bootId, uptime]] of (await readAll()).entries()) {
+    console.log(`uptime: ${before[index]?.[1]} s, then ${uptime} s`);
+    expect(bootId).toBe(before[index]?.[0]);
+    expect(Number(uptime)).toBeGreaterThan(Number(before[index]?.[1]));
+  }
+}
+
+/** Sends numbered lines through one TCP connection during `change`. Returns the longest round trip in milliseconds. */
+async function measureConnection({ floatingIP }: Guest, change: () => Promise<unknown>): Promise<number> {
+  const echoLoop = `exec 3<>/dev/tcp/${floatingIP}/7
+    for ((i = 0; ; i++)); do echo $i >&3; read -r -t 60 reply <&3; echo $reply; sleep 0.1; done`;
+  const client = spawn('ip', [...outsideCommand, 'bash', '-ec', echoLoop]);
+  const replies: { line: string; at: number }[] = [];
+  createInterface(client.stdout).on('line', (line) => replies.push({ line, at: performance.now() }));
+  const waitForReply = (count = replies.length) =>
+    waitFor('a reply on the open connection', 60, () => Promise.resolve(replies.length > count));
+  try {
+    await waitForReply();
+    await change();
+    await waitForReply();
+  } finally {
+    client.kill();
+  }
+  expect(replies.map(({ line }) => line)).toEqual(replies.map((_, index) => String(index)));
+  return Math.max(...replies.map(({ at }, index) => at - (replies[index - 1]?.at ?? at)));
+}
+
+/** Returns the UID and the restart counts of each Pod of a component. */
+async function listPodRuns(component: string): Promise<string[]> {
+  const columns = 'custom-columns=UID:.metadata.uid,RESTARTS:.status.containerStatuses[*].restartCount';
+  const selector = `app.kubernetes.io/component=${component}`;
+  const table = await kubectl(['get', 'pods', '-n', namespace, '-l', selector, '--no-headers', '-o', columns]);
+  return table.trim().split('\n');
+}
+
+/** Applies a change, and waits until all Pods of a component are replaced and the control plane is Ready. */
+async function rollOut(component: string, change: () => Promise<unknown>, seconds = 400): Promise<void> {
+  const uids = async () => (await listPodRuns(component)).map((line) => line.split(' ')[0]);
+  const before = await uids();
+  await change();
+  const isReplaced = async () => (await uids()).filter((uid) => !before.includes(uid)).length === before.length;
+  await waitFor(`the ${component} Pods to be replaced`, seconds, isReplaced, 3000);
+  const pods = ['pods', '-n', namespace, '-l', `app.kubernetes.io/component=${component}`];
+  await kubectl(['wait', ...pods, '--for=condition=Ready', kubectlTimeoutFlag(seconds)]);
+  await waitForCondition(namespace, nova, 'Ready', seconds);
+  await waitForCondition(namespace, controlPlane, 'Ready', seconds);
+}
+
+const patchSpec = (spec: object) =>
+  kubectl(['patch', '-n', namespace, controlPlane, '--type=merge', '-p', JSON.stringify({ spec })]);
+const powerOff = (node: string) => execFileSync('bash', ['cluster/node-join.sh', '--power-off', node.slice(-1)]);
+
+describe('Instances on two compute nodes', () => {
+  let first: Guest;
+  let second: Guest;
+
+  beforeAll(async () => {
+    execFileSync('bash', ['cluster/images/build.sh', '--guest', ...allTestedReleases], { stdio: 'inherit' });
+    await ensureCloud();
+    const boot = async (name: string) => {
+      const instance = await bootInstance(name, { host: computeNodes[0] });
+      return { ...instance, floatingIP: await addFloatingIP(instance) };
+    };
+    const guests = await Promise.all([boot('migration-1'), boot('migration-2')]);
+    [first, second] = guests;
+    for (const guest of guests) await run(guest, `echo ${guest.id} >/disk/file`);
+    return () => Promise.all(guests.map(deleteInstance));
+  }, 1_500_000);
+  beforeEach(({ onTestFailed }) => {
+    onTestFailed(async () => console.log(await dumpClusterState([namespace])), 120_000);
+  });
+
+  const expectFileOnDisk = async (guest: Guest) =>
+    expect(await run(guest, 'echo 3 >/proc/sys/vm/drop_caches; cat /disk/file')).toBe(guest.id);
+
+  async function liveMigrate(guest: Guest): Promise<void> {
+    const source = await hostOf(guest);
+    await runAction(guest, liveMigration);
+    expect(await hostOf(guest)).toBe(otherNode(source));
+  }
+
+  it('keep an open TCP connection during a live migration', async () => {
+    await expectNoReboot([first], async () => {
+      console.log(`longest round trip: ${Math.round(await measureConnection(first, () => liveMigrate(first)))} ms`);
+    });
+    await expectFileOnDisk(first);
+  });
+
+  it('keep their disk during a cold migration', async () => {
+    const source = await hostOf(first);
+    await runAction(first, { migrate: null }, 'VERIFY_RESIZE');
+    await runAction(first, { confirmResize: null });
+    expect(await hostOf(first)).toBe(otherNode(source));
+    await expectFileOnDisk(first);
+  });
+
+  it.each([
+    { target: 'another node', ram: 160, isSameNode: false },
+    { target: 'the same node', ram: 192, isSameNode: true },
+  ])('keep their disk during a resize to $target', async ({ ram, isSameNode }) => {
+    const source = await hostOf(first);
+    const [expected, excluded] = isSameNode ? [source, otherNode(source)] : [otherNode(source), source];
+    const flavor = { id: `ram-${ram}-${first.id}`, name: `ram-${ram}-${first.id}`, ram, disk: 0, vcpus: 1 };
+    await api('compute', 'POST', '/flavors', { flavor });
+    const service = `/os-services/${(await getService(excluded)).id}`;
+    await api('compute', 'PUT', service, { status: 'disabled' });
+    try {
+      await runAction(first, { resize: { flavorRef: flavor.id } }, 'VERIFY_RESIZE');
+    } finally {
+      await api('compute', 'PUT', service, { status: 'enabled' });
+    }
+    await runAction(first, { confirmResize: null });
+    expect(await getServer(first)).toMatchObject({ flavor: { ram }, 'OS-EXT-SRV-ATTR:host': expected });
+    await expectFileOnDisk(first);
+  });
+
+  it('both leave a drained node without a reboot', async () => {
+    const node = await hostOf(second);
+    if ((await hostOf(first)) !== node) await liveMigrate(first);
+    await expectNoReboot([first, second], async () => {
+      await kubectl(['cordon', node]);
+      await waitForMaintenanceState('Cordoned');
+      expect([(await getService(node)).status, await hostOf(first)]).toEqual(['disabled', node]);
+      console.log(await drain(node));
+      expect([await hostOf(first), await hostOf(second)]).toEqual([otherNode(node), otherNode(node)]);
+    });
+    await kubectl(['uncordon', node]);
+    await waitForMaintenanceState('Idle');
+    expect((await getService(node)).status).toBe('enabled');
+  });
+
+  it('block a drain while no other node is available, and a stopped instance is moved too', async () => {
+    const node = await hostOf(first);
+    await runAction(second, { 'os-stop': null }, 'SHUTOFF');
+    const service = `/os-services/${(await getService(otherNode(node))).id}`;
+    await api('compute', 'PUT', service, { status: 'disabled', disabled_reason: 'by an administrator' });
+    const drained = drain(node);
+    await waitForMaintenanceState('Blocked');
+    expect(await readNova('.status.conditions[?(@.type=="NodesDrainable")].message')).toContain(first.id);
+    expect(await getService(otherNode(node))).toMatchObject({ disabled_reason: 'by an administrator' });
+    await api('compute', 'PUT', service, { status: 'enabled' });
+    await drained;
+    expect([await hostOf(first), await hostOf(second)]).toEqual([otherNode(node), otherNode(node)]);
+    await kubectl(['uncordon', node]);
+    await runAction(second, { 'os-start': null });
+    await expectFileOnDisk(second);
+    await waitForMaintenanceState('Idle');
+  });
+
+  it('survive a restart of the libvirt Pods, keep their console log, and can still migrate', async () => {
+    const selector = 'app.kubernetes.io/component=libvirt';
+    await expectNoReboot([first, second], async () => {
+      await rollOut('libvirt', () => kubectl(['delete', 'pods', '-n', namespace, '-l', selector]));
+      const isEnabled = async (node: string) => (await getService(node)).status === 'enabled';
+      for (const node of computeNodes) await waitFor(`nova-compute to reconnect`, 120, () => isEnabled(node), 2000);
+      await run(first, 'echo after the restart >/dev/console');
+      expect(await consoleLog(first.id)).toContain('after the restart');
+      await liveMigrate(first);
+    });
+  });
+
+  it('can migrate after a rotation of the migration keys, which restarts no Pod', async () => {
+    const pods = await listPodRuns('libvirt');
+    const names = (await listObjects(namespace, 'pods', '-l', 'app.kubernetes.io/component=libvirt')).map(
+      ({ metadata }) => metadata.name,
+    );
+    const countIssues = async (pod: string) =>
+      (await kubectl(['logs', '-n', namespace, pod, '-c', 'nova-ssh'])).split('Issued credentials').length;
+    // After two rotations, the nodes reject the original credentials. A migration then proves that they were reloaded.
+    for (const rotation of [1, 2]) {
+      const before = await Promise.all(names.map(countIssues));
+      await plugin('rotate', nova, 'migration-keys');
+      for (const [index, pod] of names.entries())
+        await waitFor(`rotation ${rotation}`, 180, async () => (await countIssues(pod)) > (before[index] ?? 0), 2000);
+    }
+    await runAction(second, { migrate: null }, 'VERIFY_RESIZE');
+    await runAction(second, { confirmResize: null });
+    await liveMigrate(first);
+    expect(await listPodRuns('libvirt')).toEqual(pods);
+  });
+
+  it('keep running during a configuration change and a password rotation, which do not restart libvirt', async () => {
+    const pods = await listPodRuns('libvirt');
+    const value = String(600 + (Math.floor(Date.now() / 1000) % 600));
+    const extraConfig = [{ file: 'nova.conf', section: 'DEFAULT', key: 'sync_power_state_interval', value }];
+    await expectNoReboot([first, second], async () => {
+      await rollOut('compute-node', () => patchSpec({ nova: { extraConfig } }));
+      await rollOut('compute-node', () => plugin('rotate', nova, 'service-password'));
+    });
+    expect(await listPodRuns('libvirt')).toEqual(pods);
+  });
+
+  it('start again after a power failure of their node', async () => {
+    const node = await hostOf(first);
+    const bootId = await run(first, 'cat /proc/sys/kernel/random/boot_id');
+    powerOff(node);
+    powerOn(node);
+    expect(await run(first, 'cat /proc/sys/kernel/random/boot_id')).not.toBe(bootId);
+    await expectFileOnDisk(first);
+    await waitForStatus(first, 'ACTIVE');
+    await waitForCondition(namespace, controlPlane, 'Ready', 300);
+  });
+
+  it('are evacuated from a node that stays off, and lose their disk', async () => {
+    const node = await hostOf(first);
+    await expect(plugin('evacuate', node, '--powered-off')).rejects.toThrow();
+    powerOff(node);
+    await kubectl(['wait', `node/${node}`, '--for=condition=Ready=Unknown', kubectlTimeoutFlag(120)]);
+    const output = await plugin('evacuate', node, '--powered-off').finally(() => powerOn(node));
+    expect(output).toContain(`${first.id} ('migration-1') is ACTIVE on ${otherNode(node)}`);
+    expect(await run(first, 'cat /disk/file')).toContain('No such file');
+    await waitForCondition(namespace, controlPlane, 'Ready', 300);
+  });
+
+  it.each(additionalTestedReleases.slice(-1))(
+    'keep running during an upgrade to %s, and can then migrate',
+    async (release) => {
+      await expectNoReboot([first, second], async () => {
+        await rollOut('libvirt', () => patchSpec({ release }), 1200);
+        await liveMigrate(first);
+      });
+    },
+    1_800_000,
+  );
+});

@@ -1,0 +1,40 @@
+import { Builtin } from '../../../../src/kube/object.ts';
+import { Label } from '../../../../src/machines/engine/annotations.ts';
+import { nodeOf } from '../../../support/compute-cluster.ts';
+import type { ScenarioCluster, WorkflowScenario } from '../scenario.ts';
+
+const name = 'compute';
+const minutes = 60_000;
+
+const patchNode = (cluster: ScenarioCluster, patch: object) => cluster.admin.mergePatch(Builtin.Node, { name }, patch);
+const uncordon = (cluster: ScenarioCluster) => patchNode(cluster, { spec: { unschedulable: false } });
+
+/** Evicts the one guard Pod that the budget allows, as `kubectl drain` does after it has cordoned the node. */
+async function evictGuard(cluster: ScenarioCluster): Promise<void> {
+  const guard = cluster
+    .list(Builtin.Pod)
+    .find((pod) => nodeOf(pod) === name && pod.metadata.labels?.[Label.component]?.startsWith('drain-guard'));
+  if (guard !== undefined) await cluster.admin.delete(Builtin.Pod, guard.metadata);
+}
+
+export const nodeMaintenanceScenarios: readonly WorkflowScenario[] = [
+  {
+    kind: 'Nova',
+    workflow: 'NodeMaintenance',
+    title: 'drain of a compute node',
+    specs: { Nova: { virtType: 'kvm' } },
+    nodes: [{ name: 'control' }, { name, labels: { 'openstack.k8s.io/compute': 'default.nova' } }],
+    settings: { allowPrivileged: true },
+    start: async (cluster) => {
+      await patchNode(cluster, { metadata: { annotations: { 'sim/instances': '2' } }, spec: { unschedulable: true } });
+      cluster.later(evictGuard, minutes);
+      cluster.later(uncordon, 5 * minutes);
+    },
+    actions: {
+      uncordon,
+      'an instance cannot move': (cluster) =>
+        patchNode(cluster, { metadata: { annotations: { 'sim/stuck-instances': '1' } } }),
+      'the Job fails': (cluster) => cluster.failPods(/node-maintenance/, { exitCode: 1 }),
+    },
+  },
+];
