@@ -102,9 +102,9 @@ export function renderSvg(
     }
     <g>${nodes.filter((node) => node.type !== 'state').map((node) => renderLane(node, options))}</g>
     <g>${edges.map((edge) => renderEdge(edge, options))}</g>
-    <g>${pulses}</g>
     <g>${states.map((node) => renderState(node, options))}</g>
     <g>${edges.map((edge) => renderEdgeLabel(edge, options))}</g>
+    <g>${pulses}</g>
   </svg>`.text.replaceAll(/\n\s*/g, '\n');
 }
 

@@ -85,10 +85,10 @@ describe('a waterfall', () => {
   it('lists the bring-up, updates and workflows, but not an update that is part of a workflow', () => {
     const keystone = resource('Keystone', 0, [
       ['Ready', 10],
-      ['DBSynced', 20],
+      ['Progressing', 20],
       ['Ready', 25],
       ['Upgrade.MigratingSchema', 30],
-      ['DBCreated', 30],
+      ['Progressing', 30],
     ]);
     expect(listRuns(keystone).map(({ name, start, end }) => [name, start, end])).toEqual([
       ['Bring-up', 0, 10_000],

@@ -4,6 +4,7 @@ import type { GuardResult } from '../../../machines/engine/machine/guards.ts';
 import { evaluateGuard, getGuards } from '../../../machines/engine/machine/next-state.ts';
 import { summarizeChild } from '../../children.ts';
 import { diagnoseSteps } from '../../diagnosis.ts';
+import { shortStateName } from '../../diagram/geometry.ts';
 import type { GraphEdge, GraphNode } from '../../diagram/graph.ts';
 import { laneTitle, type DiagramOverlay } from '../../diagram/svg.ts';
 import { formatStepDuration } from '../../duration.ts';
@@ -36,8 +37,10 @@ interface Details {
   readonly facts: readonly Fact[];
   /** The edges whose guards are listed. */
   readonly edges: readonly GraphEdge[];
-  /** The provisioning step whose objects are listed. */
+  /** The state whose objects are listed. */
   readonly step: string;
+  /** True if the resource is in this state or waits for this transition. */
+  readonly isCurrent: boolean;
 }
 
 const maxListedObjects = 8;
@@ -72,7 +75,7 @@ export function renderMachineDetails(tab: ResourceTabContext, view: MachineDetai
           )}
         </dl>
       </div>
-      ${view.frame === undefined ? html`${renderGuards(tab, view, details.edges)}${renderObjects(tab, details.step)}` : html`<p class="note">The history records transitions and their causes. Guard values and objects are shown only for the current state.</p>`}
+      ${view.frame === undefined ? html`${renderGuards(tab, view, details.edges)}${renderObjects(tab, details)}` : html`<p class="note">The history records transitions and their causes. Guard values and objects are shown only for the current state.</p>`}
     </div>
   </section>`;
 }
@@ -104,6 +107,7 @@ function describeState(tab: ResourceTabContext, view: MachineDetailsView, node: 
       ? [...incoming, ...outgoing.filter(isForward)]
       : outgoing.toSorted((a, b) => isForward(b) - isForward(a)),
     step: node.id,
+    isCurrent,
   };
 }
 
@@ -124,16 +128,23 @@ function describeEdge(tab: ResourceTabContext, view: MachineDetailsView, edge: G
   return {
     title: html`<span class="note">${isBlocked ? 'Next transition' : 'Transition'}</span>
       ${edge.transitions.length > 1 && taken === undefined ? `${laneTitle(edge.from)} and other states` : laneTitle(taken?.from ?? edge.from)}
-      → ${edge.to} ${health !== undefined && renderHealthBadge(health)}`,
-    description: tab.geometry.nodes.find(({ id }) => id === edge.to)?.description ?? '',
+      → ${shortStateName(edge.to)} ${health !== undefined && renderHealthBadge(health)}`,
+    description: describeWork(tab, edge),
     facts: [
       ['Blocked by', isBlocked && renderBlocker(tab, view, edge)],
-      [isBlocked ? 'Waiting' : `Time in ${source?.state}`, renderVisitDuration(tab, view, source)],
+      [isBlocked ? 'Waiting' : `Time in ${shortStateName(source?.state ?? '')}`, renderVisitDuration(tab, view, source)],
       ...(isBlocked ? [] : describeLastUse(tab, view, taken)),
     ],
     edges: [edge],
     step: edge.to,
+    isCurrent: isBlocked,
   };
+}
+
+/** A workflow state describes its own work. A provisioning state describes the result of the work before it. */
+function describeWork({ geometry: { nodes } }: ResourceTabContext, { from, to, direction }: GraphEdge): string {
+  const [source, target] = [from, to].map((id) => nodes.find((node) => node.id === id));
+  return (source?.category === 'planned' && direction === 'forward' ? source : target)?.description ?? '';
 }
 
 function describeLastUse(
@@ -150,7 +161,7 @@ function describeLastUse(
 }
 
 function renderBlocker(tab: ResourceTabContext, { frame, moment }: MachineDetailsView, edge: GraphEdge): Html | false {
-  const object = frame === undefined ? evaluateEdgeGuard(tab, edge)?.object : moment.blocker;
+  const object = (frame === undefined ? evaluateEdgeGuard(tab, edge)?.object : undefined) ?? moment.blocker;
   return object !== undefined && html`<strong id="blocker">${linkify(tab, object)}</strong>`;
 }
 
@@ -180,7 +191,7 @@ function renderGuards(tab: ResourceTabContext, { link }: MachineDetailsView, edg
     return html`<li class="${satisfied ? 'satisfied' : 'unsatisfied'}">
       <span class="tag">${String(satisfied)}</span>
       <div>
-        <a href="${link(edge.id)}">${edge.label}</a> <span class="note">→ ${edge.to}</span>
+        <a href="${link(edge.id)}">${edge.label}</a> ${!isOnlyEdge && html`<span class="note">→ ${shortStateName(edge.to)}</span>`}
         ${isOnlyEdge && message !== edge.label && html`<p>${linkify(tab, message)}</p>`}
         ${isOnlyEdge && path.includes('.') && html`<p class="note"><code>${path}</code> is <code>${value}</code>${!satisfied && html`, expected <code>${expected}</code>`}</p>`}
       </div>
@@ -196,15 +207,15 @@ function renderGuards(tab: ResourceTabContext, { link }: MachineDetailsView, edg
       </div>`;
 }
 
-/** Lists the objects of a provisioning step, with unhealthy objects first. Other states list only unhealthy objects. */
-function renderObjects(tab: ResourceTabContext, step: string): Html | '' {
+/** Lists the objects of a provisioning step, with unhealthy objects first. Any other current state lists only unhealthy objects. */
+function renderObjects(tab: ResourceTabContext, { step, isCurrent }: Details): Html | '' {
   const { kind, children, context } = tab;
   const ids = kind.managedResources.map(({ id }) => id).sort((a, b) => b.length - a.length);
   const declared = kind.plan.steps[step]?.resources;
   const isInStep = ({ metadata }: KubeObject): boolean => {
     const component = metadata.labels?.[Label.component] ?? '';
     const owner = ids.find((id) => component === id || component.startsWith(`${id}-`));
-    return declared?.some(({ id }) => id === owner) ?? true;
+    return declared?.some(({ id }) => id === owner) ?? isCurrent;
   };
   const objects = children.shown
     .filter(isInStep)
