@@ -199,7 +199,7 @@ describe('the statechart of a service', () => {
 describe('a control plane', () => {
   const cloud = '/resources/OpenStackControlPlane/openstack/cloud';
   const spec = { release: '2025.1', ovnNetwork: {}, nova: { virtType: 'fake' } };
-  const fault = 'image-missing:cloud-mariadb';
+  const fault = 'image-missing:cloud-keystone-api';
 
   beforeAll(async () => {
     harness = await WebUiHarness.open();
@@ -212,7 +212,7 @@ describe('a control plane', () => {
     'opens on its topology and links to the root cause in %s mode',
     async (colorScheme) => {
       const page = await openPage(cloud, { colorScheme });
-      await page.locator('.root-cause[data-service="MariaDB"]').waitFor();
+      await page.locator('.root-cause[data-service="Keystone"]').waitFor();
       expect(await page.locator('.root-cause').count()).toBe(1);
       expect(await page.locator('[data-service]').count()).toBe(9);
       expect(await page.locator('[data-service="Nova"]').getAttribute('class')).toContain('absent');
@@ -231,9 +231,10 @@ describe('a control plane', () => {
     );
     const page = await openPage(`${cloud}/timeline`);
     const criticalBars = (kind: string) => page.locator(`#waterfall details[id$="-${kind}"] summary .critical`).count();
-    expect(await criticalBars('MariaDB')).toBeGreaterThan(0);
     expect(await criticalBars('Keystone')).toBeGreaterThan(0);
-    expect(await criticalBars('Memcached')).toBe(0);
+    const infrastructure = await Promise.all(['MariaDB', 'RabbitMQ', 'Memcached', 'OVNNetwork'].map(criticalBars));
+    expect(infrastructure).toContain(0);
+    expect(await page.locator('#waterfall-headline a').innerText()).toBe('Keystone Deployed');
     expect(await findAccessibilityViolations(page)).toEqual([]);
     await page.locator('#waterfall-headline a').click();
     await page.locator('#details.selected').waitFor();

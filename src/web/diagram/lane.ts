@@ -182,8 +182,8 @@ function planReset(edge: GraphEdge, target: Cell, bounds: LaneBounds): Route {
 
 function planRoute(edge: GraphEdge, source: Cell, target: Cell, bounds: LaneBounds, index: number): Route {
   const rows = target.row - source.row;
-  // Within one row, forward edges run above the states and backward edges below them.
-  const isBelow = rows === 0 && target.column < source.column;
+  // An edge within one row runs below it, away from the edges that enter the row. The first row has room above it.
+  const isBelow = rows === 0 && (source.row > 0 || target.column < source.column);
   const first = source.row + Number(rows > 0 || isBelow);
   const last = target.row + Number(rows < 0 || isBelow);
   if (first === last) {

@@ -28,8 +28,8 @@ export const diagramCss = `
 .diagram .initial { fill: var(--line); stroke: var(--line); }
 .diagram .edge path { fill: none; stroke: var(--tone); stroke-width: 1.25; }
 .diagram .edge .tip { fill: var(--tone); stroke-width: 1; }
-.diagram .edge.backward:not(.taken, .blocked, .selected) { opacity: 0.5; }
-.diagram .edge.backward path:not(.tip) { stroke-dasharray: 2 3; }
+.diagram .edge.repeat:not(.taken, .blocked, .selected) { opacity: 0.5; }
+.diagram .edge.repeat path:not(.tip) { stroke-dasharray: 2 3; }
 .diagram .edge.taken path:not(.tip) { stroke-width: 1.75; }
 .diagram .edge.blocked path:not(.tip) { stroke-width: 2.25; stroke-dasharray: 6 3; }
 .diagram .label text { font-size: ${fontSizesPx.label}px; fill: var(--muted); }

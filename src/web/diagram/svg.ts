@@ -164,8 +164,8 @@ function renderTarget(id: string, attributes: Html, body: Html, { href, selected
   >`;
 }
 
-function edgeClasses({ id, direction }: PositionedEdge, { edges = {} }: RenderOptions): string {
-  return classNames(direction, edges[id]?.mark, edges[id]?.health);
+function edgeClasses({ id, text }: PositionedEdge, { edges = {} }: RenderOptions): string {
+  return classNames(text === '' && 'repeat', edges[id]?.mark, edges[id]?.health);
 }
 
 function renderEdge(edge: PositionedEdge, options: RenderOptions): Html {
@@ -187,7 +187,7 @@ function renderEdgeLabel(edge: PositionedEdge, options: RenderOptions): Html | '
   const { id, from, to, labelBox: box, text } = edge;
   if (box === undefined) return '';
   const body = html`<rect x="${box.x}" y="${box.y}" width="${box.width}" height="${box.height}" rx="6" />
-    ${box.lines.map((line, index) => html`<text x="${box.x + box.width / 2}" y="${box.y + (index + 1) * labelLineHeight}">${line}</text>`)}`;
+    ${box.lines.map((line, index) => html`<text x="${box.x + box.width / 2}" y="${box.y + (index + 1) * labelLineHeight}">${line}</text> `)}`;
   const label = [text, `transition from ${laneTitle(from)} to ${to}`, options.edges?.[id]?.mark].filter(Boolean);
   const attributes = html`class="label ${edgeClasses(edge, options)}" data-label="${id}"
   aria-label="${label.join(', ')}"`;

@@ -105,7 +105,11 @@ function renderNode(
   const stepWidth = (width - 23) / steps.length;
   const status = summary === undefined ? 'Does not exist yet' : describeStatus(summary, workflow, currentStep?.name);
   const fit = (text: string, reserved: number): string => truncateText(text, fontSizesPx.note, width - reserved);
-  const body = html`<title>${kind}/${name}: ${summary === undefined ? status : getStatusMessage(summary)}</title>
+  const message = summary && getStatusMessage(summary);
+  const label = [`${kind}/${name}`, status, isRootCause && 'root cause', ...relations, message]
+    .filter(Boolean)
+    .join(', ');
+  const body = html`<title>${label}</title>
     <rect x="${x}" y="${y}" width="${width}" height="${height}" rx="10" />
     <rect class="ring" x="${x - 4}" y="${y - 4}" width="${width + 8}" height="${height + 8}" rx="14" />
     <circle cx="${x + 26}" cy="${y + 26}" r="14" />${renderSvgIcon(summary?.health ?? 'waiting', x + 19.2, y + 19.2)}
@@ -117,7 +121,6 @@ function renderNode(
       >${steps.map((step, index) => html`<rect class="${step.isDone ? 'done' : step === currentStep ? '' : 'later'}" x="${Math.round(x + 13 + index * stepWidth)}" y="${y + 67}" width="${Math.round(stepWidth - 3)}" height="4" rx="2" />`)}</g
     >
     ${isRootCause && html`<g class="flag"><rect x="${x + width - 96}" y="${y - 10}" width="86" height="19" rx="9.5" /><text x="${x + width - 53}" y="${y + 3.5}">Root cause</text></g>`}`;
-  const label = [`${kind}/${name}`, status, isRootCause && 'root cause', ...relations].filter(Boolean).join(', ');
   if (summary === undefined)
     return html`<g class="state absent" data-service="${kind}" role="img" aria-label="${label}">${body}</g>`;
   return html`<a
@@ -125,7 +128,6 @@ function renderNode(
     id="service-${kind}-${namespace}-${name}"
     data-service="${kind}"
     href="${resourcePagePath(summary)}"
-    aria-label="${label}"
     ${isFocus && html`tabindex="0"`}
     >${body}</a
   >`;

@@ -132,7 +132,10 @@ function describeEdge(tab: ResourceTabContext, view: MachineDetailsView, edge: G
     description: describeWork(tab, edge),
     facts: [
       ['Blocked by', isBlocked && renderBlocker(tab, view, edge)],
-      [isBlocked ? 'Waiting' : `Time in ${shortStateName(source?.state ?? '')}`, renderVisitDuration(tab, view, source)],
+      [
+        isBlocked ? 'Waiting' : `Time in ${shortStateName(source?.state ?? '')}`,
+        renderVisitDuration(tab, view, source),
+      ],
       ...(isBlocked ? [] : describeLastUse(tab, view, taken)),
     ],
     edges: [edge],
@@ -191,7 +194,8 @@ function renderGuards(tab: ResourceTabContext, { link }: MachineDetailsView, edg
     return html`<li class="${satisfied ? 'satisfied' : 'unsatisfied'}">
       <span class="tag">${String(satisfied)}</span>
       <div>
-        <a href="${link(edge.id)}">${edge.label}</a> ${!isOnlyEdge && html`<span class="note">→ ${shortStateName(edge.to)}</span>`}
+        <a href="${link(edge.id)}">${edge.label}</a>
+        ${!isOnlyEdge && html`<span class="note">→ ${shortStateName(edge.to)}</span>`}
         ${isOnlyEdge && message !== edge.label && html`<p>${linkify(tab, message)}</p>`}
         ${isOnlyEdge && path.includes('.') && html`<p class="note"><code>${path}</code> is <code>${value}</code>${!satisfied && html`, expected <code>${expected}</code>`}</p>`}
       </div>
