@@ -57,7 +57,7 @@ fi
 find /var/log/containers -type l -lname "$node_home/*" -delete 2>/dev/null || true
 # Instances run outside the cgroups of their Pod, so that they survive its deletion.
 for group in /sys/fs/cgroup/{,*/}{openstack-libvirt,machine}; do
-  [ ! -d "$group" ] || find "$group" -name cgroup.procs -exec cat {} + | xargs -r kill -9 2>/dev/null || true
+  [ ! -d "$group" ] || grep -rh --include=cgroup.procs . "$group" | xargs -r kill -9 2>/dev/null || true
 done
 deadline=$((SECONDS + 2))
 for group in /sys/fs/cgroup/{,*/}{kubepods,node[2-9],openstack-libvirt,machine}; do

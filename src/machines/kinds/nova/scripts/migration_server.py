@@ -124,7 +124,8 @@ def main() -> None:
     address, key_directory = os.environ["NODE_IP"], Path(os.environ["KEY_DIRECTORY"])
     output = Path(os.environ["OUTPUT_DIRECTORY"])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
-    sshd, installed_seeds, renew_at = None, None, 0.0
+    installed_seeds: list[bytes] = []
+    sshd, renew_at = None, 0.0
     while sshd is None or sshd.poll() is None:
         try:
             seeds = read_seeds(key_directory)

@@ -18,7 +18,7 @@ import signal
 import sys
 import time
 from datetime import datetime, timedelta, timezone
-from typing import Any
+from typing import Any, Optional
 
 from keystone_client import create_session, read_file
 from keystoneauth1 import exceptions
@@ -66,7 +66,7 @@ def has_failed_recently(server: Any, migrations: list[Any]) -> bool:
     return datetime.now(timezone.utc) - failed_at < RETRY_DELAY
 
 
-def find_obstacle(server: Any, service: Any, migrations: list[Any]) -> str | None:
+def find_obstacle(server: Any, service: Any, migrations: list[Any]) -> Optional[str]:
     """Returns the reason why an instance without a running task cannot move now, or None if it can."""
     if service["state"] != "up":
         return "down"
@@ -91,7 +91,8 @@ def request_action(server_id: str, action: dict[str, Any]) -> bool:
 def drain(host: str, service: Any) -> tuple[int, dict[str, str]]:
     """Starts the next migrations. Returns the number of remaining instances, and the causes of those that cannot move."""
     # Read the instances before the migrations, so that an instance that leaves the host is in at least one list.
-    servers, query = [], f"/servers/detail?all_tenants=1&host={host}"
+    servers: list[Any] = []
+    query = f"/servers/detail?all_tenants=1&host={host}"
     while page := call_api("GET", query + (f"&marker={servers[-1]['id']}" if servers else ""))["servers"]:
         servers += page
     # Nova treats the host filter as a regular expression, so node1 also selects node10.
