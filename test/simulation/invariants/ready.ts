@@ -92,14 +92,15 @@ const haDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>> = 
 const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
 
 /**
- * Jobs that run only with availability zones, or after a release upgrade, the removal of a compute node or the loss of
- * OVN's data.
+ * Jobs that run only with availability zones, or after a release upgrade, the cordon or removal of a compute node or
+ * the loss of OVN's data.
  */
 const conditionalJobIds: readonly string[] = [
   'availability-zones',
   'compute-versions',
   'db-contract',
   'deregister-hosts',
+  'node-maintenance',
   'ovn-sync',
 ];
 

@@ -7,6 +7,8 @@ const name = 'compute';
 const minutes = 60_000;
 
 const patchNode = (cluster: ScenarioCluster, patch: object) => cluster.admin.mergePatch(Builtin.Node, { name }, patch);
+const cordon = (cluster: ScenarioCluster) =>
+  patchNode(cluster, { metadata: { annotations: { 'sim/instances': '2' } }, spec: { unschedulable: true } });
 const uncordon = (cluster: ScenarioCluster) => patchNode(cluster, { spec: { unschedulable: false } });
 
 /** Evicts the one guard Pod that the budget allows, as `kubectl drain` does after it has cordoned the node. */
@@ -26,9 +28,11 @@ export const nodeMaintenanceScenarios: readonly WorkflowScenario[] = [
     nodes: [{ name: 'control' }, { name, labels: { 'openstack.k8s.io/compute': 'default.nova' } }],
     settings: { allowPrivileged: true },
     start: async (cluster) => {
-      await patchNode(cluster, { metadata: { annotations: { 'sim/instances': '2' } }, spec: { unschedulable: true } });
-      cluster.later(evictGuard, minutes);
-      cluster.later(uncordon, 5 * minutes);
+      const metadata = { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } };
+      await cluster.admin.mergePatch(Builtin.Namespace, { name: 'default' }, { metadata });
+      cluster.later(cordon, 3 * minutes);
+      cluster.later(evictGuard, 4 * minutes);
+      cluster.later(uncordon, 6 * minutes);
     },
     actions: {
       uncordon,
