@@ -93,6 +93,7 @@ function withNetworkNodes(scenario: WorkflowScenario): WorkflowScenario {
 /** Makes Neutron's agents finish their upgrade after the old API Pods have terminated. */
 const withSlowAgents = (scenario: WorkflowScenario): WorkflowScenario => ({
   ...scenario,
+  title: `${scenario.title} and slow agents`,
   start: (cluster) => {
     cluster.failPods(/metadata-agent/, { readyAfterMs: minuteMs });
     return scenario.start(cluster);
@@ -111,6 +112,7 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
     unreachable: { DrainingOldPods: stopsFirst, 'DrainingOldPods → Idle': stopsFirst },
     statusOnlyMutants: { 'DrainingOldPods → ContractingSchema without its guard': stopsFirst },
   },
+  contractScenario('Neutron', 'neutron-server'),
   withNetworkNodes(withSlowAgents(contractScenario('Neutron', 'neutron-server'))),
   rollbackDuringNovaMigration('Nova'),
   { ...withNetworkNodes(upgradeAndRollback('OVNNetwork')), statusOnlyMutants: alwaysActive('UpgradingOVS') },
