@@ -11,7 +11,7 @@ interface LockfilePackage {
 /** Licenses that are allowed in the operator image. */
 const runtimeLicenses = ['MIT', 'Apache-2.0', 'ISC', 'BSD-3-Clause', 'PSF-2.0', 'Unlicense', '0BSD'];
 /** Additional licenses that are allowed for development dependencies. */
-const devOnlyLicenses = ['MPL-2.0', 'EPL-2.0 OR GPL-3.0-or-later'];
+const devOnlyLicenses = ['MPL-2.0'];
 /**
  * Explains, by package name, why each install script is unnecessary. `allowScripts` in package.json must deny each of
  * these scripts.

@@ -43,7 +43,7 @@ it.each([compute, { file: 'nova.conf', spec: {} }])(
   'Nova does not use the catalog to find services that can attach host devices to instances: $file',
   ({ file, spec }) => {
     const text = renderConfigFile(nova, file, spec);
-    expect(text).toContain('[cinder]\nendpoint_template = http://127.0.0.1:9/v3\n');
+    expect(text).toContain('[cinder]\nendpoint_template = http://127.0.0.1:9/cinder-is-not-deployed/v3\n');
     for (const name of ['cyborg', 'manila'])
       expect(text).toContain(`[${name}]\nendpoint_override = http://127.0.0.1:9\n`);
     expect(/^\[neutron\]\n([^[]*)/m.exec(text)?.[1]).toContain(

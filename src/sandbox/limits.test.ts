@@ -40,11 +40,10 @@ const unsupportedObjects: readonly [description: string, type: ResourceType, ...
     buildStatefulSet('a', { ordinals: { start: 1 } }),
   ],
   [
-    'DaemonSets with `maxSurge`, `minReadySeconds` or Pod template affinity',
+    'DaemonSets with `maxSurge` or `minReadySeconds`',
     Builtin.DaemonSet,
     daemonSet({ updateStrategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } } }),
     daemonSet({ minReadySeconds: 5 }),
-    daemonSet({ template: podTemplate({ affinity: { nodeAffinity: {} } }) }),
   ],
   [
     'Indexed or suspended Jobs, and Jobs with `restartPolicy: OnFailure`, a `podFailurePolicy` or a `successPolicy`',

@@ -248,7 +248,7 @@ describe('the HTTP API', () => {
   );
 
   it.each([
-    ['assumed step progress', { steps: { Deployed: 'failed' } }, 200, 'DBSynced'],
+    ['assumed step progress', { steps: { Deployed: 'failed' } }, 200, '"from":"Ready","to":"Degraded"'],
     ['assumed step progress, which it reports back', { steps: { Deployed: 'failed' } }, 200, '"progress":"failed"'],
     ['an unknown step', { steps: { Nothing: 'done' } }, 422, 'Nothing'],
     ['an unknown progress value', { steps: { Deployed: 'perhaps' } }, 400, 'steps.Deployed'],

@@ -40,6 +40,8 @@ interface RenderContextOverrides<Spec> {
   readonly podDiagnoses: Readonly<Record<string, string>>;
   /** Objects that the operator is not permitted to read, for example `StorageClass/fast`. */
   readonly unreadable: readonly string[];
+  /** The workflows of the kind. Required if the code under test refers to a workflow only by its name. */
+  readonly workflows: readonly Workflow<Spec>[];
 }
 
 /**
@@ -101,8 +103,9 @@ export function createRenderContext<Spec = object>(
     namespaceTerminating: overrides.namespaceTerminating ?? false,
     digest: overrides.digest ?? digest,
     sign: overrides.sign ?? overrides.digest ?? digest,
-    workflowState: <State extends string>(declared: { states: Record<State, unknown> }): State => {
-      const workflow = declared as Workflow<Spec, State>;
+    workflowState: <State extends string>(declared: { name: string; states: Record<State, unknown> }): State => {
+      const workflow =
+        overrides.workflows?.find((item) => item.name === declared.name) ?? (declared as Workflow<Spec, State>);
       return nextWorkflowState(workflow, evaluateWorkflowGuards(workflow, scope)) as State;
     },
   };

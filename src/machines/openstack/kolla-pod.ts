@@ -73,6 +73,10 @@ export interface KollaSidecar extends KollaInitContainer {
   readonly startup: V1Probe;
 }
 
+interface NodePrioritySpec {
+  readonly nodePriorityClassName?: string;
+}
+
 export interface KollaPodOptions {
   readonly containers: readonly KollaContainer[];
   readonly sidecars?: readonly KollaSidecar[];
@@ -89,7 +93,7 @@ export interface KollaPodOptions {
  */
 export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOptions): V1PodSpec {
   const { containers, initContainers = [], sidecars = [], hostNamespaces = 'network' } = pod;
-  const { nodePriorityClassName = defaultNodePriorityClass } = scope.cr.spec as { nodePriorityClassName?: string };
+  const { nodePriorityClassName = defaultNodePriorityClass } = scope.cr.spec as NodePrioritySpec;
   const volumes = new Map<string, V1Volume>();
   for (const { mounts } of [...containers, ...initContainers, ...sidecars]) {
     for (const mount of mounts) volumes.set(volumeName(mount), volumeFor(mount));

@@ -25,6 +25,7 @@ const scope = (spec: object = {}, overrides: Parameters<typeof createRenderConte
   createRenderContext<unknown>({
     spec: keystone.declaration.spec.parse(spec),
     objects: passwords,
+    workflows: keystone.plan.workflows ?? [],
     dependencies: { database: readyMariaDbWithStatus({ dataID: 'd1' }) },
     ...overrides,
   });
