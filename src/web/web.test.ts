@@ -17,6 +17,7 @@ import {
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { createStepStatus, deletionNotStarted } from '../machines/engine/machine/machine-input.ts';
 import { getCompiledMachine } from '../machines/engine/machine/next-state.ts';
+import { ApiError } from '../kube/errors.ts';
 import { kinds } from '../machines/index.ts';
 import { loopbackAuthenticator, allowAllAuthorizer, type RequestAuthenticator } from './access/access.ts';
 import { apiRoutes } from './api/routes.ts';
@@ -480,6 +481,17 @@ describe('the web UI', () => {
     expect(await kindsIn('sort=Resource')).toEqual(['Keystone', 'MariaDB', 'Memcached']);
     expect(await kindsIn('sort=Resource&order=desc')).toEqual(['Memcached', 'MariaDB', 'Keystone']);
     expect((await requestPath('/resources?sort=Color')).status).toBe(400);
+  });
+
+  it('shows the stored status of a resource while requests to the API server fail', async () => {
+    await pages.close();
+    cloud = await createReadyCluster(keystoneStack);
+    const { view } = await cloud.start();
+    const evaluate = () => Promise.reject(new ApiError('TooManyRequests', 'rate limit'));
+    pages = await startTestWebServer(cloud, { ...view, evaluate }, loopbackAuthenticator);
+    const { status, text } = await requestPath(keystone);
+    expect(status).toBe(200);
+    expect(text).toMatch(mentions('The resource is Ready', 'TooManyRequests'));
   });
 
   it('has no playground unless the sandbox adds it', async () => {

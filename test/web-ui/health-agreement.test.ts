@@ -103,7 +103,8 @@ it.each(Object.entries(apiFaults))('all views agree during the fault %s', async 
     operator.kill();
     return pages.close();
   });
-  world.faults.inject(name.startsWith('api-') && name !== 'api-410' ? `${name}:0.2` : name);
+  expect((await expectAgreement(cloud, clock, api, pages.url)).get(keystone)).toBe('done');
+  world.faults.inject(name.startsWith('api-') && name !== 'api-410' ? `${name}:0.1` : name);
   world.faults.inject('pod-crash:cloud-keystone-api');
   // The views are read one after the other while the cluster changes, so retry until one reading is consistent.
   await expect

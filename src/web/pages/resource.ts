@@ -1,4 +1,5 @@
 import type { Request } from 'express';
+import { isApiError } from '../../kube/errors.ts';
 import type { Authorizer } from '../access/access.ts';
 import { HttpProblemError } from '../api/problem.ts';
 import { abortSignalForRequest, listVisibleChildren, requireVisibleResource, type WebContext } from '../context.ts';
@@ -74,7 +75,11 @@ export async function renderResourcePage(
       `Unknown tab '${params.tab}'. Valid tabs: ${tabs.map(({ id }) => id).join(', ')}.`,
     );
   const hrefOf = (tab: ResourceTab): string => resourcePagePath(summary) + (tab === tabs[0] ? '' : `/${tab.id}`);
-  const evaluation = await context.view.evaluate(kind, cr, abortSignalForRequest(request));
+  // The evaluation can read from the API server. If that fails, the page must still show the stored status.
+  const evaluation = await context.view.evaluate(kind, cr, abortSignalForRequest(request)).catch((error: unknown) => {
+    if (isApiError(error)) return `A request to the Kubernetes API server failed (${error.reason})`;
+    throw error;
+  });
   const diagnosis = diagnoseResource(context.view, authorizer, kind, cr, evaluation);
   const children = await listVisibleChildren(context, authorizer, kind, cr);
   const tab = { ...found, context, authorizer, request, evaluation, diagnosis, children, query, href: hrefOf(current) };
@@ -82,6 +87,7 @@ export async function renderResourcePage(
     <nav class="tabs" id="tabs" aria-label="Resource views">
       ${tabs.map((each) => html`<a href="${hrefOf(each)}" ${each === current && html`aria-current="page"`}>${renderIcon(each.icon)}${each.label}</a>`)}
     </nav>
+    ${typeof evaluation === 'string' && html`<p class="warning">Steps and guards are not shown, because the state machine cannot be evaluated: ${evaluation}</p>`}
     <div id="tab-${current.id}">${await current.render(tab)}</div>`;
   const { namespace, name } = summary;
   // A control plane page also shows its services, so it must receive the changes of the whole namespace.

@@ -10,7 +10,7 @@ export interface ResourceTabContext extends ReturnType<typeof requireVisibleReso
   readonly context: WebContext;
   readonly authorizer: Authorizer;
   readonly request: Request;
-  /** The state machine's evaluation of the resource, or an error message if the spec is invalid. */
+  /** The state machine's evaluation of the resource, or an error message if the spec is invalid or a read failed. */
   readonly evaluation: ResourceEvaluation | string;
   readonly diagnosis: ResourceDiagnosis;
   /** The owned objects that the user may list, and the names of the hidden kinds. */
