@@ -103,16 +103,13 @@ it.each(Object.entries(apiFaults))('all views agree during the fault %s', async 
     operator.kill();
     return pages.close();
   });
-  expect((await expectAgreement(cloud, clock, api, pages.url)).get(keystone)).toBe('done');
+  // The views are read sequentially while the cluster changes, so retry until one reading is consistent.
+  const isKeystoneReady = async () => (await expectAgreement(cloud, clock, api, pages.url)).get(keystone) === 'done';
+  const retry = { timeout: 120_000, interval: 500 };
+  await expect.poll(isKeystoneReady, retry).toBe(true);
   world.faults.inject(name.startsWith('api-') && name !== 'api-410' ? `${name}:0.1` : name);
   world.faults.inject('pod-crash:cloud-keystone-api');
-  // The views are read one after the other while the cluster changes, so retry until one reading is consistent.
-  await expect
-    .poll(async () => (await expectAgreement(cloud, clock, api, pages.url)).get(keystone) !== 'done', {
-      timeout: 120_000,
-      interval: 500,
-    })
-    .toBe(isCrashDetected);
+  await expect.poll(isKeystoneReady, retry).toBe(!isCrashDetected);
 });
 
 /** Renews the leader Lease, as a running operator does. Without it, the CLI reports every status as unknown. */
