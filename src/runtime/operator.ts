@@ -213,12 +213,12 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
       controller.resyncAll();
     }
   };
-  const { view, onCacheChange } = createOperatorView({ ...context, client });
+  let synced = false;
+  const { view, onCacheChange } = createOperatorView({ ...context, client, isSynced: () => synced });
   caches.start(watching.signal, (type, change) => {
     controller.handleChange(type, change);
     onCacheChange(change);
   });
-  let synced = false;
   const cachesSynced = caches.waitForSync().then(() => {
     synced = true;
   });

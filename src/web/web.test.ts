@@ -494,6 +494,17 @@ describe('the web UI', () => {
     expect(text).toMatch(mentions('The resource is Ready', 'TooManyRequests'));
   });
 
+  it('distinguishes caches that are still loading from an empty cluster', async () => {
+    await cloud.clock.advance(0);
+    expect((await requestPath('/')).text).toContain('kubectl apply');
+    await pages.close();
+    cloud = await createTestCluster();
+    const { view } = await cloud.start();
+    pages = await startTestWebServer(cloud, { ...view, isSynced: () => false }, loopbackAuthenticator);
+    const { text, headers } = await requestPath('/');
+    expect([text.includes('kubectl apply'), headers.get('refresh')]).toEqual([false, '2']);
+  });
+
   it('has no playground unless the sandbox adds it', async () => {
     expect((await requestPath('/')).text).not.toContain('playground');
     expect((await requestPath('/playground')).status).toBe(404);

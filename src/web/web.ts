@@ -65,6 +65,7 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
       hasSession: response.locals['hasSession'] === true,
       theme: /(?:^|; )theme=(light|dark)(?:;|$)/.exec(request.get('Cookie') ?? '')?.[1],
     });
+    if (page.reloadAfterSeconds !== undefined) response.set('Refresh', String(page.reloadAfterSeconds));
     return sendTextResponse(request, response.set('Cache-Control', 'no-store'), 'html', document);
   };
   if (options.requiresSignIn === true) mountSignIn(app, clock, authenticate, sendPage);

@@ -292,6 +292,7 @@ export function fakeViewWithMemcacheds(count: number): OperatorView {
   return {
     kinds,
     now: () => systemClock.now(),
+    isSynced: () => true,
     all: (kind) => (kind === memcachedKind ? crs : []),
     find: (kind, { name }) => (kind === memcachedKind ? crs.find(({ metadata }) => metadata.name === name) : undefined),
     managedResources: () => [],

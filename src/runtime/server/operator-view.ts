@@ -23,6 +23,8 @@ import { parseCustomResource, reachableSecretNames, buildClusterSnapshot } from 
 export interface OperatorView {
   readonly kinds: readonly KindDefinition[];
   now(): number;
+  /** Returns false until the caches have loaded all objects. Until then, lists can be incomplete. */
+  isSynced(): boolean;
   /** Returns all cached custom resources of a kind. */
   all(kind: KindDefinition): readonly KubeObject[];
   find(kind: KindDefinition, ref: ObjectRef): KubeObject | undefined;
@@ -63,6 +65,7 @@ type ViewContext = Pick<
   'caches' | 'clock' | 'config' | 'effectContext' | 'kinds' | 'redactor' | 'podEventDiagnoser' | 'terminatingNamespaces'
 > & {
   readonly client: KubeClient;
+  readonly isSynced: () => boolean;
 };
 
 /**
@@ -86,6 +89,7 @@ export function createOperatorView(context: ViewContext): {
   const view: OperatorView = {
     kinds,
     now: () => clock.now(),
+    isSynced: context.isSynced,
     all: (kind) => caches.all(kind.type),
     find: (kind, ref) => caches.get(kind.type, ref),
     managedResources: (kind, { metadata: { namespace = '', name } }) =>

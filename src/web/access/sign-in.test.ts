@@ -18,7 +18,13 @@ let isExpired: boolean;
 beforeEach(async () => {
   clock = new VirtualClock();
   isExpired = false;
-  const view = { kinds, all: () => [], subscribe: () => () => {}, now: () => 0 } as unknown as OperatorView;
+  const view = {
+    kinds,
+    all: () => [],
+    subscribe: () => () => {},
+    now: () => 0,
+    isSynced: () => true,
+  } as unknown as OperatorView;
   server = await startWebServer({
     clock: systemClock,
     port: 0,

@@ -52,6 +52,7 @@ export function renderOverviewPage(
   const now = view.now();
   const page = { title: 'Overview', path: '/', streamQuery: withQuery('', { namespace }) };
   const all = listVisibleSummaries(context, authorizer, { namespace });
+  if (all.length === 0 && !view.isSynced()) return { ...page, reloadAfterSeconds: 2, body: renderLoading() };
   if (all.length === 0) return { ...page, body: renderNoResources(authorizer, namespace) };
   const controlPlanes = listControlPlanes(context, all);
   const incidents = listIncidents(all);
@@ -122,6 +123,13 @@ function listIncidents(all: readonly ResourceSummary[]): Incident[] {
 /** Returns true if this health results from a requested change or a requested pause. */
 function isExpected(health: ResourceHealth): boolean {
   return health === 'active' || health === 'paused';
+}
+
+function renderLoading(): Html {
+  const description =
+    'The operator is loading resources from the Kubernetes API server. If this takes more than a minute, check its log.';
+  return html`${renderPageHeader('Loading')}
+    <div class="card">${renderEmptyState('refresh-cw', 'The operator is starting', description)}</div>`;
 }
 
 function renderNoResources({ name }: Authorizer, namespace: string | undefined): Html {

@@ -13,6 +13,8 @@ export interface WebPage {
   readonly streamQuery?: string;
   /** Links between the navigation link and this page in the breadcrumb trail. */
   readonly parents?: readonly { readonly label: string; readonly href: string }[];
+  /** If set, the browser reloads the page after this many seconds. */
+  readonly reloadAfterSeconds?: number;
   readonly body: Html;
 }
 
