@@ -75,16 +75,19 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
    */
   function findUnfinishedJob(cr: KubeObject): string | undefined {
     const { namespace = '' } = cr.metadata;
+    // Nova stays Ready during node maintenance, which changes nothing that its spec describes.
+    const isDeploymentWork = (object: KubeObject): boolean =>
+      belongsTo(object, cr) && object.metadata.labels?.[Label.component] !== 'node-maintenance';
     const pods = ctx.api
       .list(Builtin.Pod, { namespace })
-      .items.filter((pod) => belongsTo(pod, cr) && controllerOf(pod) === 'Job');
+      .items.filter((pod) => isDeploymentWork(pod) && controllerOf(pod) === 'Job');
     const activePod = pods.find((pod) => !['Succeeded', 'Failed'].includes(String(getPath(pod, 'status', 'phase'))));
     if (activePod !== undefined) return `a Pod of ${activePod.metadata.ownerReferences?.[0]?.name} has not finished`;
     const pendingJob = ctx.api
       .list(Builtin.Job, { namespace })
       .items.find(
         (job) =>
-          belongsTo(job, cr) &&
+          isDeploymentWork(job) &&
           !isConditionTrue(job, 'Complete') &&
           !isConditionTrue(job, 'Failed') &&
           !pods.some((pod) => pod.metadata.ownerReferences?.[0]?.uid === job.metadata.uid),
