@@ -29,6 +29,17 @@ const INITIAL_VALUES: Readonly<Record<string, (schema: OpenApiSchema) => unknown
   extraConfig: ({ items }) => [
     { file: items?.properties?.['file']?.enum?.[0], section: 'custom', key: 'option', value: 'true' },
   ],
+  nodeGroups: ({ items }) => [
+    {
+      name: 'rack',
+      selector: { key: 'rack', values: ['1'] },
+      ...(items?.properties?.['networkMappings'] !== undefined && {
+        networkMappings: [{ providerNetwork: 'physnet1', bridge: 'br-ex', interface: 'eth1' }],
+      }),
+    },
+  ],
+  providerNetworks: () => [{ name: 'physnet1' }],
+  vlanRanges: () => [{ start: 1, end: 4094 }],
 };
 
 /**

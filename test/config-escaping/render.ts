@@ -120,6 +120,7 @@ function buildRenderContext(
     name: fixture.name,
     spec: fixture.kind.declaration.spec.parse(fixture.spec ?? {}),
     objects: secretObjects(fixture),
+    workflows: fixture.kind.plan.workflows ?? [],
     dependencies: { database: readyMariaDbWithStatus({ dataID: 'd1' }), identity: readyMariaDbWithStatus({}) },
     ...overrides,
   });

@@ -104,15 +104,17 @@ export class SandboxProcess {
   }
 
   /**
-   * Returns true if all expected custom resources are Ready. Queries the API directly, because running kubectl on every
-   * poll would use more CPU than the sandbox.
+   * Returns true if all expected custom resources are Ready and run no workflow. Queries the API directly, because
+   * running kubectl on every poll would use more CPU than the sandbox.
    */
   async isAllReady(): Promise<boolean> {
     let ready = 0;
     for (const { type } of kinds) {
       const response = await fetch(`${this.url}/apis/${apiVersionOf(type)}/${type.plural}`);
       const { items = [] } = (await response.json()) as { items?: KubeObject[] };
-      ready += items.filter((item) => conditionOf(item, 'Ready')?.status === 'True').length;
+      ready += items.filter(
+        (item) => conditionOf(item, 'Ready')?.status === 'True' && conditionOf(item, 'Progressing') === undefined,
+      ).length;
     }
     return ready === this.#resourceCount;
   }

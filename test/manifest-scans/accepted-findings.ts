@@ -15,10 +15,12 @@ const operator = 'Deployment/openstack-operator';
 const nodeAgents = [
   'DaemonSet/cloud-neutron-metadata-agent',
   'DaemonSet/cloud-nova-compute',
+  'DaemonSet/cloud-nova-libvirt',
   'DaemonSet/cloud-ovn-controller',
   'DaemonSet/cloud-ovn-ovs',
 ];
-const privileged = nodeAgents.filter((name) => !name.endsWith('ovn-controller'));
+/** The node agents that run a privileged Kolla container. */
+const privilegedKollaAgents = nodeAgents.filter((name) => !name.endsWith('ovn-controller'));
 /** Deployments that have several replicas. */
 const replicated = [
   'Deployment/cloud-keystone-api',
@@ -126,6 +128,17 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
     reason: 'These processes have no endpoint to probe. They exit on failure and are restarted.',
   },
   {
+    checks: ['CKV_K8S_8', 'CKV_K8S_9'],
+    objects: ['DaemonSet/cloud-nova-libvirt'],
+    reason:
+      'The readiness probe of libvirt represents the Pod. Both containers exit on failure, and restarting a busy libvirt would abort its migrations.',
+  },
+  {
+    checks: ['CKV_K8S_8', 'CKV_K8S_9'],
+    objects: ['DaemonSet/cloud-ovn-controller'],
+    reason: 'The node-network container has a startup probe instead, which passes once the settings are applied.',
+  },
+  {
     checks: ['CKV_K8S_35'],
     objects: ['StatefulSet/cloud-rabbitmq', 'Job/cloud-keystone-bootstrap'],
     reason:
@@ -133,12 +146,12 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
   },
   {
     checks: ['container-security-context-privileged', 'CKV_K8S_16'],
-    objects: privileged,
+    objects: nodeAgents,
     reason: 'These Pods configure the network and the virtual machines of their node.',
   },
   {
     checks: ['CKV_K8S_17', 'CKV_K8S_18'],
-    objects: ['DaemonSet/cloud-nova-compute'],
+    objects: ['DaemonSet/cloud-nova-compute', 'DaemonSet/cloud-nova-libvirt'],
     reason: 'Instances run as host processes, so that they survive a restart of the libvirt Pod.',
   },
   {
@@ -160,7 +173,7 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
     checks: [
       'container-security-context-readonlyrootfilesystem: The pod has a container with a writable root filesystem',
     ],
-    objects: privileged,
+    objects: privilegedKollaAgents,
     reason: 'Kolla images write their configuration to the root filesystem.',
   },
   {
@@ -168,7 +181,7 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
       'container-security-context-readonlyrootfilesystem: Container has no configured security context',
       'CKV_K8S_30',
     ],
-    objects: ['DaemonSet/cloud-ovn-controller', 'DaemonSet/cloud-ovn-ovs'],
+    objects: ['DaemonSet/cloud-nova-libvirt', 'DaemonSet/cloud-ovn-controller', 'DaemonSet/cloud-ovn-ovs'],
     reason: 'Kolla images become root through sudo, which needs every privilege that could be dropped.',
   },
   { checks: ['CKV_K8S_38'], objects: [operator], reason: 'The operator needs the Kubernetes API.' },

@@ -13,9 +13,13 @@ export function resourceTypeOf(kind: string): ResourceType {
   return found;
 }
 
-/** Returns true if the resource is Ready and its status reflects the current spec. */
+/** Returns true if the resource is Ready, runs no workflow, and its status reflects the current spec. */
 export function isReadyAtCurrentGeneration(cr: KubeObject): boolean {
-  return conditionStatusOf(cr, 'Ready') === 'True' && statusOf(cr).observedGeneration === cr.metadata.generation;
+  return (
+    conditionStatusOf(cr, 'Ready') === 'True' &&
+    conditionStatusOf(cr, 'Progressing') === undefined &&
+    statusOf(cr).observedGeneration === cr.metadata.generation
+  );
 }
 
 export function conditionStatusOf(cr: KubeObject, type: string): string | undefined {

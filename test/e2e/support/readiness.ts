@@ -11,8 +11,8 @@ const types = [
 ];
 
 /**
- * Lists everything that is not ready, as `Kind/name`: unready custom resources, unfinished rollouts and unfinished
- * Jobs.
+ * Lists everything that is not ready, as `Kind/name`: custom resources that are unready or still changing,
+ * unfinished rollouts and unfinished Jobs.
  */
 export async function listUnreadyResources(): Promise<string[]> {
   // List the other objects only once the control planes are Ready. This saves CPU time: tests poll this function often,
@@ -49,6 +49,7 @@ function isSettled(object: KubeObject): boolean {
     case 'StatefulSet':
       return isObserved && allMatchDesired(status.replicas, status.readyReplicas, status.updatedReplicas);
     default:
-      return isObserved && hasCondition('Ready');
+      // A custom resource can be Ready between the stages of a workflow.
+      return isObserved && hasCondition('Ready') && !hasCondition('Progressing');
   }
 }
