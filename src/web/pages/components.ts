@@ -47,7 +47,7 @@ export function renderIcon(name: string): Html {
 export function renderTimestamp(at: string | undefined): Html | '' {
   return at === undefined
     ? ''
-    : html`<time datetime="${at}" data-clock title="${at}">${at.slice(0, 16).replace('T', ' ')} UTC</time>`;
+    : html`<time datetime="${at}" data-clock title="${at}">${at.slice(0, 19).replace('T', ' ')} UTC</time>`;
 }
 
 /** Renders a start time and the elapsed duration. The browser script keeps the duration up to date. */
