@@ -301,8 +301,10 @@ export function sortSummaries(
   kinds: readonly KindDefinition[],
   summaries: readonly ResourceSummary[],
 ): ResourceSummary[] {
-  const sortKeys = new Map(summaries.map((summary) => [summary, sortKeyOf(kinds, summary)]));
-  return [...summaries].sort((a, b) => ((sortKeys.get(a) ?? '') < (sortKeys.get(b) ?? '') ? -1 : 1));
+  return summaries
+    .map((summary) => ({ summary, key: sortKeyOf(kinds, summary) }))
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
+    .map(({ summary }) => summary);
 }
 
 function sortKeyOf(

@@ -112,9 +112,10 @@ export function renderOverviewPage(
 
 /** Returns the root causes that are failures. Waiting for a dependency is a failure only if that dependency is missing. */
 function listIncidents(all: readonly ResourceSummary[]): Incident[] {
-  const keys = new Set(all.map(formatResourceKey));
+  let keys: ReadonlySet<string> | undefined;
   const exists = ({ cause, namespace }: ResourceSummary): boolean =>
-    cause !== undefined && keys.has(formatResourceKey({ ...cause, namespace }));
+    cause !== undefined &&
+    (keys ??= new Set(all.map(formatResourceKey))).has(formatResourceKey({ ...cause, namespace }));
   return groupIntoIncidents(all).filter(
     ({ root }) => !isExpected(root.health) && !(root.health === 'waiting' && exists(root)),
   );
