@@ -117,8 +117,7 @@ export function observeCustomResource(
       lifecycle,
       steps,
       deletion: deletion.steps,
-      // Only a deployed resource can be upgraded. This covers the loss of a checkpoint that has no copy in a Secret.
-      isProvisioned: isProvisioned(nextCheckpoint, cr) || isUpgrading(kind.plan, workflowInput.activeWorkflows),
+      isProvisioned: isProvisioned(nextCheckpoint, cr) || mayHaveLostCheckpoint(kind, workflowInput.activeWorkflows),
       ...workflowInput,
     },
     hasWorkflowProgress,
@@ -140,6 +139,14 @@ export function observeCustomResource(
     conditions,
     toleratedImageMessage: describeToleratedImage(kind, scope),
   };
+}
+
+/**
+ * Returns true during the upgrade of a kind whose checkpoint has no copy in a Secret. Such a resource is reported as
+ * deployed, so that the loss of its status does not change its state.
+ */
+function mayHaveLostCheckpoint({ plan }: KindDefinition, active: Parameters<typeof isUpgrading>[1]): boolean {
+  return plan.checkpointSecret === undefined && isUpgrading(plan, active);
 }
 
 /**

@@ -47,7 +47,7 @@ export function runsNewerImage<Spec>(scope: RenderContext<Spec>, workload: Manag
 /**
  * Returns the images that the desired image replaces. The first source is the last completed rollout. That record is
  * missing after an interrupted rollout or a lost status, so the live objects count too. They count only if their
- * version differs, because an admission policy can rewrite the other parts of an image name.
+ * tag differs, because an admission policy can rewrite the registry or add a digest.
  */
 function listOtherImages<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): string[] {
   const live = getLiveWorkload(scope, workload);
@@ -59,8 +59,13 @@ function listOtherImages<Spec>(scope: RenderContext<Spec>, workload: ManagedReso
   const podImages = (completed === desired ? [] : listWorkloadPods(scope, workload.id, live)).map(
     ({ status }) => status?.containerStatuses?.find((container) => container.name === name)?.image,
   );
-  const otherVersions = [template, ...podImages]
+  const otherTags = [template, ...podImages]
     .filter((image) => image !== undefined)
-    .filter((image) => versionInImageTag(image) !== versionInImageTag(desired));
-  return completed === undefined || completed === desired ? otherVersions : [completed, ...otherVersions];
+    // A container runtime can report an image ID instead of a name. An ID has no tag to compare.
+    .filter((image) => !image.startsWith('sha256:') && imageTag(image) !== imageTag(desired));
+  return completed === undefined || completed === desired ? otherTags : [completed, ...otherTags];
+}
+
+function imageTag(image: string): string {
+  return /:([^/:]+)$/.exec(image.split('@')[0] ?? '')?.[1] ?? 'latest';
 }

@@ -1,12 +1,12 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
+import { isProvisioned } from '../../engine/checkpoint.ts';
 import { parseSpec, type KindDefinition } from '../../engine/kind.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
-import { isOperatingState } from '../../engine/machine/state-value.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady, dependencyUnavailable } from '../../engine/status/dependencies.ts';
-import { readStoredStatus } from '../../engine/status/stored-status.ts';
+import { readStatusCheckpoint, readStoredStatus } from '../../engine/status/stored-status.ts';
 import { specRelease } from '../../openstack/releases.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
@@ -122,6 +122,17 @@ function withSpecDefaults(
   return isScaledExternally ? { ...cached.defaulted, replicas: live.replicas } : cached.defaulted;
 }
 
+/** The state of a component is no evidence, because an upgrade can start during the first deployment. */
+function hasBeenDeployed(component: KubeObject): boolean {
+  const checkpoint = readStatusCheckpoint(component);
+  return checkpoint !== undefined && isProvisioned(checkpoint, component);
+}
+
+function isUpgrading(component: KubeObject): boolean {
+  const { conditions = [] } = readStoredStatus(component) ?? {};
+  return conditions.some(({ type, reason }) => type === 'Progressing' && reason === 'Upgrading');
+}
+
 function assessComponentHealth<Spec>(
   scope: RenderContext<Spec>,
   { id, isOptionalService }: ControlPlaneComponent<Spec>,
@@ -129,11 +140,9 @@ function assessComponentHealth<Spec>(
 ): HealthResult {
   const { kind, metadata } = live;
   const dependency = { kind, name: metadata.name, object: live };
-  const { conditions = [], cause, state } = readStoredStatus(live) ?? {};
+  const { conditions = [], cause } = readStoredStatus(live) ?? {};
   // The control plane keeps its checkpoint only in its status. If the status is lost, the components show the progress.
-  const isRecovered =
-    (scope.statusCheckpoint === undefined && isOperatingState(state)) ||
-    conditions.some(({ type, reason }) => type === 'Progressing' && reason === 'Upgrading');
+  const isRecovered = hasBeenDeployed(live) && (scope.statusCheckpoint === undefined || isUpgrading(live));
   const wasReady = scope.checkpoint.completed[id] === 'Ready' || isRecovered;
   const notReady = dependencyNotReady(dependency, !wasReady);
   const available = dependencyUnavailable(dependency) === undefined;

@@ -121,15 +121,17 @@ export function defineControlPlaneUpgrade(
       if (known.length === 0) return {};
       const others = [...new Set(known)].filter((release) => release !== target).toSorted();
       const release = [...others, target].join(' → ').slice(0, 40);
+      const [from] = others;
+      // The workflow's state is not sufficient, because it returns to an earlier service that is no longer Ready.
+      const isUpgrading =
+        (from !== undefined && from < target) || irreversibleStates.includes(scope.workflowState(workflow));
       const isPastPointOfNoReturn =
-        irreversibleStates.includes(scope.workflowState(workflow)) &&
-        listProgress(scope).some(({ kind }) => kind === irreversibleKind);
+        isUpgrading && listProgress(scope).some((each) => each.kind === irreversibleKind && isReplacingPods(each));
       if (isPastPointOfNoReturn)
         return {
           release,
           rollback: `A rollback is no longer possible, because ${irreversibleKind} Pods run release ${target}. To return to the previous release, restore a backup`,
         };
-      const [from] = others;
       if (from === undefined || target < from) return { release };
       const deployed = services.flatMap(({ type, service }, index) =>
         specReleases[index] === undefined
