@@ -190,7 +190,9 @@ class PathReplayer {
 
   /** Waits for the effect of a change that repeats a step. The resource must not return to the state of a step. */
   async #awaitRepeatedStep(change: InputChange, isPersistent: boolean, before: number): Promise<void> {
-    const states = change.value === 'failed' || change.value === 'blocked' ? ['Degraded'] : ['Degraded', 'Progressing'];
+    // A stalled Pod or deletion is planned at first and becomes a fault at its deadline, so both states are valid.
+    const isFault = ['failed', 'blocked', 'lost'].includes(change.value);
+    const states = isFault ? ['Degraded'] : ['Degraded', 'Progressing'];
     if (isPersistent)
       await this.#waitFor(`settled in ${states.join(' or ')}`, () =>
         states.some((state) => this.#isSettledIn(state, (observedState) => hasTakenEffect(observedState, change))),

@@ -91,12 +91,8 @@ const haDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>> = 
  */
 const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
 
-/**
- * Jobs that run only with availability zones, or after a release upgrade, the cordon or removal of a compute node or
- * the loss of OVN's data.
- */
+/** Jobs that run only after a release upgrade, the cordon or removal of a compute node, or the loss of OVN's data. */
 const conditionalJobIds: readonly string[] = [
-  'availability-zones',
   'compute-versions',
   'db-contract',
   'deregister-hosts',
@@ -132,12 +128,15 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
   /** The contents of each Pod's Secret files when the Pod started, keyed by Pod UID. */
   const filesAtStart = new Map<string, ReadonlyMap<string, string>>();
   let podDisruptedAt = -Infinity;
+  let nodeChangedAt = -Infinity;
   /** The time of each user edit that the operator has not yet reverted, by `Kind/name`. */
   const editedAt = new Map<string, number>();
   // Returns true if the operator may not have observed a recent user edit of the object. A Ready status is tolerated
   // during that time, because the status write can already be in flight.
   const mayBeUnobserved = (name: string): boolean =>
     ctx.clock.now() < (editedAt.get(name) ?? -Infinity) + maxObservationDelayMs;
+  const mayHaveUnobservedNodes = (): boolean =>
+    ctx.clock.now() < Math.max(nodeChangedAt, podDisruptedAt) + maxObservationDelayMs;
   const generationKeyOf = ({ metadata: { uid, generation } }: KubeObject): string => `${uid}@${generation}`;
 
   function checkWorkload(kind: string, cr: KubeObject, managed: KubeObject, suffix: string): string | undefined {
@@ -160,11 +159,56 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
     return undefined;
   }
 
-  function checkJobs(kind: KindDefinition, { metadata: { namespace, name }, ...cr }: KubeObject): string | undefined {
+  /**
+   * Returns the hosts that a Ready Nova must have mapped to its cell. With real hypervisors, returns none while a
+   * compute Pod is unready, or while the operator may not have observed a change of the nodes or Pods.
+   */
+  function listComputeHosts(nova: KubeObject): string[] {
+    const { namespace = '', name } = nova.metadata;
+    if (usesFakeDriver(nova)) {
+      const length = replicasOf('Nova', '-compute', nova['spec'] as never);
+      return Array.from({ length }, (_, ordinal) => `${name}-compute-${ordinal}`);
+    }
+    if (mayHaveUnobservedNodes()) return [];
+    const pods = ctx.api
+      .list(Builtin.Pod, { namespace })
+      .items.filter(
+        ({ metadata: { labels } }) => labels?.[Label.instance] === name && labels[Label.component] === 'compute-node',
+      );
+    return pods.every(isPodReady) ? pods.map((pod) => String(getPath(pod, 'spec', 'nodeName'))) : [];
+  }
+
+  function isJobRequired(id: string, cr: KubeObject): boolean {
+    if (/-(grant|revoke)$/.test(id)) return getPath(cr, 'spec', 'leastPrivilege') === true;
+    if (id === 'discover-hosts') return usesFakeDriver(cr) || listComputeHosts(cr).length > 0;
+    if (id === 'availability-zones') return usesZones(cr) && listComputeHosts(cr).length > 0;
+    return !conditionalJobIds.includes(id);
+  }
+
+  /** Checks the DaemonSets of the default node group of a Nova that may run real hypervisors. */
+  function checkComputeDaemonSets(cr: KubeObject): string | undefined {
+    if (cr.kind !== 'Nova' || usesFakeDriver(cr)) return undefined;
+    const { namespace = '', name } = cr.metadata;
+    const labels = findStoredObject(ctx, Builtin.Namespace, '', namespace)?.metadata.labels;
+    const isPrivileged =
+      labels?.['pod-security.kubernetes.io/enforce'] === 'privileged' &&
+      !listConditions(cr).some(({ reason }) => reason === 'PrivilegedDisabled');
+    if (!isPrivileged || mayHaveUnobservedNodes()) return undefined;
+    const isDisabled = listNodeGroups(cr).some((group) => group.name === 'default' && group.enabled === false);
+    for (const objectName of [`${name}-libvirt`, ...(isDisabled ? [] : [`${name}-compute`])]) {
+      if (mayBeUnobserved(`DaemonSet/${objectName}`)) continue;
+      const daemonSet = findStoredObject(ctx, Builtin.DaemonSet, namespace, objectName);
+      if (daemonSet === undefined) return `DaemonSet/${objectName} does not exist`;
+      if (getPath(daemonSet, 'status', 'observedGeneration') !== daemonSet.metadata.generation)
+        return `DaemonSet/${objectName} is not rolled out`;
+    }
+    return undefined;
+  }
+
+  function checkJobs(kind: KindDefinition, cr: KubeObject): string | undefined {
+    const { namespace, name } = cr.metadata;
     for (const { id, type } of kind.managedResources) {
-      if (type !== Builtin.Job || conditionalJobIds.includes(id)) continue;
-      if (/-(grant|revoke)$/.test(id) && getPath(cr, 'spec', 'leastPrivilege') !== true) continue;
-      if (id === 'discover-hosts' && !usesFakeDriver(cr)) continue;
+      if (type !== Builtin.Job || !isJobRequired(id, cr)) continue;
       const runs = succeededJobs.get(`${namespace}/${kind.declaration.kind.toLowerCase()}/${name}/${id}`) ?? [];
       const last = runs.at(-1);
       if (last === undefined) return `Job ${id} never succeeded`;
@@ -175,9 +219,8 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
       if (schemaJobIds.includes(id) && needsOtherImage) return `Job ${id} never succeeded with the image of the spec`;
       if (id !== 'discover-hosts') continue;
       const hostsInCell = mappedHosts.get(`${namespace}/${name}`);
-      for (let ordinal = 0; ordinal < replicasOf('Nova', '-compute', cr['spec'] as never); ordinal++) {
-        if (hostsInCell?.has(`${name}-compute-${ordinal}`) !== true) return `${name}-compute-${ordinal} is not mapped`;
-      }
+      const unmapped = listComputeHosts(cr).find((host) => hostsInCell?.has(host) !== true);
+      if (unmapped !== undefined) return `${unmapped} is not mapped`;
     }
     return undefined;
   }
@@ -231,6 +274,8 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
   return {
     recordPodDisruption: () => void (podDisruptedAt = ctx.clock.now()),
     recordChange: (object, isByOperator) => {
+      // The labels of the Namespace also decide whether the nodes run compute Pods.
+      if (['Node', 'Namespace'].includes(object.kind)) nodeChangedAt = ctx.clock.now();
       if (isByOperator) editedAt.delete(formatKindAndName(object));
       else if (ctx.hasDrift && ctx.isUserWrite()) editedAt.set(formatKindAndName(object), ctx.clock.now());
     },
@@ -279,7 +324,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
       }
       return kind.declaration.kind === 'OpenStackControlPlane'
         ? checkComponents(cr)
-        : (checkJobs(kind, cr) ?? checkPodConfig(kind, cr));
+        : (checkComputeDaemonSets(cr) ?? checkJobs(kind, cr) ?? checkPodConfig(kind, cr));
     },
   };
 }
@@ -287,6 +332,22 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
 /** Returns true if Nova runs its compute hosts as a StatefulSet. With any other driver, they run on labeled nodes. */
 function usesFakeDriver(nova: object): boolean {
   return getPath(nova, 'spec', 'virtType') === 'fake';
+}
+
+function listNodeGroups(nova: object): readonly { name: string; enabled?: boolean; availabilityZone?: string }[] {
+  return (getPath(nova, 'spec', 'nodeGroups') ?? []) as never;
+}
+
+function usesZones(nova: object): boolean {
+  return listNodeGroups(nova).some(({ availabilityZone }) => availabilityZone !== undefined);
+}
+
+function listConditions(object: KubeObject): readonly { type: string; status: string; reason?: string }[] {
+  return (getPath(object, 'status', 'conditions') ?? []) as never;
+}
+
+function isPodReady(pod: KubeObject): boolean {
+  return listConditions(pod).some(({ type, status }) => type === 'Ready' && status === 'True');
 }
 
 function replicasOf(kind: string, suffix: string, spec: Readonly<Record<string, number | undefined>>): number {
