@@ -41,7 +41,7 @@ interface RenderContextOverrides<Spec> {
   /** Objects that the operator is not permitted to read, for example `StorageClass/fast`. */
   readonly unreadable: readonly string[];
   /** The workflows of the kind. Required if the code under test refers to a workflow only by its name. */
-  readonly workflows: readonly Workflow<Spec>[];
+  readonly workflows: readonly Workflow<never>[];
 }
 
 /**
@@ -104,8 +104,8 @@ export function createRenderContext<Spec = object>(
     digest: overrides.digest ?? digest,
     sign: overrides.sign ?? overrides.digest ?? digest,
     workflowState: <State extends string>(declared: { name: string; states: Record<State, unknown> }): State => {
-      const workflow =
-        overrides.workflows?.find((item) => item.name === declared.name) ?? (declared as Workflow<Spec, State>);
+      const found = overrides.workflows?.find((item) => item.name === declared.name);
+      const workflow = (found ?? declared) as Workflow<Spec>;
       return nextWorkflowState(workflow, evaluateWorkflowGuards(workflow, scope)) as State;
     },
   };
