@@ -110,6 +110,7 @@ export default defineConfig({
           page('Migrate and resize instances', '/operate/migrate-instances'),
           page('Node maintenance', '/operate/node-maintenance'),
           page('Monitoring and alerts', '/operate/monitoring'),
+          page('Test a cloud with Tempest', '/operate/tempest'),
           page('Use the web UI', '/operate/web-ui'),
           page('Read the web UI diagrams', '/operate/web-ui-diagrams'),
           page('Pause reconciliation', '/operate/pause'),

@@ -13,6 +13,7 @@ import { useDeploymentFixture } from '../support/fixture.ts';
 import { getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 import { expectRecoveryFrom } from '../support/disruption.ts';
 import { startTrafficGenerator } from '../support/requests.ts';
+import { runTempest } from '../support/tempest.ts';
 import {
   rerunJobPod,
   controlPlaneNamespace,
@@ -99,6 +100,12 @@ describe('The minimal control plane', () => {
         .match(/'\w+': \d+/g)
         ?.toSorted(),
     ).toEqual(["'MEMORY_MB': 64", "'VCPU': 1"]);
+  });
+
+  it('passes the Tempest smoke tests', async () => {
+    const { passed, failed } = await runTempest(controlPlaneNamespace, 'smoke');
+    expect(failed).toEqual([]);
+    expect(passed.length).toBeGreaterThanOrEqual(80);
   });
 
   it('upgrades to the next release while all APIs except Glance keep serving, and can then be deleted', async () => {

@@ -1,0 +1,47 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parse } from 'yaml';
+import { runKubectlPlugin } from '../../support/plugin.ts';
+import { toolCacheDir } from '../../support/tools.ts';
+import { kubectl, readClusterInfo } from './kubectl.ts';
+
+/** The IDs of the Tempest tests, by outcome. */
+export type TempestResults = Readonly<Record<'passed' | 'failed' | 'skipped', readonly string[]>>;
+
+/**
+ * Runs the Tempest script with `args` against the in-cluster endpoints of the cloud in `namespace`. Needs root. Throws if
+ * the script exits before it has written its results.
+ */
+export async function runTempest(namespace: string, ...args: readonly string[]): Promise<TempestResults> {
+  const directory = mkdtempSync(join(tmpdir(), 'tempest-'));
+  const path = (name: string): string => join(directory, name);
+  const cloudsYaml = await runKubectlPlugin(readClusterInfo().kubeconfig, 'clouds-yaml', '-n', namespace, '--internal');
+  const [cloud = ''] = Object.keys((parse(cloudsYaml) as { clouds: object }).clouds);
+  writeFileSync(path('clouds.yaml'), cloudsYaml.replace(`"${cloud}.crt"`, path('ca.crt')));
+  const caBundlePath = 'jsonpath={.items[0].status.certificate.caBundle}';
+  writeFileSync(path('ca.crt'), await kubectl(['get', '-n', namespace, 'keystones', '-o', caBundlePath]));
+  const clusterDns = readFileSync(join(toolCacheDir, 'node', 'resolv.conf'), 'utf8');
+  writeFileSync(path('resolv.conf'), `${clusterDns}search cluster.local\noptions ndots:5\n`);
+
+  // The script runs in its own mount namespace, where it resolves Service names with the cluster's DNS server.
+  // Tempest is installed first, because that server cannot resolve the names of package registries.
+  const script = `python=$(cluster/python.sh scripts/tempest/requirements.txt)
+    mount --bind "$0" /etc/resolv.conf
+    no_proxy='*' exec "$python" scripts/tempest/run.py "$@"`;
+  const child = spawn(
+    'unshare',
+    ['--mount', 'bash', '-ec', script, path('resolv.conf'), ...args, '--output', path('output')],
+    { env: { ...process.env, OS_CLOUD: cloud, OS_CLIENT_CONFIG_FILE: path('clouds.yaml') }, stdio: 'inherit' },
+  );
+  const [exitCode] = (await once(child, 'exit')) as [number | null];
+  rmSync(path('clouds.yaml'));
+  if (!existsSync(path('output/results.json'))) throw new Error(`the Tempest script exited with code ${exitCode}`);
+  const results = JSON.parse(readFileSync(path('output/results.json'), 'utf8')) as TempestResults;
+  // After a failure, keep the Tempest log for debugging.
+  if (exitCode === 0) rmSync(directory, { recursive: true });
+  else if (results.failed.length === 0) throw new Error(`the Tempest script exited with code ${exitCode}`);
+  return results;
+}
