@@ -4,15 +4,15 @@ import { getRunningContainerId, runContainerdCli } from './cluster.ts';
 import { getObject, kubectl, listObjects } from './kubectl.ts';
 
 /**
- * Freezes the container's process with SIGSTOP. Requests then hang, and connections stay open. containerd's pause
+ * Freezes all processes of a container with SIGSTOP. Requests then hang, and connections stay open. containerd's pause
  * command is unsuitable, because probes do not run in a paused container.
  */
 export function freezeContainer(container: string): void {
-  runContainerdCli('task', 'kill', '--signal', 'SIGSTOP', container);
+  runContainerdCli('task', 'kill', '--all', '--signal', 'SIGSTOP', container);
 }
 
 export function thawContainer(container: string): void {
-  runContainerdCli('task', 'kill', '--signal', 'SIGCONT', container);
+  runContainerdCli('task', 'kill', '--all', '--signal', 'SIGCONT', container);
 }
 
 /** Drops all packets from `pod` to `targetPod`. Returns a function that restores the connection. */
