@@ -42,7 +42,7 @@ it('adds and removes a group of gateways without restarting Open vSwitch', async
 
   await cloud.change({ nodeGroups: [gateways] });
   await waitForPlacement({ 'c-ovn-controller-gw': 'n1 n2', 'c-ovn-controller': 'n3 n4', 'c-nova-compute': 'n3 n4' });
-  await cloud.waitFor(() => condition('GatewayAvailable')?.message === '2 of 2 gateway nodes ready');
+  await cloud.waitFor(() => condition('GatewayAvailable')?.message.startsWith('2 of 2 gateway nodes ready') === true);
   expect(cloud.get(Builtin.DaemonSet, 'c-nova-compute-gw')).toBeUndefined();
   expect(condition('ChassisAvailable')?.message).toBe('4 of 4 OVN chassis ready');
   const settingsOf = (daemonSet: string) =>
@@ -56,9 +56,11 @@ it('adds and removes a group of gateways without restarting Open vSwitch', async
   expect(podUids('c-ovn-ovs')).toEqual(switches);
 });
 
-it('reports that a single gateway cannot fail over', async () => {
-  cloud = await startComputeCluster({ nodeGroups: [{ ...gateways, selector: onNodes('n1') }] });
+it('warns that failover is unreliable with fewer than three gateways', async () => {
+  cloud = await startComputeCluster({ nodeGroups: [gateways] });
   expect(condition('GatewayAvailable')).toMatchObject({ status: 'True', message: mentioning('failover') });
+  await cloud.change({ nodeGroups: [{ ...gateways, selector: onNodes('n1', 'n2', 'n3') }] });
+  await cloud.waitFor(() => condition('GatewayAvailable')?.message === '3 of 3 gateway nodes ready');
 });
 
 it('applies options and resources only to the nodes of their group', async () => {

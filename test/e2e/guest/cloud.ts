@@ -17,7 +17,7 @@ export const controlPlane = `openstackcontrolplane/${cloudName}`;
 
 /** These nodes run instances and are gateways. */
 export const computeNodes = ['node2', 'node3'] as const;
-/** This node only runs OVN. Gateway failover needs a third chassis. */
+/** This node is a gateway without instances. Failover needs a third gateway. */
 export const networkOnlyNode = 'node4';
 export const outsideAddress = '203.0.113.1';
 export const dnsServer = '203.0.113.53';
@@ -25,7 +25,12 @@ export const dnsServer = '203.0.113.53';
 const numberOf = (node: string): string => node.replace('node', '');
 
 export const nodeGroups = [
-  { name: 'default', roles: [], tunnelInterface: 'tunnel0' },
+  {
+    name: 'default',
+    roles: ['gateway'],
+    tunnelInterface: 'tunnel0',
+    networkMappings: [{ providerNetwork: 'physnet1', bridge: 'br-ex', interface: 'uplink0' }],
+  },
   {
     name: 'edge',
     selector: { key: 'kubernetes.io/hostname', values: computeNodes },

@@ -155,39 +155,7 @@ describe('defaults', () => {
 
   it('passes the gateway check of the verify command', async () => {
     const result = await runKubectlPlugin(readClusterInfo().kubeconfig, 'verify', '-n', namespace);
-    expect(JSON.stringify(result)).toMatch(/gateway +ok .* public has its gateway on node[23]/);
-  });
-});
-
-describe('node groups', () => {
-  const [defaultGroup, edge] = nodeGroups;
-
-  it('put their hosts into the availability zone', async () => {
-    expect(await api('compute', 'GET', `/servers/${left.id}`)).toMatchObject({
-      server: { 'OS-EXT-AZ:availability_zone': 'zone-a' },
-    });
-  });
-
-  it.each([
-    { uplink: 'uplnk0', cause: 'the uplink interface uplnk0 does not exist' },
-    { uplink: 'eth0', cause: 'the uplink interface eth0 has the address 10.89.0.' },
-  ])('report the wrong uplink $uplink, and leave the node and its traffic unchanged', async ({ uplink, cause }) => {
-    const [external, vlan] = edge.networkMappings;
-    await setNodeGroups([defaultGroup, { ...edge, networkMappings: [{ ...external, interface: uplink }, vlan] }]);
-    const { message } = await waitForReason('ChassisAvailable', 'NodeNetworkInvalid');
-    console.log(message);
-    expect(message).toContain(cause);
-    const node = /Node\/(\w+)/.exec(message)?.[1] ?? '';
-    expect(await runInOpenVSwitch(node, 'ovs-vsctl list-ports br-ex')).toMatch(/^uplink0$/m);
-    await waitForPage(floatingIP);
-  });
-
-  it('report a node that two groups select', async () => {
-    const other = { name: 'other', roles: [], selector: { key: 'kubernetes.io/hostname', values: [computeNodes[0]] } };
-    await setNodeGroups([...nodeGroups, other]);
-    const { message } = await waitForReason('ChassisAvailable', 'NodeGroupOverlap');
-    expect(message).toContain(`Node/${computeNodes[0]} matches the node groups 'edge' and 'other'`);
-    await waitForPage(floatingIP);
+    expect(JSON.stringify(result)).toMatch(/gateway +ok .* public has its gateway on node[234]/);
   });
 });
 
@@ -229,6 +197,38 @@ it('resumes external traffic after the active gateway node is cut off', async ()
   expect(failover).toBeLessThan(15);
 });
 
+describe('node groups', () => {
+  const [defaultGroup, edge] = nodeGroups;
+
+  it('put their hosts into the availability zone', async () => {
+    expect(await api('compute', 'GET', `/servers/${left.id}`)).toMatchObject({
+      server: { 'OS-EXT-AZ:availability_zone': 'zone-a' },
+    });
+  });
+
+  it.each([
+    { uplink: 'uplnk0', cause: 'the uplink interface uplnk0 does not exist' },
+    { uplink: 'eth0', cause: 'the uplink interface eth0 has the address 10.89.0.' },
+  ])('report the wrong uplink $uplink, and leave the node and its traffic unchanged', async ({ uplink, cause }) => {
+    const [external, vlan] = edge.networkMappings;
+    await setNodeGroups([defaultGroup, { ...edge, networkMappings: [{ ...external, interface: uplink }, vlan] }]);
+    const { message } = await waitForReason('ChassisAvailable', 'NodeNetworkInvalid');
+    console.log(message);
+    expect(message).toContain(cause);
+    const node = /Node\/(\w+)/.exec(message)?.[1] ?? '';
+    expect(await runInOpenVSwitch(node, 'ovs-vsctl list-ports br-ex')).toMatch(/^uplink0$/m);
+    await waitForPage(floatingIP);
+  });
+
+  it('report a node that two groups select', async () => {
+    const other = { name: 'other', roles: [], selector: { key: 'kubernetes.io/hostname', values: [computeNodes[0]] } };
+    await setNodeGroups([...nodeGroups, other]);
+    const { message } = await waitForReason('ChassisAvailable', 'NodeGroupOverlap');
+    expect(message).toContain(`Node/${computeNodes[0]} matches the node groups 'edge' and 'other'`);
+    await waitForPage(floatingIP);
+  });
+});
+
 /** Requests the guest's page from outside. Returns undefined if there is no response within three seconds. */
 function fetchPage(host: string): Promise<string | undefined> {
   return outside('curl -s --noproxy "*" --max-time 3 "http://$1/"', host).catch(() => undefined);
@@ -258,7 +258,7 @@ async function runInOpenVSwitch(node: string, script: string): Promise<string> {
 
 /**
  * Gives the outside an address on a VLAN. Some kernels have no VLAN devices, so the Open vSwitch of the node without
- * mappings acts as a physical switch with a trunk port and an access port.
+ * instances acts as a physical switch with a trunk port and an access port.
  */
 async function connectOutsideToVlan(vlan: number, address: string): Promise<void> {
   await outside(

@@ -180,10 +180,10 @@ export function withNodeNetworkDiagnosis<Spec>(resource: ManagedResource<Spec>, 
 }
 
 /**
- * A standby gateway takes over only while it has a working tunnel to another chassis, so failover needs a third node.
- * Source: `ha_chassis_group_is_active` in OVN's `controller/ha-chassis.c`.
+ * A standby gateway takes over only while it has a BFD session with a third node. OVN monitors only other gateways and the
+ * nodes with an instance behind the router. Source: `ha_chassis_group_is_active` in OVN's `controller/ha-chassis.c`.
  */
-const minChassisForFailover = 3;
+const minGatewaysForFailover = 3;
 
 /** Returns the condition `GatewayAvailable`. There is none until a node runs ovn-controller. */
 export function gatewayConditions(scope: RenderContext<NodeNetworkSpec>): ConditionInput[] {
@@ -201,7 +201,6 @@ export function gatewayConditions(scope: RenderContext<NodeNetworkSpec>): Condit
   const summary = `${ready} of ${total} gateway nodes ready`;
   if (ready === 0)
     return [{ type, status: 'False', reason: 'NotReady', message: `${summary}. ${impact} if this persists` }];
-  const canFailOver = ready > 1 && nodeNamesOf(pods.filter(isPodReady)).length >= minChassisForFailover;
-  const caveat = `; failover requires 2 ready gateway nodes and ${minChassisForFailover} ready network nodes in total`;
-  return [{ type, status: 'True', reason: 'Available', message: canFailOver ? summary : summary + caveat }];
+  const caveat = ready < minGatewaysForFailover ? `; reliable failover requires ${minGatewaysForFailover}` : '';
+  return [{ type, status: 'True', reason: 'Available', message: summary + caveat }];
 }
