@@ -221,6 +221,19 @@ export const nova = defineServiceKind({
   stepDescriptions: { Deployed: 'The Nova APIs, the scheduler and the conductor are running and ready.' },
   steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { url, credentialRotation }) => ({
     ...earlierSteps,
+    // Node maintenance belongs to the first step, because that step waits for nothing. A drain can evict a member of
+    // the database or the broker, which then stays not Ready until the drain has finished.
+    SecretsReady: {
+      ...earlierSteps.SecretsReady,
+      resources: [
+        ...earlierSteps.SecretsReady.resources,
+        ...nodeMaintenanceResources<Spec>({
+          user: serviceUid,
+          container: (scope, name, env) =>
+            novaApiClientContainer(scope, { buildContainer: novaManageContainer, apiUrl: url }, name, env),
+        }),
+      ],
+    },
     CellReady: {
       description:
         'The Nova cell (a group of compute hosts that share a database and a message queue) is registered in the Nova API database.',
@@ -253,11 +266,6 @@ export const nova = defineServiceKind({
           storage: () => ({ size: '1Gi' }),
         }),
         ...hostJobs(url),
-        ...nodeMaintenanceResources<Spec>({
-          user: serviceUid,
-          container: (scope, name, env) =>
-            novaApiClientContainer(scope, { buildContainer: novaManageContainer, apiUrl: url }, name, env),
-        }),
         computeVersionCheckJob<Spec>(upgradeOptions),
         ...credentialRotation.revokeJobs,
       ],

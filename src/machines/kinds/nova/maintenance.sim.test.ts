@@ -82,6 +82,16 @@ describe('node maintenance', () => {
     await cloud.waitFor(() => state() === 'Idle' && guardPods('n1').filter(isReady).length === 2);
   });
 
+  it('finishes a drain while the database is not Ready', async () => {
+    const isDatabasePod = ({ metadata }: KubeObject) => metadata.name === 'c-mariadb-0';
+    cloud.world.overridePodBehavior(isDatabasePod, { neverReady: true });
+    await cloud.admin.delete(Builtin.Pod, cloud.world.api.store.list(Builtin.Pod).find(isDatabasePod)!.metadata);
+    await cloud.waitFor(() => !isReady(nova()));
+    await setInstances('n1', 2);
+    await cloud.waitFor(cloud.drain('n1'));
+    expect([lastRun()?.['DRAINING'], isReady(nova())]).toEqual(['n1', false]);
+  });
+
   it('names an instance that cannot move, and blocks only the drain of its node', async () => {
     await setInstances('n1', 2, 1);
     await setInstances('n2', 2);
