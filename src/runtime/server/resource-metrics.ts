@@ -11,6 +11,7 @@ export const conditionTypesInMetrics = new Set([
   'Progressing',
   'Degraded',
   'ComputesAvailable',
+  'NodesDrainable',
   'ChassisAvailable',
   'CertificateExpiring',
   'RotationPending',
