@@ -134,7 +134,7 @@ function reportedState({ status }: StoredResource): string {
 }
 
 function workflowSeries(resource: string, status: StoredResource['status']) {
-  return (status?.workflows ?? []).map(({ name = '', state = '', category = '', step = 0, total = 0 }) => ({
+  return (status?.workflows ?? []).map(({ name, state, category, step, total }) => ({
     labels: `{${resource},workflow="${sanitizeLabelValue(name)}",state="${sanitizeLabelValue(state)}",category="${category}"}`,
     step,
     total,

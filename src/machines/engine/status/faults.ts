@@ -12,6 +12,6 @@ export function isFault(observation: Observation): boolean {
   const { health, reason, action, warning, stalled } = observation;
   if (health === 'ready') return false;
   if (health === 'failed' || warning === true || stalled === true || observation.isFault === true) return true;
-  if (action !== undefined && 'isRecreation' in action && action.isRecreation === true) return true;
+  if (action !== undefined && 'isRecreation' in action && action.isRecreation) return true;
   return faultReasons.has(reason) || runbookByReason[reason]?.requiresUserAction === true;
 }

@@ -1,6 +1,8 @@
 import { internalApiUrl, type ApiServiceRef } from '../../openstack/api.ts';
 
-/** The details that Nova needs to connect to Neutron: the API address and the shared secret for metadata requests. */
+/** The details of Neutron that Nova needs: the API address, the provider networks and the metadata secret. */
+
+export type { NetworksSpec } from './networks.ts';
 
 export const neutronApiPort = 9696;
 

@@ -12,7 +12,7 @@ import {
   type OvnConnectionInfo,
   type OvnClientSpec,
 } from '../../openstack/ovn-client.ts';
-import type { NetworksSpec } from '../neutron/networks.ts';
+import type { NetworksSpec } from '../neutron/client.ts';
 
 /**
  * The file that `fake_chassis.py` creates after it has registered the chassis in OVN. It is in `/dev/shm`, which is
