@@ -147,6 +147,7 @@ function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: reado
       ? `the certificate is signed by the CA '${issuer}', but the certificate's Secret lacks that CA. Store the CA certificate in the key 'ca.crt' of a Secret, and set spec.tls.caSecretName to the name of that Secret`
       : `the certificate is signed by the CA '${issuer}', which is missing from the key 'ca.crt' of Secret/${caSecretName}`;
   };
+  const problem = findCertificateProblem(scope, name, 'issued by cert-manager', chain, validateCertificate());
   return {
     keys: {
       'tls.key': { generate: 'copy', privateKey: source, key: 'tls.key' },
@@ -156,7 +157,8 @@ function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: reado
     },
     caBundle,
     replaceAt: ({ pem }) => (pem === chain[0]?.pem ? Infinity : 0),
-    problem: findCertificateProblem(scope, name, 'issued by cert-manager', chain, validateCertificate()),
+    // cert-manager creates the Secret, so a missing Secret needs no user action.
+    problem: problem?.reason === 'SecretNotFound' ? { ...problem, reason: 'CertificatePending' } : problem,
   };
 }
 
