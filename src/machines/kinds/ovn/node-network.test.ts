@@ -8,7 +8,7 @@ import { findMisconfiguredNodes, nodeNetworkSidecar } from './node-network.ts';
 
 /**
  * Simulates a node. `eth0` has the node's address, `eth1` is unused, `eth2` has a tunnel address, `eth3` is in a bond, and
- * `eth4` has no address but carries the default route.
+ * `eth4` has no address but carries the default route. Open vSwitch rejects `eth5`, like the parent of a macvlan.
  */
 const ipStub = `
 for last; do :; done
@@ -16,7 +16,7 @@ case "$*" in
   '-o link show') printf '1: lo: <UP>\\n2: eth0: <UP>\\n3: eth1@if9: <>\\n4: tap0123abcd-ef: <BROADCAST,UP>\\n' ;;
   '-o monitor link') printf '5: tapdddddddd-01: <BROADCAST,PROMISC>\\n6: tapdddddddd-02: <BROADCAST,PROMISC,UP>\\n' ;;
   '-o link show dev eth3') echo '5: eth3: <UP> mtu 1500 master bond0 state UP' ;;
-  *'link show dev eth'[0-4]) echo "2: $last: <UP> mtu 1500 link/ether 02:00:00:00:00:01 brd ff:ff:ff:ff:ff:ff" ;;
+  *'link show dev eth'[0-5]) echo "2: $last: <UP> mtu 1500 link/ether 02:00:00:00:00:01 brd ff:ff:ff:ff:ff:ff" ;;
   *'link show dev '*) exit 1 ;;
   '-o address show dev eth0 '*) echo '2: eth0 inet 10.0.0.5/24 scope global' ;;
   '-o address show dev eth2 '*) echo '4: eth2 inet 10.9.0.5/24 scope global' ;;
@@ -31,6 +31,7 @@ case "$*" in
   *'find Bridge'*) echo "$BRIDGE" ;;
   "port-to-br $PORTS") echo "$BRIDGE" ;;
   port-to-br* | br-exists* | list-ports*) exit 1 ;;
+  'get Interface eth5 error') echo 'could not add network device eth5 to ofproto (Device or resource busy)' ;;
   get*) echo '[]' ;;
 esac`;
 
@@ -50,6 +51,7 @@ function configure(
   const changes = shell
     .calls()
     .map((call) => call.replace(/^ovs-vsctl( --\S+){3}/, 'ovs-vsctl'))
+    .filter((call) => !call.includes('ovs-uplink-test'))
     .filter((call) => /^(ovs-vsctl|ip).* (set|add-br|del-br|del-port|replace|delete) /.test(call));
   return { status, changes, message: shell.read('message') };
 }
@@ -89,6 +91,7 @@ describe('the network settings of a node', () => {
     { name: 'eth0', cause: 'has the address 10.0.0.5/24' },
     { name: 'eth3', cause: 'belongs to bond0' },
     { name: 'eth4', cause: 'routes' },
+    { name: 'eth5', cause: 'resource busy' },
   ])('are rejected without any change if the second uplink is $name', ({ name, cause }) => {
     const group = { networkMappings: [uplink('eth1'), uplink(name, 'br-b')] };
     const result = configure(group, { PORTS: 'old0', BRIDGE: 'br-old' });

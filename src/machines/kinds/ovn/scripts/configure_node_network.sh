@@ -52,6 +52,18 @@ check_mapping() {
   [ -z "$(routes_of "$2")" ] || reject "the node has routes through the uplink interface $2. Specify a dedicated interface"
 }
 
+# Tries a new uplink on a bridge that forwards nothing, while the previous uplink still works. Open vSwitch rejects the
+# parent of a macvlan or ipvlan interface, for example, and such a child can be hidden in another network namespace.
+probe_uplink() {
+  if list_managed Port | grep -qxF "$2"; then return; fi
+  vsctl add-br "$probe_bridge" -- set Bridge "$probe_bridge" datapath_type="$datapath" fail_mode=secure \
+    -- add-port "$probe_bridge" "$2"
+  error=$(vsctl get Interface "$2" error)
+  vsctl del-br "$probe_bridge"
+  [ "$error" = '[]' ] ||
+    reject "Open vSwitch cannot use the uplink interface $2: $error. Specify an interface that is not the parent of a macvlan or ipvlan interface"
+}
+
 # Sets tunnel_ip.
 check_tunnel() {
   tunnel_ip=$HOST_IP
@@ -134,8 +146,11 @@ for_each_mapping() {
 
 rm -f "$READY_FILE"
 datapath=$(cat /run/openvswitch/datapath)
+probe_bridge=ovs-uplink-test
+vsctl --if-exists del-br "$probe_bridge"
 check_tunnel
 for_each_mapping check_mapping
+for_each_mapping probe_uplink
 
 configure_tunnel_bridge
 remove_stale_mappings
