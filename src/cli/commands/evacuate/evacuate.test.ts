@@ -46,7 +46,12 @@ it('runs a Job for the node after confirmation, and prints each line of its log 
   expect(JSON.stringify(listJobs())).toContain('{"name":"HOST","value":"n4"}');
 });
 
-it('fails if the Job fails', async () => {
+it('evacuates a host whose Node has been deleted', async () => {
+  expect((await evacuate(['gone', '--powered-off'])).code).toBe(0);
+  expect(JSON.stringify(listJobs())).toContain('{"name":"HOST","value":"gone"}');
+});
+
+it('fails if the Job fail', async () => {
   cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('openstack-evacuate-'), { exitCode: 1 });
   expect((await evacuate(['n4', '--powered-off'])).code).toBe(2);
 });

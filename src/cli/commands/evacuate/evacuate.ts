@@ -1,5 +1,6 @@
 import { Argument, Option } from 'commander';
 import { sleep } from '../../../kube/clock.ts';
+import { isApiError } from '../../../kube/errors.ts';
 import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { asset } from '../../../machines/engine/asset.ts';
@@ -16,6 +17,7 @@ interface Flags {
   readonly timeout: number;
 }
 
+const computeLabel = 'openstack.k8s.io/compute';
 const evacuateScript = asset(import.meta.url, 'scripts/evacuate.py');
 
 export const evacuateCommand: CommandDefinition<Flags> = {
@@ -37,12 +39,19 @@ export const evacuateCommand: CommandDefinition<Flags> = {
   examples: { 'Evacuate the instances of node7': 'evacuate node7 -n openstack' },
   async run(context, { poweredOff = false, timeout }) {
     const { cli, client, args } = context;
-    const node = await client.get(Builtin.Node, { name: args[0] ?? '' });
-    const { name } = node.metadata;
-    const keystone = findKeystoneOfNode(node, (await loadResources(context, 'text')).all, context.namespace);
-    if (node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true)
+    const [name = ''] = args;
+    // Nova keeps a host that has instances, even after its Node has been deleted.
+    const node = await client.get(Builtin.Node, { name }).catch((error: unknown) => {
+      if (isApiError(error, 'NotFound')) return undefined;
+      throw error;
+    });
+    const cloud = node?.metadata.labels?.[computeLabel];
+    const keystone = findKeystoneOfNode(name, cloud, (await loadResources(context, 'text')).all, context.namespace);
+    if (node?.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true)
       throw new CommandError(
-        `Node/${name} is Ready. To move its instances without losing data, run: kubectl drain ${name} --ignore-daemonsets --delete-emptydir-data`,
+        cloud === undefined
+          ? `Node/${name} is Ready and is not a compute node. If it still has instances, restore its label ${computeLabel} and drain it, or power it off and run this command again.`
+          : `Node/${name} is Ready. To move its instances without losing data, run: kubectl drain ${name} --ignore-daemonsets --delete-emptydir-data`,
       );
     cli.print(
       `Warning: The instances of Node/${name} will be rebuilt from their images. All data on their local disks is lost, even if the node returns.\n` +
@@ -65,18 +74,28 @@ export const evacuateCommand: CommandDefinition<Flags> = {
   },
 };
 
-/** Returns the Keystone resource of the Nova that the node's compute label names. Throws `CommandError` if there is none. */
-function findKeystoneOfNode({ metadata }: KubeObject, all: readonly ResourceEntry[], namespace = ''): ResourceEntry {
-  const nova = all.find(
+/**
+ * Returns the Keystone resource of the Nova that `cloud`, the value of the node's compute label, names. Without the
+ * label, it uses the only Nova of the namespace. Throws `CommandError` if there is no such Nova.
+ */
+function findKeystoneOfNode(
+  name: string,
+  cloud: string | undefined,
+  all: readonly ResourceEntry[],
+  namespace = '',
+): ResourceEntry {
+  const [nova, ...others] = all.filter(
     ({ summary }) =>
       summary.kind === 'Nova' &&
-      Object.entries(nodeRoleLabel('compute', namespace, summary.name)).every(
-        ([key, value]) => metadata.labels?.[key] === value,
-      ),
+      (cloud === undefined || nodeRoleLabel('compute', namespace, summary.name)[computeLabel] === cloud),
   );
   if (nova === undefined)
     throw new CommandError(
-      `Node/${metadata.name} is not a compute node of a Nova in namespace ${namespace}. To see its cloud, run: kubectl get node ${metadata.name} -L openstack.k8s.io/compute`,
+      `Node/${name} is not a compute node of a Nova in namespace ${namespace}. To see its cloud, run: kubectl get node ${name} -L ${computeLabel}`,
+    );
+  if (others.length > 0)
+    throw new CommandError(
+      `Namespace ${namespace} has several Nova resources, and Node/${name} has no label ${computeLabel} that selects one. Restore the label, or use 'openstack server evacuate'.`,
     );
   const { spec }: StoredResource<{ keystoneRef: string }> = nova.cr;
   const keystone = all.find(({ summary }) => summary.kind === 'Keystone' && summary.name === spec?.keystoneRef);
