@@ -5,7 +5,7 @@ import { mentioning } from '../../test/support/messages.ts';
 import { conditionOf, isReady, namespace } from '../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { recordAt } from '../sandbox/json.ts';
-import { Label } from './engine/annotations.ts';
+import { Annotation, Label } from './engine/annotations.ts';
 
 let cloud: ComputeCluster;
 afterEach(() => cloud.stop());
@@ -110,6 +110,20 @@ it('moves a relabeled node to another group and zone, with one Pod at a time and
   expect(envOf(recordAt(jobs[0], 'spec', 'template', 'spec') as unknown as V1PodSpec, 'ZONES')).toBe(
     'n1= n2=zone-b n3= n4=',
   );
+});
+
+it('stays Ready and names a host whose instances block its zone, until a retry succeeds', async () => {
+  cloud = await startComputeCluster();
+  const release = cloud.world.overridePodBehavior(
+    ({ metadata }) => metadata.labels?.[Label.component] === 'availability-zones',
+    { terminationMessage: 'n2=servers' },
+  );
+  await cloud.change({ nodeGroups: [{ name: 'rack', selector: onNodes('n2'), availabilityZone: 'zone-b' }] });
+  await cloud.waitFor(() => condition('ZonesAssigned') !== undefined && condition('Ready')?.status === 'True');
+  expect(condition('ZonesAssigned')?.message).toEqual(mentioning('Node/n2', 'retry nova/c-nova'));
+  release();
+  await cloud.patch('Nova', 'c-nova', { metadata: { annotations: { [Annotation.retry]: '1' } } });
+  await cloud.waitFor(() => condition('ZonesAssigned') === undefined && condition('Ready')?.status === 'True');
 });
 
 it('reports overlapping groups, and leaves the node in its first group', async () => {

@@ -20,7 +20,13 @@ interface Instance {
 
 let services: { id: string; host: string; state: string; status: string; disabled_reason: string | null }[];
 let instances: Instance[];
-let migrations: { instance_uuid: string; status: string; user_id: string; updated_at: string }[];
+let migrations: {
+  instance_uuid: string;
+  status: string;
+  user_id: string;
+  updated_at: string;
+  source_compute?: string;
+}[];
 /** The instance actions that Nova received, such as `os-migrateLive`. */
 let actions: string[];
 let nova: Server;
@@ -70,7 +76,8 @@ function runAction(target: Instance, action: string): number {
 
 function handleRequest(method: string, { pathname, searchParams }: URL, body: object): [number, object?] {
   const [, collection, id] = pathname.split('/');
-  if (collection === 'os-migrations') return [200, { migrations }];
+  if (collection === 'os-migrations')
+    return [200, { migrations: migrations.map((each) => ({ source_compute: 'node0', ...each })) }];
   if (collection === 'os-services') {
     if (method === 'PUT')
       Object.assign(
@@ -172,6 +179,13 @@ describe('the node maintenance Job', () => {
   it('requests no migration from a host that is down', async () => {
     [services, instances] = [[service('node1', null, 'down')], [instance(1)]];
     expect([await runJob('node1', 'node1'), actions]).toEqual([`node1=1/1:${uuid(1)}=down`, []]);
+  });
+
+  it('waits for an unconfirmed resize of a user that has left the host, and does not confirm it', async () => {
+    instances = [instance(1, { host: 'node2', status: 'VERIFY_RESIZE' }), instance(2, { host: 'node2' })];
+    const resize = { status: 'finished', user_id: 'a', updated_at: '', source_compute: 'node1' };
+    migrations = instances.map(({ id }) => ({ instance_uuid: id, ...resize }));
+    expect([await runJob('node1', 'node1'), actions]).toEqual([`node1=1/1:${uuid(1)}=verify_resize`, []]);
   });
 
   it('waits for an arriving instance, but not for a stale migration record', async () => {

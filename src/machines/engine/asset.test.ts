@@ -1,3 +1,4 @@
+import { globSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { stripPython, stripShell } from './asset.ts';
 
@@ -54,4 +55,11 @@ describe('stripShell', () => {
   it('rejects a here-document that is not terminated', () => {
     expect(() => stripShell('cat <<EOF\nx\n')).toThrow('EOF is not terminated');
   });
+});
+
+it('has no script that Kubernetes would rewrite in the command of a container', () => {
+  // Kubernetes reduces $$ to $, and replaces $(NAME) with the value of that environment variable.
+  const scripts = globSync('src/**/*.{sh,py}');
+  expect(scripts).not.toEqual([]);
+  expect(scripts.filter((path) => /\$\$|\$\([A-Z_][A-Z0-9_]*\)/.test(readFileSync(path, 'utf8')))).toEqual([]);
 });

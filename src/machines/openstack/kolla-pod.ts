@@ -28,6 +28,8 @@ export interface KollaContainer {
   readonly env?: Readonly<Record<string, KollaEnvValue>>;
   readonly mounts: readonly HostMount[];
   readonly privileged?: true;
+  /** The Linux capabilities that an unprivileged container needs in addition to the defaults of every runtime. */
+  readonly capabilities?: readonly string[];
   readonly readiness?: V1Probe;
   readonly liveness?: V1Probe;
   readonly requests?: Partial<ResourceRequests>;
@@ -165,6 +167,7 @@ function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContai
     ...containerResourcesFor(container),
     // Set no restrictive security context, because the `kolla_start` entry point uses sudo and writes to the root
     // filesystem.
+    ...(container.capabilities && { securityContext: { capabilities: { add: [...container.capabilities] } } }),
     ...(container.privileged === true ? { securityContext: { privileged: true } } : {}),
     ...(container.readiness === undefined ? {} : { readinessProbe: container.readiness }),
     ...(container.liveness === undefined ? {} : { livenessProbe: container.liveness }),

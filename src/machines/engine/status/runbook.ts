@@ -73,6 +73,20 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     commands: ['openstack server event list INSTANCE', 'kubectl uncordon NODE'],
     docsPage: 'operate/node-maintenance.md',
   },
+  DrainGuardMissing: {
+    requiresUserAction: true,
+    description:
+      'A compute node has fewer than two ready `drain-guard` Pods, so `kubectl drain` may finish while the node still has instances. Find out why the Pods do not start. Common causes are a ResourceQuota and a taint that Nova does not tolerate.',
+    commands: ['kubectl -n $NS get deployments,pods -l app.kubernetes.io/name=nova', 'kubectl -n $NS get events'],
+    docsPage: 'operate/node-maintenance.md',
+  },
+  ZoneChangeBlocked: {
+    requiresUserAction: true,
+    description:
+      'A compute host is not in the availability zone of its node group, because Nova refuses to change the zone of a host that has instances. A new host can receive an instance before its zone is set. Move or delete the instances, and then retry.',
+    commands: ['openstack server list --all-projects --host NODE', 'kubectl openstack retry -n $NS nova/NAME'],
+    docsPage: 'configure/node-groups.md',
+  },
   NetworkLabelMissing: {
     requiresUserAction: true,
     description:

@@ -168,6 +168,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
       conditions: (scope) => [
         ...copyCondition(getComponent(scope, nova, 'nova'), 'ComputesAvailable'),
         ...copyCondition(getComponent(scope, nova, 'nova'), 'NodesDrainable'),
+        ...copyCondition(getComponent(scope, nova, 'nova'), 'ZonesAssigned'),
         ...copyCondition(getComponent(scope, ovnNetwork, 'ovn'), 'ChassisAvailable'),
         ...copyCondition(getComponent(scope, ovnNetwork, 'ovn'), 'GatewayAvailable'),
         ...copyCondition(getComponent(scope, mariadb, 'mariadb'), 'BackedUp'),

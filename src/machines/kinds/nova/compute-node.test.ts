@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
 import {
@@ -189,6 +189,23 @@ describe('host discovery Job', () => {
       completed: true,
       reason: 'NotNeeded',
     });
+  });
+});
+
+describe('the libvirt Pod', () => {
+  it('lets sshd accept logins on a runtime that does not grant SYS_CHROOT', () => {
+    const ssh = renderPodSpec({ virtType: 'kvm' }, 'libvirt').containers.find(({ name }) => name === 'nova-ssh');
+    expect(ssh?.securityContext?.capabilities?.add).toContain('SYS_CHROOT');
+  });
+
+  it('lets QEMU open /dev/kvm if the group of the device is unknown in the image', () => {
+    const source = readFileSync(new URL('scripts/start_libvirt.sh', import.meta.url), 'utf8');
+    const script = source.match(/^grant_kvm_access(\(\) \{.*?^\})?$/gms)?.join('\n') ?? '';
+    const shell = new ShellScriptRunner({ stat: 'echo 993', getent: 'exit 2', groupadd: '', usermod: '' });
+    shell.write('kvm', '');
+    expect(shell.run(script, { '/dev/kvm': 'kvm' }).status).toBe(0);
+    expect(shell.calls().slice(-2)).toEqual(['groupadd --gid 993 host-kvm', 'usermod --append --groups 993 nova']);
+    shell.dispose();
   });
 });
 

@@ -12,24 +12,53 @@ import { Label, MANAGED_BY } from '../../engine/annotations.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
+import { type CachedPod, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
+import { defaultNodePriorityClass } from '../../openstack/node-rollout.ts';
 import { serverSideAppliedResource } from '../../resources/applied-resource.ts';
+import { isPodNodeDown } from '../../resources/daemon-set.ts';
 import { resourcePerName } from '../../resources/for-each.ts';
 import { restrictedPodSpec } from '../../resources/pod-spec.ts';
-import { hasPodFinished, isPodTerminating, listComponentPods } from '../../resources/pods.ts';
+import { hasPodFinished, isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 
 const guardId = 'drain-guard';
 const guardReplicas = 2;
 
-/** Returns true if one of the node's guard Pods is missing. A cordoned node gets no replacement for an evicted Pod. */
-export function isGuardPodMissing<Spec>(scope: RenderContext<Spec>, host: string): boolean {
-  const pods = listComponentPods(scope, `${guardId}-${shortHostName(host)}`);
-  return (
-    pods.filter((pod) => pod.nodeName !== undefined && !isPodTerminating(pod) && !hasPodFinished(pod)).length <
-    guardReplicas
+/** How long the guard Pods of a node may take to become ready. */
+const guardStartGraceMs = 120_000;
+
+const guardComponent = (host: string): string => `${guardId}-${shortHostName(host)}`;
+
+function listGuardPods<Spec>(scope: RenderContext<Spec>, host: string): CachedPod[] {
+  return listComponentPods(scope, guardComponent(host)).filter(
+    (pod) => pod.nodeName !== undefined && !isPodTerminating(pod) && !hasPodFinished(pod),
   );
+}
+
+/**
+ * Returns true if a cordoned node counts as being drained. Such a node gets no replacement for an evicted guard Pod. A
+ * node that is down always counts, because the budget refuses even the first eviction while both Pods are unready.
+ */
+export function hasDrainStarted<Spec>(scope: RenderContext<Spec>, host: string): boolean {
+  return listGuardPods(scope, host).filter((pod) => !isPodNodeDown(scope, pod)).length < guardReplicas;
+}
+
+/** Returns the hosts whose guard Pods are overdue, and the time at which those of another host will be overdue. */
+export function findUnguardedHosts<Spec>(scope: RenderContext<Spec>, hosts: readonly string[]) {
+  const deadlines = hosts.flatMap((host) => {
+    const name = managedResourceName(scope, guardComponent(host));
+    const live = scope.lookup.get(Builtin.Deployment, { namespace: scope.namespace, name });
+    if (live === undefined || listGuardPods(scope, host).filter(isPodReady).length >= guardReplicas) return [];
+    const available = live.status?.conditions?.find(({ type }) => type === 'Available');
+    const since = Date.parse(available?.lastTransitionTime ?? live.metadata.creationTimestamp ?? '');
+    return [{ host, at: since + guardStartGraceMs }];
+  });
+  const upcoming = deadlines.map(({ at }) => at).filter((at) => at > scope.now);
+  return {
+    unguarded: deadlines.filter(({ at }) => at <= scope.now).map(({ host }) => host),
+    requeueAt: upcoming.length === 0 ? undefined : Math.min(...upcoming),
+  };
 }
 
 /** Declares a Deployment and a PodDisruptionBudget for each of `guardedHosts`. They do not affect readiness. */
@@ -54,8 +83,7 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
     };
     return { ...resourceFor(new Map())(id, 'node'), instances };
   };
-  const podLabels = (scope: RenderContext<Spec>, host: string) =>
-    selectorLabels(scope, `${guardId}-${shortHostName(host)}`);
+  const podLabels = (scope: RenderContext<Spec>, host: string) => selectorLabels(scope, guardComponent(host));
   return [
     perHost('drain-budget', Builtin.PodDisruptionBudget, (scope, host) => ({
       minAvailable: guardReplicas - 1,
@@ -106,7 +134,10 @@ function guardPodSpec(scope: RenderContext<LibvirtSpec>, host: string, user: num
       mounts: [],
       requests: { cpu: '1m', memory: '4Mi' },
       gracePeriodSeconds: 1,
-      scheduling: { tolerations: [...(scope.cr.spec.tolerations ?? []), ...lostNode] },
+      scheduling: {
+        tolerations: [...(scope.cr.spec.tolerations ?? []), ...lostNode],
+        priorityClassName: scope.cr.spec.nodePriorityClassName ?? defaultNodePriorityClass,
+      },
     }),
     affinity: {
       nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchFields }] } },

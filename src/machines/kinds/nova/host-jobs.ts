@@ -119,10 +119,10 @@ function readHostMappingState<Spec>(scope: RenderContext<Spec>): HostMappingStat
   };
 }
 
-/** Returns the hosts that are mapped to the cell and are not being deregistered. A Pod restart does not change them. */
+/** Returns the hosts that are mapped to the cell and have not been deregistered. A Pod restart does not change them. */
 export function listRegisteredHosts<Spec>(scope: RenderContext<Spec>): string[] {
-  const { mapped, deregistrationRequested } = readHostMappingState(scope);
-  return mapped.filter((host) => !deregistrationRequested.includes(host));
+  const { mapped, deregistered } = readHostMappingState(scope);
+  return mapped.filter((host) => !deregistered.includes(host));
 }
 
 /** Splits the comma-separated host names of a Job input. */
@@ -268,7 +268,8 @@ function describeRetainedHosts<Spec>(
   return { message, events: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }] };
 }
 
-function parseRetainedHosts(jobOutput = ''): ReadonlyMap<string, string> {
+/** Parses a Job output in the format `jobOutputPatterns.hosts` into the cause for each host. */
+export function parseRetainedHosts(jobOutput = ''): ReadonlyMap<string, string> {
   return new Map(
     splitHostList(jobOutput).flatMap((entry): [string, string][] => {
       const [host = '', reason] = entry.split('=');

@@ -28,6 +28,7 @@ import { qemuVncCertificateDirectory } from './consoles.ts';
 /** The fields of the Nova spec that the libvirt Pod depends on. */
 export interface LibvirtSpec extends ImageSpec {
   readonly virtType: string;
+  readonly nodePriorityClassName?: string | undefined;
   readonly tolerations?: readonly object[] | undefined;
 }
 
@@ -192,6 +193,8 @@ function migrationServerContainer(scope: RenderContext<LibvirtSpec>): KollaConta
     command: [kollaVenvBinary('python3'), '/etc/ssh/migration_server.py'],
     files: ['sshd_config', 'migration_server.py'].map((key) => rootFile('/etc/ssh', key)),
     env: { ...nodeAddressEnv, KEY_DIRECTORY: keys.path, OUTPUT_DIRECTORY: credentialsMount.path },
+    // sshd needs these for each login. containerd grants them by default, but CRI-O does not.
+    capabilities: ['AUDIT_WRITE', 'SYS_CHROOT'],
     mounts: [keys, credentialsMount, { path: novaStatePath }],
     requests: minimalResourceRequests,
   };

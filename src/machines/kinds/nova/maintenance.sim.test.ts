@@ -92,6 +92,41 @@ describe('node maintenance', () => {
     expect([lastRun()?.['DRAINING'], isReady(nova())]).toEqual(['n1', false]);
   });
 
+  it('does not stay Cordoned during the drain of a dead node', async () => {
+    await setInstances('n1', 1, 1);
+    cloud.loseNode('n1');
+    await cloud.waitFor(() => !guardPods('n1').some(isReady));
+    await setCordon('n1', true);
+    await cloud.waitFor(() => state() === 'Blocked');
+    await setInstances('n1', 0);
+    await cloud.waitFor(() => state() === 'Drained');
+  });
+
+  it('keeps the guard of a removed host that still has instances', async () => {
+    const isDeregistration = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'deregister-hosts';
+    cloud.world.overridePodBehavior(isDeregistration, { terminationMessage: 'n1=servers' });
+    const metadata = { labels: { 'openstack.k8s.io/compute': null } };
+    await cloud.admin.mergePatch(Builtin.Node, { name: 'n1' }, { metadata });
+    await cloud.waitFor(() => JSON.stringify(recordAt(nova(), 'status')).includes('n1=servers'));
+    await cloud.clock.advance(60_000);
+    expect(guardPods('n1')).toHaveLength(2);
+  });
+
+  it('reports a node whose guard Pod does not start', async () => {
+    const [guard] = guardPods('n1');
+    expect(recordAt(guard, 'spec')['priorityClassName']).toBe('system-node-critical');
+    const release = cloud.world.overridePodBehavior(({ metadata }) => metadata.name.includes('drain-guard-n1'), {
+      neverReady: true,
+    });
+    await cloud.admin.delete(Builtin.Pod, guard!.metadata);
+    const condition = () => conditionOf(cloud.controlPlane(), 'NodesDrainable');
+    await cloud.waitFor(() => condition()?.reason === 'DrainGuardMissing');
+    expect(condition()?.message).toMatch(mentions('Node/n1'));
+    release();
+    for (const { metadata } of guardPods('n1')) await cloud.admin.delete(Builtin.Pod, metadata);
+    await cloud.waitFor(() => condition() === undefined);
+  });
+
   it('names an instance that cannot move, and blocks only the drain of its node', async () => {
     await setInstances('n1', 2, 1);
     await setInstances('n2', 2);

@@ -14,7 +14,8 @@ import { formatNodeList } from '../../resources/daemon-set-rollout.ts';
 import { deleteJobForRerun } from '../../resources/job-failure.ts';
 import { getLiveJob, jobResource } from '../../resources/job.ts';
 import type { ContainerOptions } from '../../resources/pod-spec.ts';
-import { drainGuards, isGuardPodMissing } from './drain-guard.ts';
+import { listReadyComputeHosts } from './compute-node.ts';
+import { drainGuards, findUnguardedHosts, hasDrainStarted } from './drain-guard.ts';
 import { describeBlockedInstances, formatDrainReport, parseDrainReport } from './drain-report.ts';
 import { listRegisteredHosts, splitHostList } from './host-jobs.ts';
 import type { LibvirtSpec } from './libvirt.ts';
@@ -39,7 +40,7 @@ const readMaintenance = cachedPerContext((scope: Scope) => {
   // Until the Nodes have been read, assume that nothing has changed since the last Job.
   const nodes = scope.lookup.query(cordonedNodes)?.map(({ metadata }) => metadata.name) ?? disabled;
   const cordoned = listComputeHosts(scope).filter((host) => nodes.includes(host));
-  const draining = cordoned.filter((host) => isGuardPodMissing(scope, host));
+  const draining = cordoned.filter((host) => hasDrainStarted(scope, host));
   const reports = parseDrainReport(scope.checkpoint.jobOutputs[jobId]).filter(({ host }) => draining.includes(host));
   const drained = reports.filter(({ remaining }) => remaining === 0).map(({ host }) => host);
   return {
@@ -154,7 +155,11 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
     {
       ...job,
       watches: (scope) => (listComputeHosts(scope).length === 0 ? [] : [cordonedNodes]),
-      observe: (scope) => ({ ...withDrainReport(scope, observeJob(scope, job)), nonBlocking: true, isUnneeded: true }),
+      observe: (scope) => ({
+        ...withGuardWarning(scope, withDrainReport(scope, observeJob(scope, job))),
+        nonBlocking: true,
+        isUnneeded: true,
+      }),
     },
     ...drainGuards<Spec>({ guardedHosts, user: options.user }),
   ];
@@ -217,5 +222,21 @@ function withDrainReport(scope: Scope, observation: Observation): Observation {
       condition: { type: 'NodesDrainable', status: 'False', ...problem },
       events: [{ type: 'Warning', ...problem }],
     }),
+  };
+}
+
+/** Reports the working, uncordoned hosts that a drain would not wait for. Any other problem takes precedence. */
+function withGuardWarning(scope: Scope, observation: Observation): Observation {
+  const { cordoned } = readMaintenance(scope);
+  const ready = new Set(listReadyComputeHosts(scope));
+  const hosts = listComputeHosts(scope).filter((host) => ready.has(host) && !cordoned.includes(host));
+  const { unguarded, requeueAt } = findUnguardedHosts(scope, hosts);
+  const message = `A drain may not wait for the instances of ${formatNodeList(unguarded)}, because fewer than two drain-guard Pods are ready there`;
+  return {
+    ...(unguarded.length > 0 && {
+      condition: { type: 'NodesDrainable', status: 'False', reason: 'DrainGuardMissing', message },
+    }),
+    ...observation,
+    ...(requeueAt !== undefined && { requeueAt: Math.min(requeueAt, observation.requeueAt ?? Infinity) }),
   };
 }

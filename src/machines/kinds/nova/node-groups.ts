@@ -1,8 +1,10 @@
 /** Groups of compute nodes, and the Job that puts their hosts into availability zones. */
 
 import { z } from 'zod';
+import { Annotation } from '../../engine/annotations.ts';
 import { asset } from '../../engine/asset.ts';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import { jobOutputPatterns } from '../../engine/job-outputs.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { extraConfigList } from '../../openstack/extra-config.ts';
 import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
@@ -18,10 +20,12 @@ import {
 } from '../../openstack/node-groups.ts';
 import { configFileMounts, kollaVenvBinary } from '../../openstack/service-container.ts';
 import { schedulingFields } from '../../openstack/spec-fields.ts';
+import { formatNodeList } from '../../resources/daemon-set-rollout.ts';
 import { jobResource } from '../../resources/job.ts';
 import type { ContainerOptions } from '../../resources/pod-spec.ts';
 import { listComponentPods } from '../../resources/pods.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
+import { parseRetainedHosts } from './host-jobs.ts';
 import { nodeGroupRestrictedOptions } from './restricted-options.ts';
 
 /** The component name of the nova-compute Pods on real hypervisors. */
@@ -70,6 +74,18 @@ function zonesByHost(scope: RenderContext<ComputeGroupsSpec>): string {
   return [...new Set(entries)].sort().join(' ');
 }
 
+function listBlockedHosts(scope: RenderContext<ComputeGroupsSpec>): string[] {
+  return [...parseRetainedHosts(scope.checkpoint.jobOutputs[zonesJobId]).keys()];
+}
+
+/** Reports the hosts whose instances keep them in another zone. They still work, so Nova stays Ready. */
+function describeBlockedHosts(scope: RenderContext<ComputeGroupsSpec>): Pick<Observation, 'condition'> {
+  const hosts = listBlockedHosts(scope);
+  if (hosts.length === 0) return {};
+  const message = `Cannot change the availability zone of compute hosts that have instances: ${formatNodeList(hosts)}. Move or delete the instances, and then run 'kubectl openstack retry nova/${scope.name}'`;
+  return { condition: { type: 'ZonesAssigned', status: 'False', reason: 'ZoneChangeBlocked', message } };
+}
+
 /** Returns the Job `-availability-zones`, which runs when a host joins the cloud or its zone changes. */
 export function availabilityZonesJob<Spec extends ComputeGroupsSpec>(options: {
   /** The Job that maps the hosts to the cell. Nova adds only mapped hosts to an aggregate. */
@@ -82,10 +98,22 @@ export function availabilityZonesJob<Spec extends ComputeGroupsSpec>(options: {
   const job = jobResource<Spec>({
     id: zonesJobId,
     after: options.after,
-    inputs: (scope) => ({
-      cell: scope.checkpoint.jobOutputs['cell-setup'] ?? '',
-      zones: scope.digest(zonesByHost(scope)),
-    }),
+    inputs: (scope) => {
+      // A retry request reruns the Job only if the last run has left a host in the wrong zone.
+      const retry =
+        listBlockedHosts(scope).length > 0
+          ? scope.cr.metadata.annotations?.[Annotation.retry]
+          : scope.checkpoint.jobs[zonesJobId]?.['retry'];
+      return {
+        cell: scope.checkpoint.jobOutputs['cell-setup'] ?? '',
+        zones: scope.digest(zonesByHost(scope)),
+        ...(retry === undefined ? {} : { retry }),
+      };
+    },
+    output: {
+      missingMessage: 'the Job did not report whether every compute host is in its availability zone',
+      pattern: jobOutputPatterns.hosts,
+    },
     container: (scope) => ({
       ...options.container(scope),
       name: zonesJobId,
@@ -111,8 +139,10 @@ export function availabilityZonesJob<Spec extends ComputeGroupsSpec>(options: {
     observe: (scope) => {
       const usesZones = scope.cr.spec.nodeGroups?.some(({ availabilityZone }) => availabilityZone !== undefined);
       const hasRun = zonesJobId in scope.checkpoint.jobs;
-      if ((usesZones === true || hasRun) && options.isComplete(scope)) return job.observe(scope);
+      if ((usesZones === true || hasRun) && options.isComplete(scope))
+        return { ...job.observe(scope), ...describeBlockedHosts(scope) };
       return {
+        ...describeBlockedHosts(scope),
         health: 'ready',
         completed: true,
         ...unneeded,

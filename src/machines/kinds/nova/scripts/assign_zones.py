@@ -2,6 +2,8 @@
 
 $ZONES has one entry HOST=ZONE for each host, separated by spaces. An empty zone means Nova's default zone. Each zone is a
 host aggregate whose name starts with PREFIX. Other aggregates and hosts that are not listed stay unchanged.
+
+The termination message is "none", or HOST=servers for the hosts whose instances prevent the change, separated by commas.
 """
 
 import os
@@ -53,13 +55,24 @@ all_aggregates = call_api("GET", "/os-aggregates")["aggregates"]
 aggregates = {each["name"]: each for each in all_aggregates if each["name"].startswith(PREFIX)}
 
 errors = []
+blocked = []
 # A node that has been unreachable since it was added has no compute service yet.
 for host in sorted(registered & zones.keys()):
     try:
         assign(host, zones[host])
     except RejectedError as error:
-        errors.append(f"Cannot change the availability zone of {host}: {error}")
+        message = f"Cannot change the availability zone of {host}: {error}"
+        # Nova has no error code for a host with instances. See AggregateAPI in nova/compute/api.py.
+        if "instance" in str(error):
+            print(message)
+            blocked.append(f"{host}=servers")
+        else:
+            errors.append(message)
 for aggregate in aggregates.values():
     if not aggregate["hosts"]:
         call_api("DELETE", f"/os-aggregates/{aggregate['id']}")
-sys.exit("\n".join(errors) or 0)
+if errors:
+    sys.exit("\n".join(errors))
+with open("/dev/termination-log", "w", encoding="utf-8") as file:
+    # Kubernetes truncates the message to 4096 bytes, and a host name has up to 253.
+    file.write(",".join(blocked[:15]) or "none")

@@ -101,14 +101,19 @@ def drain(host: str, service: Any) -> tuple[int, dict[str, str]]:
 
     remaining = {each["id"] for each in servers}
     remaining |= {each["instance_uuid"] for each in migrations if each["status"] in IN_PROGRESS and is_active(each)}
+    obstacles = {}
     for migration in migrations:
         # A cold migration keeps the disks on the source host until it is confirmed.
         if migration["user_id"] == session.get_user_id() and migration["status"] in ("finished", "confirming"):
             remaining.add(migration["instance_uuid"])
             if migration["status"] == "finished":
                 request_action(migration["instance_uuid"], {"confirmResize": None})
+        elif migration["source_compute"] == host and is_unconfirmed(migration):
+            # Only the user who requested a resize decides whether to confirm or revert it.
+            remaining.add(migration["instance_uuid"])
+            if migration["status"] == "finished":
+                obstacles[migration["instance_uuid"]] = "verify_resize"
 
-    obstacles = {}
     capacity = MAX_CONCURRENT_MIGRATIONS - sum(each["status"] in ("MIGRATING", "RESIZE") for each in servers)
     for server in servers:
         if server["OS-EXT-STS:task_state"] is not None and service["state"] == "up":
@@ -124,12 +129,23 @@ def drain(host: str, service: Any) -> tuple[int, dict[str, str]]:
     return len(remaining), obstacles
 
 
+def get_server(migration: Any) -> Any:
+    """Returns the instance of a migration, or an empty dictionary if it has been deleted."""
+    try:
+        return call_api("GET", f"/servers/{migration['instance_uuid']}")["server"]
+    except exceptions.NotFound:
+        return {}
+
+
+def is_unconfirmed(migration: Any) -> bool:
+    """Returns true if a resize still needs its source host. The status of the instance rules out a stale record."""
+    is_open = migration["status"] in ("finished", "confirming", "reverting")
+    return is_open and get_server(migration).get("status") in ("VERIFY_RESIZE", "REVERT_RESIZE")
+
+
 def is_active(migration: Any) -> bool:
     """Returns true if the instance is still moving. After a crash, a migration record can stay in progress forever."""
-    try:
-        return call_api("GET", f"/servers/{migration['instance_uuid']}")["server"]["OS-EXT-STS:task_state"] is not None
-    except exceptions.NotFound:
-        return False
+    return get_server(migration).get("OS-EXT-STS:task_state") is not None
 
 
 def format_report(results: dict[str, tuple[int, dict[str, str]]], previous: str) -> str:

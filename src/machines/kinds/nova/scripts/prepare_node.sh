@@ -14,7 +14,8 @@ if [ "$previous" != "$CLOUD" ]; then
   rm -f /var/lib/nova/compute_id
 fi
 # The libvirt Pod and the nova-compute Pod both run this script, so neither may see a partly written marker.
-echo "$CLOUD" >"$marker.$$"
-mv "$marker.$$" "$marker"
+draft=$(mktemp "$marker.XXXXXX")
+echo "$CLOUD" >"$draft"
+mv "$draft" "$marker"
 # nova-compute checks the free space of this directory before the first instance is created.
 install -d -o nova -g nova /var/lib/nova /var/lib/nova/instances

@@ -26,6 +26,16 @@ leave_pod_cgroups() {
 # is_running DAEMON: the PID file can be stale, so compare the process name.
 is_running() { [ "$(cat "/proc/$(cat "$run/$1.pid" 2>/dev/null)/comm" 2>/dev/null)" = "$1" ]; }
 
+# QEMU runs as nova, and only the group of /dev/kvm can open that device. The ID of the group differs between hosts.
+grant_kvm_access() {
+  [ -e /dev/kvm ] || return 0
+  local gid
+  gid=$(stat -c %g /dev/kvm)
+  [ "$gid" != 0 ] || return 0
+  getent group "$gid" >/dev/null || groupadd --gid "$gid" host-kvm
+  usermod --append --groups "$gid" nova
+}
+
 stop() {
   # Without instances, virtlogd is not needed. The next Pod then starts the version from its own image.
   if ! compgen -G "$run/qemu/*.xml" >/dev/null && is_running virtlogd; then kill "$(cat "$run/virtlogd.pid")"; fi
@@ -46,6 +56,7 @@ for role in server client; do
   ln -sf "$pki/$role-key.pem" "/etc/pki/libvirt/private/${role}key.pem"
 done
 echo "listen_addr = \"$NODE_IP\"" >>/etc/libvirt/libvirtd.conf
+grant_kvm_access
 
 # If the previous container was killed, its libvirtd is still running.
 while is_running libvirtd; do
