@@ -33,6 +33,8 @@ export interface StepStatus {
   readonly isPlanned?: boolean;
   readonly podsLost?: boolean;
   readonly isBeingAdded?: boolean;
+  /** True if the status reports a fault of a completed object instead of the reason why the step is incomplete. */
+  readonly reportsCompletedObject?: boolean;
   /** True if the step is blocked because its namespace is being deleted. */
   readonly namespaceTerminating?: boolean;
 }
@@ -104,13 +106,16 @@ export function findPlannedChange({ steps, activeWorkflows = [] }: MachineInput)
   return [workflow.name, { progress: 'working', healthy: false, reason: workflow.state, message: workflow.message }];
 }
 
-/** Returns the first incomplete step that matches, or else the first completed step that is unhealthy and matches. */
+/**
+ * Returns the first incomplete step that matches, or else the first unhealthy step that matches. A fault of a completed
+ * object does not give its step priority, because an earlier step may have caused that fault.
+ */
 export function findUnhealthyStep(
   steps: MachineInput['steps'],
   matches: (step: StepStatus) => boolean = () => true,
 ): NamedStatus | undefined {
   const unhealthy = Object.entries(steps).filter(([, step]) => !step.healthy && matches(step));
-  return unhealthy.find(([, { progress }]) => progress !== 'done') ?? unhealthy[0];
+  return unhealthy.find(([, step]) => step.progress !== 'done' && step.reportsCompletedObject !== true) ?? unhealthy[0];
 }
 
 const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 'ready'] as const;
@@ -136,7 +141,10 @@ export function aggregateStep(
   if (status.isPlanned !== true && status.isBeingAdded !== true) return status;
   const faults = blocking.filter(isFault);
   const fault = mostSevere(faults.filter(({ isBeingAdded }) => isBeingAdded !== true)) ?? mostSevere(faults);
-  if (fault !== undefined) return { ...statusDetails(fault), progress: status.progress, healthy: false };
+  if (fault !== undefined) {
+    const source = fault.completed && status.progress !== 'done' ? { reportsCompletedObject: true } : {};
+    return { ...statusDetails(fault), ...source, progress: status.progress, healthy: false };
+  }
   const hasDependencyFault = dependencyStatus !== undefined && dependencyStatus.isPlanned !== true;
   return hasDependencyFault ? { ...dependencyStatus, progress: status.progress } : status;
 }
