@@ -1,6 +1,7 @@
 /** Neutron, the Networking service: its API and workers, the metadata agent, and the synchronization with OVN. */
 
 import { z } from 'zod';
+import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
@@ -28,6 +29,8 @@ import { metadataAgentConfigFiles, metadataAgentDaemonSet } from './metadata-age
 import { dnsServersOption, ml2Options, networkDefaults, networkFields, providerNetworkSections } from './networks.ts';
 import { ovnDatabaseSyncJob, resyncOvnOnDataAccepted } from './ovn-sync.ts';
 import { neutronRestrictedOptions } from './restricted-options.ts';
+
+const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 
 const fields = {
   ovnRef: dependencyRefField('OVNNetwork', 'ovn'),
@@ -103,6 +106,7 @@ export const neutron = defineOpenStackService({
     wsgi: 'neutron.wsgi.api:application',
     healthPath: '/healthcheck',
     needsStartTime: true,
+    preload: loadPolicyScript,
     container: (scope, { liveness, requests }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], liveness),
       env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
