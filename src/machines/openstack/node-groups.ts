@@ -197,15 +197,19 @@ function explainWaitingPod<Spec>(
   const [waiting] = listWaitingPods(scope, component)
     .filter((each) => each.group === group)
     .toSorted((a, b) => a.overlapAt - b.overlapAt);
-  if (waiting === undefined) return observation;
-  const { node, runningGroup, overlapAt } = waiting;
+  // After the Pod of the other group has ended, the scheduler's message remains until its next attempt.
+  if (waiting === undefined && !observation.message.includes("didn't match pod anti-affinity")) return observation;
+  const overlapAt = waiting?.overlapAt ?? Infinity;
   if (overlapAt <= scope.now) return { ...observation, ...findNodeGroupOverlap(scope, component), stalled: true };
   // Keep the scheduler's message once the wait has lasted so long that it is reported as stalled.
   if (observation.stalled === true) return observation;
   return {
     ...observation,
     reason: 'RollingOut',
-    message: `Node/${node} is moving from the node group '${runningGroup}' to '${group}'`,
+    message:
+      waiting === undefined
+        ? `A node is moving to the node group '${group}', and its new Pod is waiting to be scheduled`
+        : `Node/${waiting.node} is moving from the node group '${waiting.runningGroup}' to '${group}'`,
     warning: false,
     isFault: false,
     requeueAt: Math.min(observation.requeueAt ?? Infinity, overlapAt, scope.now + overlapGraceMs),
