@@ -1,6 +1,7 @@
 import type { StepStatus } from '../machine/machine-input.ts';
 import { isOperatingState, provisioningState } from '../machine/state-value.ts';
 import type { RenderContext, ResolvedDependency } from '../render-context.ts';
+import { runbookByReason } from './runbook.ts';
 import type { StoredResource } from './stored-status.ts';
 import type { KubeObject } from '../../../kube/object.ts';
 
@@ -68,14 +69,16 @@ function hasOnlyPlannedChanges({ machine, cause }: DependencyStatus, isDeploymen
 const quotedCauseKinds = new Set(['Job', 'Secret', 'PersistentVolumeClaim']);
 
 /**
- * Describes why a dependency is not Ready. Messages about Pods and rollouts are not quoted after the first deployment.
- * They change often, and each change would rewrite the status of every dependent resource.
+ * Describes why a dependency is not Ready. After the first deployment, a message about Pods or a rollout is quoted only
+ * if it asks for user action. The others change often, and each change would rewrite the status of every dependent
+ * resource.
  */
 function describeProblem({ state, cause }: DependencyStatus, message = 'no reason given'): string {
   if (state === 'Progressing') return 'being updated';
   if (state === 'Upgrading') return 'being upgraded';
   if (state !== 'Degraded') return `not Ready: ${message}`;
-  return quotedCauseKinds.has(cause?.kind ?? '') ? `Degraded: ${message}` : 'Degraded';
+  const requiresUserAction = runbookByReason[cause?.reason ?? '']?.requiresUserAction === true;
+  return requiresUserAction || quotedCauseKinds.has(cause?.kind ?? '') ? `Degraded: ${message}` : 'Degraded';
 }
 
 /** Returns the status of the first named dependency that has a fault, or else of the first one that is not Ready. */
