@@ -45,7 +45,7 @@ export interface ManagedResource<Spec> {
   /** For a nested custom resource: the `deletionPolicy` that the parent's current spec requires. */
   readonly deletionPolicy?: (spec: Spec) => string | undefined;
   /** For a nested custom resource: returns true if the parent's spec requires it. */
-  readonly isDesired?: (scope: RenderContext<Spec>) => boolean;
+  readonly isDesired?: (spec: Spec) => boolean;
   /**
    * For a PVC: returns true if the StatefulSet controller recreated the live PVC. Such a PVC lacks the operator's
    * ownership signature.

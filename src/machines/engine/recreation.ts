@@ -30,9 +30,7 @@ export function willBeRecreated(
   const parentScope = { ...scope, kind: parent.kind, name: parent.metadata.name, cr: { ...parent, spec } };
   return parentKind.managedResources.some(
     (managed) =>
-      managed.type === kind.type &&
-      managed.name(parentScope) === scope.name &&
-      managed.isDesired?.(parentScope) === true,
+      managed.type === kind.type && managed.name(parentScope) === scope.name && managed.isDesired?.(spec) === true,
   );
 }
 

@@ -21,7 +21,9 @@ export interface ControlPlaneComponent<Spec> {
    * being added.
    */
   readonly isOptionalService: boolean;
-  /** Returns the desired spec, or undefined if the component is disabled. A disabled component is deleted. */
+  /** Returns true if the control plane's spec needs the component. A disabled component is deleted. */
+  readonly isEnabled: (spec: Spec) => boolean;
+  /** Returns the desired spec, or undefined if the component is disabled. */
   readonly spec: (scope: RenderContext<Spec>) => object | undefined;
   readonly annotations?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
   /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
@@ -53,7 +55,7 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
     assessHealth: (scope, live) => assessComponentHealth(scope, component, live),
   });
   const conditional = optionalResource(managed, (scope) => {
-    if (component.spec(scope) !== undefined) return undefined;
+    if (component.isEnabled(scope.cr.spec)) return undefined;
     return {
       ...unneeded,
       message: `${component.kind.declaration.kind} is not enabled in the OpenStackControlPlane spec`,
@@ -61,14 +63,14 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
   });
   return {
     ...conditional,
-    isDesired: (scope) => component.spec(scope) !== undefined,
+    isDesired: component.isEnabled,
     deletionPolicy: component.deletionPolicy,
     // Observes the component. A disabled component loses its entries in the checkpoint (the record of completed work).
     // It therefore starts as a new component when it is enabled again.
     observe: (scope) => {
       const observed = conditional.observe(scope);
       const key = releaseKey(component.id);
-      if (component.spec(scope) === undefined)
+      if (!component.isEnabled(scope.cr.spec))
         return {
           ...observed,
           checkpointPatch: { completed: { [component.id]: undefined }, jobOutputs: { [key]: undefined } },

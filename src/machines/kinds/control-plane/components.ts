@@ -140,6 +140,7 @@ export function defineComponents(
       ...(isOpenStackService(kind) && { annotations: serviceAnnotations }),
       holdReason: (scope) => upgrade.findHold(scope, kind.type.kind)?.message,
       deletionPolicy: (spec) => getSection(spec) && (getSection(spec)?.deletionPolicy ?? spec.deletionPolicy),
+      isEnabled: (spec) => getSection(spec) !== undefined,
       spec: (scope) => {
         const configured = getSection(scope.cr.spec);
         if (configured === undefined) return undefined;

@@ -179,7 +179,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
       status: (scope) => ({
         ...buildStatus(
           scope,
-          components.filter((component) => component.spec(scope) !== undefined),
+          components.filter((component) => component.isEnabled(scope.cr.spec)),
         ),
         ...upgrade.status(scope),
       }),
