@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { generatePaths } from './graph.ts';
@@ -10,6 +11,16 @@ interface CoverageRow {
   readonly subject: WorkflowUnderTest;
   readonly covered: number;
   readonly stopped: number;
+}
+
+/** Reads the rows of the committed page. Omits the workflows that the page does not list. */
+export function readCoverageRows(workflows: readonly WorkflowUnderTest[]): CoverageRow[] {
+  const page = readFileSync(coveragePagePath, 'utf8');
+  return workflows.flatMap((subject) => {
+    const cells = [subject.kind.type.kind, subject.workflow.name, '(\\d+) of \\d+', '(\\d+) of \\d+'];
+    const match = new RegExp(`^\\| ${cells.join(' +\\| ')}`, 'm').exec(page);
+    return match === null ? [] : [{ subject, covered: Number(match[1]), stopped: Number(match[2]) }];
+  });
 }
 
 /** Renders the documentation page that reports the transition coverage of the workflows. */

@@ -49,6 +49,7 @@ export async function runReplay(
   { options, from, action }: Replay,
   finish = (run: WorkflowRun) => run.finish(),
 ): Promise<WorkflowRun> {
+  const tearDown = options.setUp?.();
   const run = new WorkflowRun(options, from);
   try {
     if (action !== undefined) await run.act(action);
@@ -56,6 +57,7 @@ export async function runReplay(
     return run;
   } finally {
     run.close();
+    tearDown?.();
   }
 }
 

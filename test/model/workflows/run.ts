@@ -6,7 +6,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { coveragePagePath, renderCoveragePage } from './coverage-page.ts';
+import { coveragePagePath, readCoverageRows, renderCoveragePage } from './coverage-page.ts';
 import { checkSurvivors, findSurvivingMutants, generateWorkflowMutants } from './mutants.ts';
 import { listPairs, replayPair } from './overlaps.ts';
 import { replayWorkflow } from './replay.ts';
@@ -21,8 +21,8 @@ const pattern = new RegExp(positionals[0] ?? '', 'i');
 const selected = (values.overlaps ? listPairs(registeredWorkflows) : registeredWorkflows).filter(({ title }) =>
   pattern.test(title),
 );
-if (selected.length === 0 || (values.write && (values.overlaps || positionals.length > 0))) {
-  console.error('PATTERN must match a workflow, and --write cannot be combined with PATTERN or --overlaps');
+if (selected.length === 0 || (values.write && values.overlaps)) {
+  console.error('PATTERN must match a workflow, and --write cannot be combined with --overlaps');
   process.exit(2);
 }
 
@@ -36,7 +36,6 @@ function print(summary: string, problems: readonly string[]): void {
   problemCount += problems.length;
 }
 
-const rows = [];
 for (const subject of selected) {
   if ('first' in subject) {
     print(subject.title, await replayPair(subject).catch((error: unknown) => [String(error)]));
@@ -44,7 +43,11 @@ for (const subject of selected) {
   }
   const report = await replayWorkflow(subject, values.exhaustive);
   const { transitions, stoppedStates } = report;
-  rows.push({ subject, covered: transitions.covered, stopped: stoppedStates.size });
+  if (values.write && report.problems.length === 0) {
+    const row = { subject, covered: transitions.covered, stopped: stoppedStates.size };
+    const rows = registeredWorkflows.flatMap((each) => (each === subject ? [row] : readCoverageRows([each])));
+    writeFileSync(coveragePagePath, await renderCoveragePage(rows));
+  }
   print(
     `${subject.title}: ${transitions.covered} of ${transitions.total} transitions, ${stoppedStates.size} states`,
     report.problems,
@@ -57,5 +60,4 @@ for (const subject of selected) {
     checkSurvivors(subject, survivors),
   );
 }
-if (values.write && problemCount === 0) writeFileSync(coveragePagePath, await renderCoveragePage(rows));
 process.exit(problemCount === 0 ? 0 : 1);

@@ -50,6 +50,8 @@ export interface WorkflowScenario extends ScenarioSetup {
    * one, all custom resources must become Ready again.
    */
   readonly actions?: Readonly<Record<string, ScenarioAction>>;
+  /** Changes global state for each run of the scenario. Returns a function that undoes the change. */
+  readonly setUp?: () => () => void;
   /** The virtual time within which the workflow must finish. Defaults to two hours. */
   readonly timeoutMs?: number;
   /**

@@ -24,14 +24,12 @@ import { SimulatedProcess } from '../../simulation/process.ts';
 import { isReady, namespace, silentLogger } from '../../support/test-cluster.ts';
 import { shortTransitionName } from './graph.ts';
 import { InvariantMonitor, type RecordedChange } from './invariants.ts';
-import type { ScenarioAction, ScenarioCluster, ScenarioSetup } from './scenario.ts';
+import type { ScenarioAction, ScenarioCluster, ScenarioSetup, WorkflowScenario } from './scenario.ts';
 
 /** The workflow that a run observes, and the cluster in which it runs. */
-export interface RunOptions extends ScenarioSetup {
-  readonly workflow: string;
+export interface RunOptions extends ScenarioSetup, Pick<WorkflowScenario, 'workflow' | 'timeoutMs' | 'setUp'> {
   /** The kinds that the operator manages. */
   readonly kinds: readonly KindDefinition[];
-  readonly timeoutMs?: number;
 }
 
 /** Everything that is needed to continue a run in a new cluster, with a new operator process. */

@@ -65,13 +65,12 @@ function contractScenario(kind: string, repository: string): WorkflowScenario {
   const imageOf = (release: string) => `quay.io/openstack.kolla/${repository}:${release}-ubuntu-noble`;
   const setImage =
     (_: string, release: string): ScenarioAction =>
-    (cluster) => {
-      registerFakeRelease();
-      return cluster.patch(kind, { spec: { image: imageOf(release) } });
-    };
+    (cluster) =>
+      cluster.patch(kind, { spec: { image: imageOf(release) } });
   return {
     ...upgradeAndRollback(kind, setImage, ['2026.2', fakeReleaseName]),
     title: 'upgrade with a contract migration',
+    setUp: registerFakeRelease,
     specs: { [kind]: { image: imageOf('2026.2') } },
   };
 }
