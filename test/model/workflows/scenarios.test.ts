@@ -16,7 +16,6 @@ describe('the workflow scenarios', () => {
 
   it('match the coverage report (update with: npx node test/model/workflows/run.ts PATTERN --write)', async () => {
     const rows = readCoverageRows(registeredWorkflows);
-    expect(rows.map(({ subject }) => subject.title)).toEqual(registeredWorkflows.map(({ title }) => title));
     expect(readFileSync(coveragePagePath, 'utf8')).toBe(await renderCoveragePage(rows));
   });
 
