@@ -31,11 +31,12 @@ export async function watchStates(
 ): Promise<StateWatch> {
   const updates: { resource: string; state: string; regions: Record<string, unknown> }[] = [];
   const table: string[] = [];
-  const template = '{.kind}/{.metadata.name}{"\\t"}{.status.state}{"\\t"}{.status.machine.value}{"\\n"}';
+  // Tabs cannot separate the fields, because `kubectl get -w` replaces them with spaces.
+  const template = '{.kind}/{.metadata.name}|{.status.state}|{.status.machine.value}{"\\n"}';
   const watches = [
     ...types.map((type) =>
       startWatch(['-n', namespace, type, '-o', `jsonpath=${template}`], (line) => {
-        const [resource = '', state = '', value = ''] = line.split('\t');
+        const [resource = '', state = '', value = ''] = line.split('|');
         updates.push({ resource, state, regions: JSON.parse(value || '{}') as Record<string, unknown> });
       }),
     ),
