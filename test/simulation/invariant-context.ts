@@ -52,8 +52,8 @@ export interface InvariantContext {
    * True if users edit or delete the operator's objects during the first deployment. See `SimulationWorkload.hasDrift`.
    */
   readonly hasDrift: boolean;
-  /** Returns true once the test scenario has changed the behavior of a Pod in any way other than a delay. */
-  hasPodOverrides(): boolean;
+  /** Returns true once the scenario has restored etcd, or has changed a Pod's behavior other than by a delay. */
+  hasScriptedFaults(): boolean;
   faultCount(): number;
   reportViolation(invariant: string, message: string): void;
 }

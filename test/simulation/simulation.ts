@@ -67,7 +67,7 @@ export async function runSimulation(
   const size = options.size ?? 1;
   const log: string[] = [];
   let isUserWriting = false;
-  let hasPodOverrides = false;
+  let hasScriptedFaults = false;
   const injectedUids = new Set<string>();
   const seenUids = new Set<string>();
   const invariantContext: InvariantContext = {
@@ -80,7 +80,7 @@ export async function runSimulation(
     isInjected: ({ metadata: { uid = '' } }) => injectedUids.has(uid),
     ignoreGenerations: workload.ignoreGenerations === true,
     hasDrift: workload.hasDrift === true,
-    hasPodOverrides: () => hasPodOverrides,
+    hasScriptedFaults: () => hasScriptedFaults,
     faultCount: () => network.faults.length,
     reportViolation,
   };
@@ -121,6 +121,7 @@ export async function runSimulation(
   const snapshotEtcd = (): (() => void) => {
     const snapshot = world.api.snapshot();
     return () => {
+      hasScriptedFaults = true;
       network.epoch += 1;
       isRestoring = true;
       world.api.restore(snapshot);
@@ -153,7 +154,7 @@ export async function runSimulation(
   });
   const ctx = createScenarioContext(world, clock, kinds, runAsUser, {
     snapshotEtcd,
-    onPodOverride: () => void (hasPodOverrides = true),
+    onPodOverride: () => void (hasScriptedFaults = true),
     onInjected: (uid) => void injectedUids.add(uid),
     check: (description, isTrue) => void (isTrue || reportViolation('assertion', description)),
     operator: {

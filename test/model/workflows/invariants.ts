@@ -50,7 +50,7 @@ export class InvariantMonitor {
       isInjected: () => false,
       ignoreGenerations: true,
       hasDrift: false,
-      hasPodOverrides: () => false,
+      hasScriptedFaults: () => false,
       // Each stop of a workflow rejects some writes, and the operator may then repeat others.
       faultCount: () => Infinity,
       reportViolation: (invariant, message) => void this.violations.add(`${invariant}: ${message}`),

@@ -35,7 +35,7 @@ export function createStatusChecker(ctx: InvariantContext): InvariantChecker {
   const verifier = createReadinessVerifier(ctx);
   const transitionsByKind = new Map<string, Set<string>>();
   let hasUserDisrupted = false;
-  const isFaultFree = (): boolean => !hasUserDisrupted && !ctx.hasPodOverrides() && ctx.faultCount() === 0;
+  const isFaultFree = (): boolean => !hasUserDisrupted && !ctx.hasScriptedFaults() && ctx.faultCount() === 0;
 
   function transitionsOf(kind: KindDefinition): Set<string> {
     const cached = transitionsByKind.get(kind.declaration.kind);
