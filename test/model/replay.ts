@@ -197,7 +197,11 @@ class PathReplayer {
       await this.#waitFor(`settled in ${states.join(' or ')}`, () =>
         states.some((state) => this.#isSettledIn(state, (observedState) => hasTakenEffect(observedState, change))),
       );
-    const regression = this.transitionsSince(before).find((name) => !name.split(' → ').every(isOperatingState));
+    // A stale image in the checkpoint also starts the Upgrade workflow, which is not a return to a step.
+    const { workflows = [] } = this.#subject.kind.plan;
+    const regression = this.transitionsSince(before)
+      .filter((name) => !workflows.some((workflow) => name.startsWith(`${workflow.name}.`)))
+      .find((name) => !name.split(' → ').every(isOperatingState));
     if (regression !== undefined) throw new Error(`the resource took the transition ${regression}`);
   }
 
@@ -261,7 +265,7 @@ class PathReplayer {
         else
           this.#registerUndo(
             'health',
-            await injectResourcePodFault(this.#target, firstResourceWithPods(kind), 'neverReady'),
+            await injectResourcePodFault(this.#target, mainResourceWithPods(kind), 'neverReady'),
           );
         return true;
       case 'stored':
@@ -359,19 +363,20 @@ class PathReplayer {
   }
 }
 
-/** Returns the first managed resource whose Pods can be made unready. */
-function firstResourceWithPods(kind: KindDefinition) {
-  const resource = kind.managedResources.find((candidate) => isWorkload(candidate) || isCustomResource(candidate));
+/** Returns a managed resource whose Pods can be made unready. Prefers the main workload, because others are optional. */
+function mainResourceWithPods(kind: KindDefinition) {
+  const candidates = kind.managedResources.filter((candidate) => isWorkload(candidate) || isCustomResource(candidate));
+  const resource = candidates.find(({ id }) => id === kind.plan.scaleTarget) ?? candidates[0];
   if (resource === undefined) throw new Error(`${kind.declaration.kind} has no Pods`);
   return resource;
 }
 
 /**
- * Starts a rollout that does not finish until the returned function is called. The rollout belongs to the first
+ * Starts a rollout that does not finish until the returned function is called. The rollout belongs to the main
  * workload of the resource, or of its first component.
  */
 async function holdRollout(target: FaultTarget): Promise<UndoFault> {
-  const resource = firstResourceWithPods(target.kind);
+  const resource = mainResourceWithPods(target.kind);
   const kind = kindOfManagedResource(resource, target.cluster.kinds);
   if (kind !== undefined) return await holdRollout({ ...target, kind, name: `${target.name}-${resource.id}` });
   await target.cluster.stopOperator();
