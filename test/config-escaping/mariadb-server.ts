@@ -26,7 +26,7 @@ export class MariaDBTestServer {
     const { port, close } = await freePort();
     server.#port = port;
     await close();
-    for (const folder of ['etc', 'lib', 'run']) mkdirSync(join(server.folder, folder));
+    for (const folder of ['etc', 'lib', 'run', 'tmp']) mkdirSync(join(server.folder, folder));
     server.writeConfigFile('database.crt', serverCertificate['ca.crt']);
     await server.restart(password, extraStatements);
     return server;
@@ -41,6 +41,8 @@ export class MariaDBTestServer {
       .replaceAll(/\/etc\/(mariadb|database|openstack)/g, join(this.folder, 'etc'))
       .replaceAll('/var/lib/mysql', join(this.folder, 'lib'))
       .replaceAll('/run/mysqld', join(this.folder, 'run'))
+      // A starting server deletes all temporary tables in its `tmpdir`, including those of other servers.
+      .replaceAll('tmpdir = /tmp', `tmpdir = ${join(this.folder, 'tmp')}`)
       .replaceAll("'mysql'@", `'${userInfo().username}'@`)
       .replaceAll('user = mysql', `user = ${userInfo().username}`)
       .replaceAll('0.0.0.0', '127.0.0.1')

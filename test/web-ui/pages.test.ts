@@ -223,6 +223,7 @@ it('downloads a diagram as SVG and PNG', async () => {
     expect(parsed).toBe('svg');
   }
   await page.goto(harness.url + keystone);
+  await page.locator('#export summary').click();
   const [svgDownload] = await Promise.all([page.waitForEvent('download'), page.locator('a[download$=".svg"]').click()]);
   expect(svgDownload.suggestedFilename()).toBe('Keystone-keystone.svg');
   expect(readFileSync(await svgDownload.path(), 'utf8')).toMatch(/class="state done here"\s+data-state="Ready"/);
