@@ -179,11 +179,11 @@ export function isDatabaseJob({ plan, managedResources }: KindDefinition, id: st
   const isJob = [...managedResources, ...(plan.cleanUp ?? [])].some(
     (resource) => resource.id === id && resource.type === Builtin.Job,
   );
-  return usesDatabase && isJob && !catalogJobIds.includes(id) && !credentialJobId.test(id);
+  return usesDatabase && isJob && !catalogJobIds.includes(id) && !apiOnlyJobId.test(id);
 }
 
-/** These Jobs call only Keystone or RabbitMQ. They do not open the database of the service. */
-const credentialJobId = /^(app-credential|broker-user)-/;
+/** These Jobs call only Keystone, RabbitMQ or the Nova API. They do not open the database of the service. */
+const apiOnlyJobId = /^(app-credential-|broker-user-|node-maintenance)/;
 
 const catalogJobIds: readonly string[] = ['endpoint-create', 'endpoint-remove'];
 

@@ -241,7 +241,9 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
         isWorkload &&
         type !== 'DELETED' &&
         firstContainerImage(object) !== (previous && firstContainerImage(previous));
-      if (changesImage && kind.managedResources.some((managed) => managed.id === 'db-sync')) {
+      // A drain guard only sleeps, so its image does not depend on the schema.
+      const runsService = !componentOf(object).startsWith('drain-guard');
+      if (changesImage && runsService && kind.managedResources.some((managed) => managed.id === 'db-sync')) {
         const schemaRun = lastSuccessfulRuns.get(`${resourceKeyOf(object)}/db-sync`);
         if (
           schemaRun?.dataId !== dataIdOf(object) ||
