@@ -227,6 +227,7 @@ it('downloads a diagram as SVG and PNG', async () => {
   const [svgDownload] = await Promise.all([page.waitForEvent('download'), page.locator('a[download$=".svg"]').click()]);
   expect(svgDownload.suggestedFilename()).toBe('Keystone-keystone.svg');
   expect(readFileSync(await svgDownload.path(), 'utf8')).toMatch(/class="state done here"\s+data-state="Ready"/);
+  await page.locator('#export summary').click();
   const [pngDownload] = await Promise.all([page.waitForEvent('download'), page.locator('[data-png]').click()]);
   expect(pngDownload.suggestedFilename()).toBe('Keystone-keystone.png');
   const png = readFileSync(await pngDownload.path());
