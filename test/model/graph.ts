@@ -270,7 +270,10 @@ function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input
     ];
   };
   const allStepsDone = kind.stepNames.every((name) => progressOf(input, name) === 'done');
-  if (input.activeWorkflows !== undefined) return [toEvent({ field: 'health', value: 'healthy' })];
+  if (input.activeWorkflows !== undefined)
+    return input.lifecycle === 'live'
+      ? [toEvent({ field: 'health', value: 'healthy' }), ...lifecycleChanges(input).map((change) => toEvent(change))]
+      : [];
   const isUnhealthy = input.failure !== undefined;
   const hasNoStepFault = kind.stepNames.every((name) =>
     ['done', capabilities.initialProgress(name)].includes(progressOf(input, name)),
