@@ -200,6 +200,8 @@ function buildInitContainer<Spec>(
 }
 
 function toEnvVar([name, value]: [string, KollaEnvValue]): V1EnvVar {
+  // The API server drops an empty `value`, and the stored Pod template would then differ from the desired one.
+  if (value === '') return { name };
   return typeof value === 'string'
     ? { name, value }
     : { name, valueFrom: { fieldRef: { fieldPath: value.fieldPath } } };
