@@ -22,8 +22,8 @@ export function renderSummaryTab(tab: ResourceTabContext): Html {
   const { context, authorizer, kind, cr, summary, diagnosis } = tab;
   const target = `${summary.kind.toLowerCase()}/${summary.name} -n ${summary.namespace}`;
   return html`${diagnosis.advice && renderCard('Suggested action', renderSuggestedAction(diagnosis.advice))}
-    ${getResourceWarnings(kind, cr).map((message) => html`<p class="warning">${linkifyResourceNames(context, authorizer, cr, message)}</p>`)}
     ${renderOwnedResourcesSection(context, authorizer, kind, cr)}
+    ${getResourceWarnings(kind, cr).map((message) => html`<p class="warning">${linkifyResourceNames(context, authorizer, cr, message)}</p>`)}
     <div class="columns">
       ${renderCard('Steps', renderSteps(tab))}
       <div>
