@@ -121,7 +121,8 @@ describe('a control plane in which Placement is not Ready and blocks Nova', () =
 
   it('shows the services by step, including blocked services and those not created yet', async () => {
     const services = async (path = controlPlanePath) =>
-      /id="services">(.*?<\/h2>.*?)<h2/s.exec((await requestPath(`${path}/summary`)).text)?.[1] ?? '';
+      /id="services">(.*?<\/h2>.*?)<(?:h2|p class="warning")/s.exec((await requestPath(`${path}/summary`)).text)?.[1] ??
+      '';
     const text = visibleText(await services());
     expect(text).toMatch(/\b7\D+9\D+CoreServices\b/);
     expect(text).toMatch(/1\. InfrastructureReady \D*4\D+4/);
