@@ -12,12 +12,13 @@ export interface HostDrainReport {
 }
 
 export function parseDrainReport(text = ''): HostDrainReport[] {
-  return [...text.matchAll(/([^,=]+)=(\d+)\/(\d+)([^,]*)/g)].map(([, host = '', remaining, total, causes = '']) => ({
-    host,
-    remaining: Number(remaining),
-    total: Number(total),
-    blocked: [...causes.matchAll(/:([^=]+)=(\w+)/g)].map(([, instance = '', cause = '']) => ({ instance, cause })),
-  }));
+  return text.split(',').flatMap((entry) => {
+    const [[host = '', progress = ''] = [], ...causes] = entry.split(':').map((field) => field.split('='));
+    const [, remaining, total] = /^(\d+)\/(\d+)$/.exec(progress) ?? [];
+    if (total === undefined) return [];
+    const blocked = causes.flatMap(([instance = '', cause]) => (cause === undefined ? [] : [{ instance, cause }]));
+    return [{ host, remaining: Number(remaining), total: Number(total), blocked }];
+  });
 }
 
 export function formatDrainReport(reports: readonly HostDrainReport[]): string {
