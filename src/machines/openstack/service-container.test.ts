@@ -45,6 +45,11 @@ describe('uwsgi', () => {
     expect(text).toMatch(/^processes = 4$/m);
   });
 
+  it('waits 15 s for the request body of a slow client, also without TLS', () => {
+    const text = renderTemplate(renderUwsgiConfig({ module: 'a.wsgi:application', port: 1 }), () => '');
+    expect(text).toMatch(/^socket-timeout = 15$/m);
+  });
+
   it('allows a new worker at least 60 s to load before it stops an idle one', () => {
     const text = renderTemplate(renderUwsgiConfig({ module: 'a.wsgi:application', port: 1 }), () => '');
     expect(Number(/^cheaper-overload = (\d+)$/m.exec(text)?.[1])).toBeGreaterThanOrEqual(60);

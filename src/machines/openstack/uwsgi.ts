@@ -106,8 +106,10 @@ export function uwsgiContainerOptions<Spec>(
  * Each process loads the whole application, so uWSGI starts one and adds another only after 60 s of continuous load. It
  * also stops the oldest process after 60 idle seconds. That period must exceed the application's load time, because
  * uWSGI counts a loading process as idle.
+ *
+ * A client that pauses within a request for longer than the socket timeout gets HTTP 400. The default is only 4 s.
  */
-const defaultWorkerOptions = { processes: 4, cheaper: 1, 'cheaper-overload': 60, threads: 8 };
+const defaultWorkerOptions = { processes: 4, cheaper: 1, 'cheaper-overload': 60, threads: 8, 'socket-timeout': 15 };
 
 /**
  * Runs an eventlet application in two single-threaded processes, because eventlet does not support several native
@@ -148,7 +150,6 @@ function tlsListenerOptions({
     'http-to': socket,
     'http-timeout': 600,
     'http-buffer-size': 65535,
-    'socket-timeout': 15,
   };
 }
 
