@@ -115,8 +115,7 @@ export function releaseForNewResources({ settings }: Pick<RenderContext<unknown>
  * the tag does not start with a release.
  */
 export function releaseInImageTag(image = ''): string | undefined {
-  const tag = /:([^/:]+)$/.exec(image.split('@')[0] ?? '')?.[1] ?? '';
-  return /^([0-9]{4}\.[0-9])(?![0-9])/.exec(tag)?.[1];
+  return /^([0-9]{4}\.[0-9])(?![0-9])/.exec(imageTag(image))?.[1];
 }
 
 /**
@@ -187,4 +186,9 @@ function requestedRelease({ image, release }: ImageSpec): string | undefined {
 
 function firstReleaseInImages(images: readonly string[]): string | undefined {
   return images.map((image) => releaseInImageTag(image)).find((release) => release !== undefined);
+}
+
+/** Returns the tag of an image reference, without its digest. Returns `latest` if the image has no tag. */
+export function imageTag(image: string): string {
+  return /:([^/:]+)$/.exec(image.split('@')[0] ?? '')?.[1] ?? 'latest';
 }

@@ -10,7 +10,7 @@ import type { RenderContext } from '../engine/render-context.ts';
 import { listWorkloadPods } from '../resources/pods.ts';
 import { workloadImage } from '../resources/rollout.ts';
 import { isOlderVersion } from './downgrade-guard.ts';
-import { versionInImageTag } from './releases.ts';
+import { imageTag, versionInImageTag } from './releases.ts';
 
 /** Returns the cached Deployment, StatefulSet or DaemonSet of a managed resource. */
 export function getLiveWorkload<Spec>(
@@ -64,8 +64,4 @@ function listOtherImages<Spec>(scope: RenderContext<Spec>, workload: ManagedReso
     // A container runtime can report an image ID instead of a name. An ID has no tag to compare.
     .filter((image) => !image.startsWith('sha256:') && imageTag(image) !== imageTag(desired));
   return completed === undefined || completed === desired ? otherTags : [completed, ...otherTags];
-}
-
-function imageTag(image: string): string {
-  return /:([^/:]+)$/.exec(image.split('@')[0] ?? '')?.[1] ?? 'latest';
 }

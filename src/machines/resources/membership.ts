@@ -1,5 +1,5 @@
 import { Builtin } from '../../kube/object.ts';
-import { managedResourceName, type CachedPod, type RenderContext } from '../engine/render-context.ts';
+import { cachedPerContext, managedResourceName, type CachedPod, type RenderContext } from '../engine/render-context.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../engine/workflow.ts';
 import {
   canAddMembers,
@@ -44,12 +44,7 @@ export function defineQuorumCluster<Spec>(options: QuorumClusterOptions<Spec>): 
   const { label = '', scaleDownMode } = options;
   const guards: Record<string, WorkflowGuard<Spec>> = {};
   // All guards of one evaluation share one observation of the cluster.
-  const observations = new WeakMap<object, QuorumClusterState>();
-  const observe = (scope: RenderContext<Spec>): QuorumClusterState => {
-    const cluster = observations.get(scope) ?? getQuorumClusterState(scope, options);
-    observations.set(scope, cluster);
-    return cluster;
-  };
+  const observe = cachedPerContext((scope: RenderContext<Spec>) => getQuorumClusterState(scope, options));
   const when = (name: keyof typeof membershipGuards, target: MembershipState) => {
     const guard = `${label} ${name}`.trim();
     guards[guard] = (scope) => options.isClustered(scope.cr.spec) && membershipGuards[name](observe(scope));

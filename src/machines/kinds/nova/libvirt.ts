@@ -35,7 +35,10 @@ export interface LibvirtSpec extends ImageSpec {
 const migrationKeysId = 'migration-keys';
 const sshPort = 8022;
 
-/** The host directory with this node's certificates and SSH keys. Instances read it too, and they outlive the Pod. */
+/**
+ * The directory with this node's certificates and SSH keys. It is on the host, because QEMU processes read it and keep
+ * running after the libvirt Pod is deleted.
+ */
 const credentialsMount: HostMount = { path: '/run/nova-migration' };
 const credentials = `${credentialsMount.path}/current`;
 
