@@ -35,3 +35,8 @@ const progressLabels: Readonly<Record<string, string>> = {
 export function stepProgressLabel(progress: string): string {
   return progressLabels[progress] ?? progress;
 }
+
+/** Returns true if the resource has failed or needs user action. */
+export function isFailure(health: ResourceHealth | undefined): boolean {
+  return health === 'failed' || health === 'actionRequired';
+}

@@ -8,7 +8,7 @@ import { liveFrameId, type GraphEdge, type StateMachineGraph } from './diagram/g
 import type { DiagramOverlay, EdgeAnnotation, StateAnnotation } from './diagram/svg.ts';
 import type { TransitionCoverage } from './diagrams.ts';
 import { formatStepDuration } from './duration.ts';
-import { healthLabels, type ResourceHealth } from './health.ts';
+import { healthLabels, isFailure, type ResourceHealth } from './health.ts';
 import { listReplayFrames, listStateVisits, stateAtFrame, type ReplayFrame } from './history/replay.ts';
 import { getBlockingObject } from './root-cause.ts';
 import { summarizeResource, type ResourceSummary } from './summary.ts';
@@ -68,10 +68,6 @@ export function pastMoment(now: MachineMoment, index: number): MachineMoment {
     workflows: [],
     frames,
   };
-}
-
-function isFailure(health: ResourceHealth | undefined): boolean {
-  return health === 'failed' || health === 'actionRequired';
 }
 
 /** Returns the edge that represents a transition, or undefined if the state machine does not have the transition. */

@@ -32,7 +32,7 @@ export function morphElement(old: Element, next: Element | string): void {
     findReplacement(focused)?.focus({ preventScroll: true });
 }
 
-/** Returns true for a form that holds user input and for an element with the `data-preserve` attribute. */
+/** Returns true if a live update must not change the element: a filter form, or an element with `data-preserve`. */
 function isPreserved(node: Node): boolean {
   return node instanceof Element && node.matches('form[method="get"], [data-preserve]');
 }

@@ -6,14 +6,16 @@ import { html, type Html } from '../html.ts';
 import {
   renderEmptyState,
   renderHealthBadge,
+  renderHiddenFields,
   renderHtmlTable,
   renderPageHeader,
   renderResourceLink,
+  renderSearchField,
   renderSelect,
   renderTimestamp,
   withQuery,
 } from './components.ts';
-import { paginate, parsePageQuery, renderHiddenFields } from './list.ts';
+import { paginate, parsePageQuery } from './list.ts';
 import type { PageQuery, WebPage } from './page.ts';
 import { renderOutagePeriod } from './timeline.ts';
 
@@ -42,16 +44,7 @@ export function renderActivityPage(context: WebContext, authorizer: Authorizer, 
     <div class="card">
       <div class="card-header">
         <form class="filter" method="get" action="/activity" role="search" aria-label="Filter" data-auto-submit>
-          ${renderHiddenFields({ namespace })}
-          <label
-            >Search<input
-              type="search"
-              name="q"
-              id="search"
-              maxlength="200"
-              value="${q}"
-              placeholder="Resource, state or message"
-          /></label>
+          ${renderHiddenFields({ namespace })} ${renderSearchField(q, 'Resource, state or message')}
           ${renderSelect('Type', 'type', type, [
             ['', 'All'],
             ['outages', 'Outages'],

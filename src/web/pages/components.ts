@@ -244,3 +244,15 @@ export function renderDownloadLinks(path: string, name: string): Html {
     </div>
   </details>`;
 }
+
+/** Renders hidden form fields, so that submitting a filter keeps the other query parameters. */
+export function renderHiddenFields(fields: Readonly<Record<string, string | undefined>>): Html {
+  return html`${Object.entries(fields).map(([name, value]) => value !== undefined && html`<input type="hidden" name="${name}" value="${value}" />`)}`;
+}
+
+/** Renders the search field of a filter form. It submits the query parameter `q`. */
+export function renderSearchField(value: string, placeholder: string): Html {
+  return html`<label
+    >Search<input type="search" name="q" id="search" maxlength="200" value="${value}" placeholder="${placeholder}"
+  /></label>`;
+}

@@ -9,8 +9,10 @@ import { ResourceFilter, type ResourceSummary } from '../summary.ts';
 import {
   capitalize,
   renderEmptyState,
+  renderHiddenFields,
   renderPageHeader,
   renderResourceTable,
+  renderSearchField,
   renderSelect,
   resourceColumns,
   withQuery,
@@ -65,15 +67,7 @@ export function renderResourceListPage(context: WebContext, authorizer: Authoriz
       <div class="card-header">
         <form class="filter" method="get" action="/resources" role="search" aria-label="Filter" data-auto-submit>
           ${renderHiddenFields({ namespace: filter.namespace, waitingOn: filter.waitingOn, sort, order })}
-          <label
-            >Search<input
-              type="search"
-              name="q"
-              id="search"
-              maxlength="200"
-              value="${filter.q ?? ''}"
-              placeholder="Name or status message"
-          /></label>
+          ${renderSearchField(filter.q ?? '', 'Name or status message')}
           ${renderSelect('Kind', 'kind', filter.kind, [['', 'All'], ...kinds])}
           ${renderSelect('Status', 'health', filter.health, [['', 'All'], ...healthValues.map((health) => [health, capitalize(healthLabels[health])] as const)])}
           <label>State<input name="state" value="${filter.state ?? ''}" size="14" placeholder="Any" /></label>
@@ -110,11 +104,6 @@ export function parsePageQuery<T>(schema: z.ZodType<T>, query: PageQuery): T {
   const result = schema.safeParse(query);
   if (result.success) return result.data;
   throw new HttpProblemError(400, 'Invalid filter', result.error.issues.map(({ message }) => message).join('; '));
-}
-
-/** Renders hidden form fields, so that submitting a filter keeps the other query parameters. */
-export function renderHiddenFields(fields: Readonly<Record<string, string | undefined>>): Html {
-  return html`${Object.entries(fields).map(([name, value]) => value !== undefined && html`<input type="hidden" name="${name}" value="${value}" />`)}`;
 }
 
 /** Returns one page of a list and the links to its neighbors. Page numbers start at 1 and stop at the last page. */

@@ -1,5 +1,5 @@
 import { html, unescapedHtml, type Html } from '../html.ts';
-import { renderIcon, renderSelect, withQuery } from './components.ts';
+import { renderHiddenFields, renderIcon, renderSelect, withQuery } from './components.ts';
 import { logoSvg } from './logo.ts';
 
 export interface WebPage {
@@ -117,7 +117,7 @@ function renderNamespaceFilter(section: NavLink | undefined, { namespaces, query
     action="${isNamespaced ? section.href : '/'}"
     data-auto-submit
   >
-    ${isNamespaced && Object.entries(filters).map(([name, value]) => html`<input type="hidden" name="${name}" value="${value}" />`)}
+    ${isNamespaced && renderHiddenFields(filters)}
     ${renderSelect('Namespace', 'namespace', namespace, [['', 'All namespaces'], ...names.map((name) => [name, name] as const)])}
     <noscript><button class="button small">Apply</button></noscript>
   </form>`;

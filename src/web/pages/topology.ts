@@ -3,6 +3,7 @@ import type { WebContext } from '../context.ts';
 import { canvasWidth, fontSizesPx, truncateText, type BoundingBox } from '../diagram/geometry.ts';
 import { layoutDependencyGraph, removeTransitiveEdges, type RoutedDependencyEdge } from '../diagram/layered-layout.ts';
 import { renderArrowhead, renderSvgIcon } from '../diagram/svg.ts';
+import { isFailure } from '../health.ts';
 import { html, type Html } from '../html.ts';
 import { formatResourceKey, parseResourceKey } from '../keys.ts';
 import { followBlockingChain } from '../root-cause.ts';
@@ -52,7 +53,7 @@ export function renderTopologySvg(
       (ref) => byKey.get(formatResourceKey({ ...ref, namespace: summary.namespace }))?.summary,
     ).at(-1);
   const isRootCause = (summary: ResourceSummary | undefined): boolean =>
-    (summary?.health === 'failed' || summary?.health === 'actionRequired') && rootOf(summary) === summary;
+    summary !== undefined && isFailure(summary.health) && rootOf(summary) === summary;
   const blockedClass = ({ from, to }: RoutedDependencyEdge): string => {
     if (!edges.some((edge) => edge.blocking && edge.from === from && edge.to === to)) return '';
     const { summary } = byKey.get(to) ?? {};
@@ -71,10 +72,11 @@ export function renderTopologySvg(
   >
     <g>
       ${layout.edges
-        .toSorted((a, b) => blockedClass(a).length - blockedClass(b).length)
-        .map((edge) => {
+        .map((edge) => ({ edge, classes: blockedClass(edge) }))
+        .toSorted((a, b) => a.classes.length - b.classes.length)
+        .map(({ edge, classes }) => {
           const end = edge.points.at(-1) ?? { x: 0, y: 0 };
-          return html`<g class="edge ${blockedClass(edge)}"
+          return html`<g class="edge ${classes}"
             ><path d="${curvedPath(edge)}" />${renderArrowhead([{ x: end.x + 1, y: end.y }, end])}</g
           >`;
         })}
@@ -137,7 +139,7 @@ function describeStatus(summary: ResourceSummary, workflow: string | undefined, 
   const { health, cause, reason } = summary;
   if (health === 'waiting' && cause !== undefined) return `Waiting for ${cause.kind}`;
   const label = capitalize(getStatusLabel(summary));
-  if (health === 'failed' || health === 'actionRequired') return `${label}: ${cause?.reason ?? reason}`;
+  if (isFailure(health)) return `${label}: ${cause?.reason ?? reason}`;
   const work = health === 'active' ? (workflow ?? step) : undefined;
   return work === undefined ? label : `${label}: ${work}`;
 }

@@ -3,7 +3,6 @@ import { Label } from '../../../machines/engine/annotations.ts';
 import type { GuardResult } from '../../../machines/engine/machine/guards.ts';
 import { evaluateGuard, getGuards } from '../../../machines/engine/machine/next-state.ts';
 import { summarizeChild } from '../../children.ts';
-import { diagnoseSteps } from '../../diagnosis.ts';
 import { shortStateName } from '../../diagram/geometry.ts';
 import type { GraphEdge, GraphNode } from '../../diagram/graph.ts';
 import { laneTitle, type DiagramOverlay } from '../../diagram/svg.ts';
@@ -112,8 +111,9 @@ function describeState(tab: ResourceTabContext, view: MachineDetailsView, node: 
 }
 
 function renderStatusMessage(tab: ResourceTabContext, { moment }: MachineDetailsView, id: string): Html | undefined {
-  const steps = typeof tab.evaluation === 'string' ? [] : diagnoseSteps(tab.kind, tab.evaluation);
-  const step = steps.find(({ name, healthy, progress }) => name === id && !healthy && progress !== 'todo');
+  const step = tab.diagnosis.steps.find(
+    ({ name, healthy, progress }) => name === id && !healthy && progress !== 'todo',
+  );
   const message = step?.message ?? moment.workflows.find(({ name, state }) => `${name}.${state}` === id)?.message;
   return message === undefined ? undefined : linkify(tab, message);
 }
