@@ -77,7 +77,7 @@ function installDependencies(folder: string): void {
     return;
   }
   rmSync(modules, { force: true });
-  execFileSync('npm', ['ci', '--omit=dev', '--no-audit', '--no-fund'], { cwd: folder, stdio: 'inherit' });
+  execFileSync('npm', ['ci', '--no-audit', '--no-fund'], { cwd: folder, stdio: 'inherit' });
 }
 
 function isFolder(path: string): boolean {

@@ -31,14 +31,15 @@ import {
   type MachineInput,
   type LifecyclePhase,
   type StepStatus,
+  type WorkflowGuardResults,
 } from './machine/machine-input.ts';
 import { nextWorkflowState } from './machine/next-state.ts';
-import { evaluateWorkflowGuards, isUpgrading, observeWorkflow } from './workflow.ts';
+import { evaluateWorkflowGuards, isUpgrading, observeWorkflow, type Workflow } from './workflow.ts';
 import { selectorLabels } from './ownership.ts';
 import { completeOwnershipTransfer, trackMissingDependencies } from './recreation.ts';
 import type { CustomResource } from './custom-resource.ts';
 import { gatePasswordRotation } from './password-rotation.ts';
-import type { RenderContext } from './render-context.ts';
+import { cachedPerContext, type RenderContext } from './render-context.ts';
 import { findUnreadyDependency, type ServiceAvailability } from './status/dependencies.ts';
 import { createFaultClassifier } from './status/fault-classifier.ts';
 import { computeAvailability } from './status/availability.ts';
@@ -165,11 +166,19 @@ function observeWorkflows(
   const next = isUnchanged ? scope : createRenderContext(kind, scope.cr, snapshot, nextCheckpoint);
   return {
     activeWorkflows: workflows.flatMap((workflow) => observeWorkflow(workflow, scope) ?? []),
-    workflows: Object.fromEntries(
-      workflows.map((workflow) => [workflow.name, evaluateWorkflowGuards(workflow, scope)]),
-    ),
+    workflows: Object.fromEntries(workflows.map((workflow) => [workflow.name, getGuardResults(workflow, scope)])),
     hasWorkflowProgress: workflows.some((workflow) => next.workflowState(workflow) !== scope.workflowState(workflow)),
   };
+}
+
+const guardResultsOf = cachedPerContext(() => new Map<string, WorkflowGuardResults>());
+
+/** Returns the results of a workflow's guards. They are evaluated once for each render context. */
+function getGuardResults(workflow: Workflow<unknown>, scope: RenderContext<unknown>): WorkflowGuardResults {
+  const cache = guardResultsOf(scope);
+  const results = cache.get(workflow.name) ?? evaluateWorkflowGuards(workflow, scope);
+  cache.set(workflow.name, results);
+  return results;
 }
 
 /**
@@ -298,7 +307,7 @@ export function createRenderContext(
         throw new Error(
           `Invalid kind definition in the operator's source code: ${kind.declaration.kind} does not declare the workflow '${name}'`,
         );
-      const state = workflowStates.get(name) ?? nextWorkflowState(workflow, evaluateWorkflowGuards(workflow, scope));
+      const state = workflowStates.get(name) ?? nextWorkflowState(workflow, getGuardResults(workflow, scope));
       workflowStates.set(name, state);
       return state as State;
     },

@@ -6,7 +6,7 @@ import { Label } from '../engine/annotations.ts';
 import type { CelValidationRule } from '../engine/kind.ts';
 import { type ManagedResource, type Observation, unneeded } from '../engine/managed-resource.ts';
 import { selectorLabels } from '../engine/ownership.ts';
-import type { CachedPod, RenderContext } from '../engine/render-context.ts';
+import { cachedPerContext, type CachedPod, type RenderContext } from '../engine/render-context.ts';
 import { daemonSetResource, type DaemonSetOptions } from '../resources/daemon-set.ts';
 import { resourcePerName } from '../resources/for-each.ts';
 import { optionalResource } from '../resources/optional-resource.ts';
@@ -109,7 +109,10 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown>>(option
     names: ({ nodeGroups = [] }) => nodeGroups.flatMap(({ name }) => (name === defaultGroupName ? [] : [name])),
     resourceFor: (_, group) => resourceFor(group),
   });
-  const instances = (scope: RenderContext<Spec>) => [defaultGroup, ...(namedGroups.instances?.(scope) ?? [])];
+  const instances = cachedPerContext((scope: RenderContext<Spec>) => [
+    defaultGroup,
+    ...(namedGroups.instances?.(scope) ?? []),
+  ]);
   return {
     ...defaultGroup,
     instances,

@@ -76,15 +76,16 @@ export class ExternalObjectCache {
     onChange: (key: string, change?: StoreChange) => void,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const names = new Set(refs.map(trackingKey));
+    const watches = new Map(refs.map((watch) => [trackingKey(watch), watch]));
+    const names = new Set(watches.keys());
     for (const name of this.#namesByResource.get(key) ?? []) if (!names.has(name)) this.#release(name, key);
     if (names.size === 0) this.#namesByResource.delete(key);
     else this.#namesByResource.set(key, names);
     // Collect the newly tracked objects, because only their first read is awaited. Waiting for all objects would let
     // one unreadable object delay every reconcile.
     const started: TrackedObject[] = [];
-    for (const watch of refs) {
-      const existing = this.#tracked.get(trackingKey(watch));
+    for (const [name, watch] of watches) {
+      const existing = this.#tracked.get(name);
       const tracked = existing ?? this.#track(watch, key.split('/')[1] ?? '', onChange);
       tracked.subscribers.add(key);
       if (existing === undefined) started.push(tracked);

@@ -136,6 +136,8 @@ export async function buildClusterSnapshot(
     .listByOwner(Builtin.Pod, namespace, kind.declaration.kind, cr.metadata.name)
     .filter(({ metadata }) => isComponent(kind, metadata.labels?.[Label.component] ?? ''));
   const pods = await context.redactor.redact(ownPods, redactionScope, signal);
+  // Nova has a component for each compute node, so a scan of all Pods for each component would take quadratic time.
+  const podsByComponent = Map.groupBy(pods, ({ metadata }) => metadata.labels?.[Label.component]);
   const lookup: CacheReader = {
     get: (type, ref) => caches.get(type, ref),
     isExistenceUnknown: (type, ref) => caches.isUnsynced(type, ref),
@@ -151,8 +153,11 @@ export async function buildClusterSnapshot(
       ),
     podsOfDependents: () => podsOfDependents(caches, kinds, cr),
     namespacePods: () => caches.inNamespace(Builtin.Pod, namespace),
-    pods: (_, labels) =>
-      pods.filter((pod) => Object.entries(labels).every(([name, value]) => pod.metadata.labels?.[name] === value)),
+    pods: (_, labels) => {
+      const candidates = Label.component in labels ? (podsByComponent.get(labels[Label.component]) ?? []) : pods;
+      const required = Object.entries(labels);
+      return candidates.filter((pod) => required.every(([name, value]) => pod.metadata.labels?.[name] === value));
+    },
   };
   const durable = isSupersededByStatus(kind, cr, checkpointSource) ? undefined : checkpointSource.durable;
   const inputs: RenderInputs = {

@@ -16,6 +16,8 @@ export interface Guard {
   readonly name: string;
   /** The step whose progress the guard reads, if any. */
   readonly step?: string;
+  /** True if the results of the machine's other guards determine the result of this guard. */
+  readonly isDerived?: true;
   readonly evaluate: (input: MachineInput) => GuardResult;
 }
 
@@ -85,6 +87,7 @@ export function stateNoLongerApplies({ name, states }: Workflow<never>, state: s
   const [initial = ''] = Object.keys(states);
   return {
     name: `${name}.${state} no longer applies`,
+    isDerived: true,
     evaluate: ({ workflows }) => {
       const follow = (from: string): string => {
         const next = states[from]?.transitions?.find(({ guard }) => workflows?.[name]?.[guard]?.satisfied === true);

@@ -133,7 +133,7 @@ const maxCachedDecisions = 500;
  */
 function decide({ machine, guards, decisions }: CachedMachine, from: MachineValue, input: MachineInput) {
   let key = JSON.stringify(from);
-  for (const guard of guards.values()) key += guard.evaluate(input).satisfied ? '1' : '0';
+  for (const guard of guards.values()) if (guard.isDerived !== true) key += guard.evaluate(input).satisfied ? '1' : '0';
   if (decisions.size >= maxCachedDecisions) decisions.clear();
   const decision = decisions.get(key) ?? nextStateFrom(machine, from, input);
   decisions.set(key, decision);

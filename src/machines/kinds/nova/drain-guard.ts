@@ -12,7 +12,12 @@ import { Label, MANAGED_BY } from '../../engine/annotations.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
-import { type CachedPod, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import {
+  cachedPerContext,
+  type CachedPod,
+  managedResourceName,
+  type RenderContext,
+} from '../../engine/render-context.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
 import { defaultNodePriorityClass } from '../../openstack/node-rollout.ts';
 import { serverSideAppliedResource } from '../../resources/applied-resource.ts';
@@ -76,11 +81,11 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
           object: { ...buildManagedObject(scope, self, instanceId), spec: spec(scope, hosts.get(name) ?? name) },
         }),
       });
-    const instances = (scope: RenderContext<Spec>) => {
+    const instances = cachedPerContext((scope: RenderContext<Spec>) => {
       const hosts = new Map(options.guardedHosts(scope).map((host) => [shortHostName(host), host]));
       const all = resourcePerName<Spec>({ id, names: () => [...hosts.keys()], resourceFor: resourceFor(hosts) });
       return (all.instances?.(scope) ?? []).map(withActionOnly);
-    };
+    });
     return { ...resourceFor(new Map())(id, 'node'), instances };
   };
   const podLabels = (scope: RenderContext<Spec>, host: string) => selectorLabels(scope, guardComponent(host));
