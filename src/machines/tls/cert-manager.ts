@@ -56,7 +56,10 @@ function optionalFields({ cr }: RenderContext<TlsSpec>): object {
   };
 }
 
-function assessCertificateHealth({ cr }: RenderContext<TlsSpec>, live: Certificate): HealthResult {
+/** A Certificate that stays unsigned this long is a fault. An ACME issuer can need several minutes. */
+const signingDeadlineMs = 600_000;
+
+function assessCertificateHealth({ cr, now }: RenderContext<TlsSpec>, live: Certificate): HealthResult {
   const { kind, name } = cr.spec.tls?.issuerRef ?? {};
   const [certificateLabel, issuer] = [`Certificate/${live.metadata.name}`, `${kind}/${name}`];
   const { conditions = [] } = live.status ?? {};
@@ -69,7 +72,13 @@ function assessCertificateHealth({ cr }: RenderContext<TlsSpec>, live: Certifica
   const detail =
     (issuing ?? ready)?.message?.slice(0, 300) ?? 'cert-manager has not reported the status of the Certificate yet';
   const message = `${certificateLabel} is waiting to be signed by ${issuer}: ${detail}`;
+  // Conditions of an earlier generation do not show when the wait began, so they set no deadline.
+  const pendingSince =
+    conditions.length === 0 ? live.metadata.creationTimestamp : (issuing ?? ready)?.lastTransitionTime;
+  const deadline = Date.parse(pendingSince ?? '') + signingDeadlineMs;
   return {
+    ...(deadline <= now && { isFault: true }),
+    ...(deadline > now && { requeueAt: deadline }),
     health: 'blocked',
     completed: false,
     reason: 'CertificatePending',

@@ -280,13 +280,16 @@ describe('a cert-manager issuer', () => {
     await waitForCARollover(second);
   });
 
-  it('can be removed from the spec if it never issues a certificate', async () => {
+  it('is reported as a fault if it never issues a certificate, and can then be removed from the spec', async () => {
     await startReady({});
     await installStubCrd(cloud, Certificate);
     const before = pods();
     await enableTls({ issuerRef });
+    await expectReported('CertificatePending');
+    expect(api('Keystone')?.['status']).toMatchObject({ state: 'Progressing' });
     await cloud.clock.advance(600_000);
     expect(conditionOf(api('Keystone'), 'Ready')?.reason).toBe('CertificatePending');
+    expect(api('Keystone')?.['status']).toMatchObject({ state: 'Degraded' });
     await cloud.apply('OpenStackControlPlane', 'c', minimalSpec);
     await waitForMode('none');
     expect(requests()).toEqual([]);
