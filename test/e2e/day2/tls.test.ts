@@ -43,9 +43,11 @@ describe('API TLS', () => {
   beforeAll(async () => {
     gatewayCaFile = execFileSync('bash', ['cluster/gateway.sh', domain], { encoding: 'utf8' }).trim();
     execFileSync('bash', ['cluster/cert-manager.sh']);
-    const replicaOverrides = Object.fromEntries(replicatedApis.map((api) => [api, { replicas: 2 }]));
+    // All services add surge Pods at the same time. With the default CPU requests, they do not fit on a node with two cores.
+    const twoSmallPods = { replicas: 2, resources: { requests: { cpu: '20m' } } };
+    const replicaOverrides = Object.fromEntries(replicatedApis.map((api) => [api, twoSmallPods]));
     const endpoints = { public: { domains: [domain], gateway: { name: 'public', namespace: 'gateways' } } };
-    const spec = { ovnNetwork: {}, ...replicaOverrides, nova: { replicas: 2, virtType: 'fake' }, endpoints };
+    const spec = { ovnNetwork: {}, ...replicaOverrides, nova: { ...twoSmallPods, virtType: 'fake' }, endpoints };
     await deployControlPlaneWithTraffic(spec, { caBundle: testCas.first.crt + testCas.second.crt });
     for (const [caName, { crt, key }] of Object.entries(testCas)) {
       const metadata = { name: caName, namespace: controlPlaneNamespace };

@@ -114,7 +114,13 @@ export const neutron = defineOpenStackService({
     }),
   },
   workers: {
-    'periodic-workers': { command: ['neutron-periodic-workers'], connectsTo: [3306] },
+    'periodic-workers': {
+      command: ['neutron-periodic-workers'],
+      connectsTo: [3306],
+      // The process closes its database connection after startup, and reconnects only for its next task. That took a
+      // minute with Neutron 2026.2, so the probe tolerates five minutes without a connection.
+      container: (_, { readiness }) => ({ readiness: { ...readiness, failureThreshold: 30 } }),
+    },
     'ovn-maintenance-worker': {
       command: ['neutron-ovn-maintenance-worker'],
       connectsTo: [6641, 6642],

@@ -38,6 +38,13 @@ async function startNeutron() {
 }
 
 describe('Neutron', () => {
+  it('keeps the periodic worker ready during the minute between its startup and its first task', async () => {
+    const { cloud } = await startNeutron();
+    const [worker] = cloud.get(Builtin.Deployment, 'neutron-periodic-workers')?.spec?.template.spec?.containers ?? [];
+    const { periodSeconds = 10, failureThreshold = 3 } = worker?.readinessProbe ?? {};
+    expect(periodSeconds * failureThreshold).toBeGreaterThan(120);
+  });
+
   it('resynchronizes its networks to OVN only after OVN has lost its volume', async () => {
     const { cloud, waitForReady, createdJobs } = await startNeutron();
     await cloud.clock.advance(60_000);
