@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
 import { parseSpec, type KindDefinition } from '../../engine/kind.ts';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady, dependencyUnavailable } from '../../engine/status/dependencies.ts';
@@ -28,11 +28,10 @@ export interface ControlPlaneComponent<Spec> {
   readonly annotations?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
   /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
   readonly deletionPolicy: (spec: Spec) => string | undefined;
-  /**
-   * Returns a message while the control plane postpones a change to this component's spec. The message explains the
-   * delay.
-   */
-  readonly holdReason?: (scope: RenderContext<Spec>) => string | undefined;
+  /** Explains the delay, and names the object that causes it, while the control plane postpones a change to this component's spec. */
+  readonly findHold?: (
+    scope: RenderContext<Spec>,
+  ) => (Pick<Observation, 'message'> & Partial<Pick<Observation, 'involvedObject'>>) | undefined;
 }
 
 /**
@@ -77,9 +76,10 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
         };
       const jobOutputs = { [key]: currentComponentRelease(scope, component) };
       const observation = { ...observed, checkpointPatch: { ...observed.checkpointPatch, jobOutputs } };
-      const holdReason = observation.health === 'ready' ? component.holdReason?.(scope) : undefined;
-      if (holdReason === undefined) return observation;
-      return { ...observation, health: 'progressing', reason: 'Waiting', message: holdReason };
+      const hold = observation.health === 'ready' ? component.findHold?.(scope) : undefined;
+      if (hold === undefined) return observation;
+      const { message, involvedObject = observation.involvedObject } = hold;
+      return { ...observation, health: 'progressing', reason: 'Waiting', message, involvedObject };
     },
   };
 }

@@ -138,7 +138,7 @@ export function defineComponents(
       kind,
       isOptionalService,
       ...(isOpenStackService(kind) && { annotations: serviceAnnotations }),
-      holdReason: (scope) => upgrade.findHold(scope, kind.type.kind)?.message,
+      findHold: (scope) => upgrade.findHold(scope, kind.type.kind),
       deletionPolicy: (spec) => getSection(spec) && (getSection(spec)?.deletionPolicy ?? spec.deletionPolicy),
       isEnabled: (spec) => getSection(spec) !== undefined,
       spec: (scope) => {

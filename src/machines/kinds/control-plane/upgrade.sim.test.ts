@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, createReadyCluster, type TestCluster } from '../../../../test/support/test-cluster.ts';
 import { mentioning } from '../../../../test/support/messages.ts';
+import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { Builtin } from '../../../kube/object.ts';
 
 const services = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
@@ -104,12 +105,16 @@ describe('A control plane upgrade', () => {
     expect(releases()).toEqual([...others.map(() => next), old]);
     const before = schemaJobs();
     const history: string[] = [];
+    const causes = new Set<string | undefined>();
     await applyRelease(old);
     await waitFor(() => {
       const current = releases().join(' ');
       if (history.at(-1) !== current) history.push(current);
+      const { step, cause } = readStoredStatus(controlPlane()!) ?? {};
+      if (step?.endsWith('RollingBackPlacement')) causes.add(cause?.kind);
       return isReady(controlPlane()) && releaseOf('Keystone') === old;
     });
+    expect([...causes]).toEqual(['Placement']);
     expect(history.slice(-4)).toEqual(
       [3, 2, 1, 0].map((count) => services.map((_, index) => (index < count ? next : old)).join(' ')),
     );

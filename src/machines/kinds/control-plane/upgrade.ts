@@ -22,6 +22,8 @@ type Scope = RenderContext<ControlPlaneSpec>;
 interface UpgradeHold {
   readonly currentRelease: string;
   readonly message: string;
+  /** The service that must change its release first. */
+  readonly involvedObject?: { readonly kind: string; readonly name: string };
 }
 
 /** The upgrade of a control plane. */
@@ -110,6 +112,7 @@ export function defineControlPlaneUpgrade(
       return {
         currentRelease: service.release,
         message: `${kind}/${service.name} stays at release ${service.release} ${until}`,
+        ...(current && { involvedObject: { kind: current.kind, name: current.name } }),
       };
     },
     status: (scope) => {
