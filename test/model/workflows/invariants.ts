@@ -70,10 +70,16 @@ export class InvariantMonitor {
     const { type, object } = change.event;
     if (kindsWithoutInvariants.includes(object.kind)) return;
     this.#notifyCheckers(change);
-    if (object.kind !== 'Job' || type === 'DELETED') return;
+    if (object.kind !== 'Job') return;
     const run = `Job/${object.metadata.name} with the inputs ${object.metadata.annotations?.[Annotation.key]}`;
     if (type === 'ADDED' && this.jobRuns.has(run)) this.violations.add(`${run} runs twice`);
     if (type === 'ADDED') this.jobRuns.add(run);
+    // The operator deletes a pending Job if a conflicting Job must run first. A Job that never had a Pod has not run.
+    if (type === 'DELETED' && !this.#hasOwnedObject(object.metadata.uid)) this.jobRuns.delete(run);
+  }
+
+  #hasOwnedObject(uid: string | undefined): boolean {
+    return this.changes.some(({ event }) => event.object.metadata.ownerReferences?.some((owner) => owner.uid === uid));
   }
 
   #notifyCheckers(change: RecordedChange): void {
