@@ -1,6 +1,7 @@
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { StoredResource } from '../machines/engine/status/stored-status.ts';
 import { allowedUpgradeTargets, defaultRelease } from '../machines/openstack/releases.ts';
+import type { IconName } from '../web/pages/icon-shapes.ts';
 
 /** The fields of an OpenStackControlPlane that the scenarios read. */
 export type ControlPlane = StoredResource<{ tls: { enabled?: boolean } }>;
@@ -8,7 +9,7 @@ export type ControlPlane = StoredResource<{ tls: { enabled?: boolean } }>;
 interface Scenario {
   readonly id: string;
   readonly title: string;
-  readonly icon: string;
+  readonly icon: IconName;
   readonly description: string;
 }
 

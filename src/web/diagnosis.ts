@@ -85,10 +85,7 @@ export function diagnoseResource(
   const attempts = Object.fromEntries(
     Object.entries(status?.machine.attempts ?? {}).map(([child, { failures }]) => [child, failures]),
   );
-  const findSummary = (ref: ResourceRef) => {
-    const found = findVisibleResource(view, authorizer, cr.metadata.namespace, ref);
-    return found === undefined ? undefined : summarizeResource(found.kind, found.cr);
-  };
+  const findSummary = createSummaryLookup(view, authorizer, summary.namespace);
   const cause = findRootCause(summary, findSummary);
   const advice = suggestActionForResource(
     view,
@@ -213,6 +210,14 @@ function findBlockedResources(
         : [];
     }),
   );
+}
+
+/** Returns a function that summarizes a custom resource in `namespace`, if it exists and the user may list it. */
+export function createSummaryLookup(view: OperatorView, authorizer: Authorizer, namespace: string) {
+  return (ref: ResourceRef): ResourceSummary | undefined => {
+    const found = findVisibleResource(view, authorizer, namespace, ref);
+    return found && summarizeResource(found.kind, found.cr);
+  };
 }
 
 /** Returns the referenced custom resource if it exists and the user may list it. */

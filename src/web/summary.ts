@@ -281,19 +281,25 @@ export function matchesFilter(summary: ResourceSummary, filter: ResourceFilter):
   const { kind, namespace, state, health, waitingOn, q } = filter;
   if (kind !== undefined && summary.kind.toLowerCase() !== kind.toLowerCase()) return false;
   if (namespace !== undefined && summary.namespace !== namespace) return false;
-  const isInState = [summary.state, summary.activity].includes(state) || summary.state.startsWith(`${state}.`);
-  if (state !== undefined && !isInState && summary.workflowStates?.includes(state) !== true) return false;
+  if (state !== undefined && !isInState(summary, state)) return false;
   if (health !== undefined && summary.health !== health) return false;
-  const [blockerKind = '', name = ''] = waitingOn?.split('/') ?? [];
-  if (waitingOn !== undefined && !isBlockedBy(summary, { kind: blockerKind, name })) return false;
-  const searchText = `${summary.kind}/${summary.namespace}/${summary.name} ${summary.waitingFor ?? ''}`.toLowerCase();
-  return (
-    q === undefined ||
-    q
-      .toLowerCase()
-      .split(/\s+/)
-      .every((word) => searchText.includes(word))
-  );
+  if (waitingOn !== undefined) {
+    const [blockerKind = '', name = ''] = waitingOn.split('/');
+    if (!isBlockedBy(summary, { kind: blockerKind, name })) return false;
+  }
+  return q === undefined || matchesSearch(summary, q);
+}
+
+function isInState({ state, activity, workflowStates = [] }: ResourceSummary, wanted: string): boolean {
+  return [state, activity, ...workflowStates].includes(wanted) || state.startsWith(`${wanted}.`);
+}
+
+function matchesSearch({ kind, namespace, name, waitingFor = '' }: ResourceSummary, terms: string): boolean {
+  const text = `${kind}/${namespace}/${name} ${waitingFor}`.toLowerCase();
+  return terms
+    .toLowerCase()
+    .split(/\s+/)
+    .every((word) => text.includes(word));
 }
 
 /** Sorts by kind (in the order of `kinds`), then by namespace and name. */

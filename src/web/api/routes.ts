@@ -27,7 +27,8 @@ import {
 import { getTransitionHistory } from '../history/replay.ts';
 import { sendTextResponse } from '../send.ts';
 import { InvalidPreviewError, previewChange, ChangePreview, PreviewRequest } from '../preview.ts';
-import { ResourceDiagnosis, diagnoseResource } from '../diagnosis.ts';
+import { ResourceDiagnosis, createSummaryLookup, diagnoseResource } from '../diagnosis.ts';
+import { findRootCause } from '../root-cause.ts';
 import { buildOpenApiDocument } from './openapi.ts';
 import { HttpProblemError, sendProblemDetails } from './problem.ts';
 import type { ApiRequest, ApiRoute } from './route.ts';
@@ -195,14 +196,10 @@ export const apiRoutes: readonly ApiRoute[] = [
     '/graph.{format}',
     'Get the state diagram of a resource, with the current state highlighted, as svg, mmd (Mermaid) or json.',
     diagramMediaTypes,
-    async ({ kind, cr, summary, geometry }, apiRequest) => {
-      const evaluation = await apiRequest.context.view.evaluate(kind, cr, abortSignalForRequest(apiRequest.request));
-      const { cause } = diagnoseResource(apiRequest.context.view, apiRequest.authorizer, kind, cr, evaluation);
+    ({ cr, summary, geometry }, { context, authorizer, params, response }) => {
+      const cause = findRootCause(summary, createSummaryLookup(context.view, authorizer, summary.namespace));
       const overlay = buildResourceOverlay(geometry, currentMoment(cr, summary, cause?.health));
-      sendDiagram(apiRequest.response, apiRequest.params['format'], geometry, overlay, [
-        summary.state,
-        ...(summary.workflowStates ?? []),
-      ]);
+      sendDiagram(response, params['format'], geometry, overlay, [summary.state, ...(summary.workflowStates ?? [])]);
     },
   ),
   {

@@ -147,14 +147,16 @@ function startTimeUpdates(): void {
   setInterval(updateTimeElements, 1000);
 }
 
+/** Formats a local time. `toLocaleString` is not used, because its first call loads locale data for up to 40 ms. */
+function formatClock(date: Date): string {
+  const time = date.toTimeString();
+  if (date.toDateString() === new Date().toDateString()) return time.slice(0, 8);
+  return `${date.getDate()} ${date.toDateString().slice(4, 7)}, ${time.slice(0, 5)}`;
+}
+
 function updateTimeElements(): void {
-  const today = new Date().toDateString();
-  for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-clock]')) {
-    const date = new Date(time.dateTime);
-    const day =
-      date.toDateString() === today ? ({ second: '2-digit' } as const) : ({ day: 'numeric', month: 'short' } as const);
-    setText(time, date.toLocaleString('en-GB', { ...day, hour: '2-digit', minute: '2-digit' }));
-  }
+  for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-clock]'))
+    setText(time, formatClock(new Date(time.dateTime)));
   for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-elapsed]'))
     setText(time, formatDuration(Date.now() - Date.parse(time.dateTime)));
   for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-until]')) {

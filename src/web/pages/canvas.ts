@@ -1,5 +1,6 @@
 import { html, type Html } from '../html.ts';
 import { renderIcon } from './components.ts';
+import type { IconName } from './icon-shapes.ts';
 
 /** Wraps a diagram in a scrollable area. The browser script adds panning and zooming. `id` must be unique on the page. */
 export function renderCanvas(id: string, diagram: Html): Html {
@@ -7,7 +8,7 @@ export function renderCanvas(id: string, diagram: Html): Html {
 }
 
 export function renderZoomControls(): Html {
-  const button = (action: string, icon: string, label: string): Html =>
+  const button = (action: string, icon: IconName, label: string): Html =>
     html`<button type="button" class="button icon-only" data-zoom="${action}" aria-label="${label}" title="${label}">
       ${renderIcon(icon)}
     </button>`;

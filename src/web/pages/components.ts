@@ -1,8 +1,9 @@
 import { healthIconPaths } from '../diagram/icons.ts';
-import { html, type Html } from '../html.ts';
+import { html, unescapedHtml, type Html } from '../html.ts';
 import type { ResourceSummary } from '../summary.ts';
 import { formatDuration } from '../duration.ts';
 import { healthLabels, type ResourceHealth } from '../health.ts';
+import { iconShapes, type IconName } from './icon-shapes.ts';
 
 export function renderHealthIcon(health: ResourceHealth): Html {
   return html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d="${healthIconPaths[health]}" /></svg>`;
@@ -38,9 +39,12 @@ export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** Renders a decorative Lucide icon. `name` must have a rule in `styles/icons.css`. */
-export function renderIcon(name: string): Html {
-  return html`<i class="i i-${name}" aria-hidden="true"></i>`;
+/**
+ * Renders a decorative Lucide icon. The SVG is inline, because Chromium creates a separate document for each SVG image
+ * or mask, which delays the first paint by about 3 ms per icon.
+ */
+export function renderIcon(name: IconName): Html {
+  return html`<svg class="i i-${name}" viewBox="0 0 24 24" aria-hidden="true">${unescapedHtml(iconShapes[name])}</svg>`;
 }
 
 /** Renders an RFC 3339 timestamp in UTC. The browser script converts it to the user's time zone. */
@@ -94,7 +98,7 @@ export function renderCard(title: string, body: Html, actions?: Html): Html {
 }
 
 /** Renders a placeholder that explains why there is nothing to show and what to do next. */
-export function renderEmptyState(icon: string, title: string, description: Html | string, action?: Html): Html {
+export function renderEmptyState(icon: IconName, title: string, description: Html | string, action?: Html): Html {
   return html`<div class="empty">
     <span class="empty-icon">${renderIcon(icon)}</span>
     <strong>${title}</strong>
@@ -123,7 +127,7 @@ export function renderCopyButton(subject: string): Html {
     aria-label="Copy ${subject}"
     title="Copy ${subject}"
   >
-    ${renderIcon('copy')}
+    ${renderIcon('copy')}${renderIcon('check')}
   </button>`;
 }
 
@@ -182,7 +186,9 @@ export function renderHtmlTable(
   if (id === undefined) return wrapInTable(headers.map(renderPlainHeader), body);
   const sortHeaders = headers.map(
     (header) =>
-      html`<th role="columnheader"><button type="button" class="sort" data-sort="${header}">${header}</button></th>`,
+      html`<th role="columnheader">
+        <button type="button" class="sort" data-sort="${header}">${header}${renderIcon('chevrons-up-down')}</button>
+      </th>`,
   );
   return html`<div id="${id}" data-table>
     ${

@@ -2,8 +2,9 @@ import type { HttpProblemError } from '../api/problem.ts';
 import { html } from '../html.ts';
 import { renderIcon } from './components.ts';
 import type { WebPage } from './page.ts';
+import type { IconName } from './icon-shapes.ts';
 
-const iconsByStatus: Readonly<Record<number, string>> = { 403: 'lock', 404: 'search-x' };
+const iconsByStatus: Readonly<Record<number, IconName>> = { 403: 'lock', 404: 'search-x' };
 
 export function renderErrorPage({ status, title, message }: HttpProblemError): WebPage {
   const body = html`<div class="empty full-page">

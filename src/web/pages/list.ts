@@ -10,6 +10,7 @@ import {
   capitalize,
   renderEmptyState,
   renderHiddenFields,
+  renderIcon,
   renderPageHeader,
   renderResourceTable,
   renderSearchField,
@@ -56,7 +57,7 @@ export function renderResourceListPage(context: WebContext, authorizer: Authoriz
       role="columnheader"
       ${isSorted && html`aria-sort="${order === 'desc' ? 'descending' : 'ascending'}"`}
     >
-      <a class="sort" href="${href}">${column}</a>
+      <a class="sort" href="${href}">${column}${renderIcon('chevrons-up-down')}</a>
     </th>`;
   };
   const { items, pager } = paginate(found, page, (number) => withQuery('/resources', { ...query, page: number }));

@@ -2,7 +2,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
-import { suggestActionForResource } from '../diagnosis.ts';
+import { findVisibleResource, suggestActionForResource } from '../diagnosis.ts';
 import { healthLabels, type ResourceHealth } from '../health.ts';
 import { buildAvailabilitySpans } from '../history/availability.ts';
 import { html, type Html } from '../html.ts';
@@ -77,7 +77,7 @@ export function renderOverviewPage(
     byStatus,
     (shown) =>
       html`<div class="control-planes">
-        ${shown.map((controlPlane) => renderControlPlaneCard(context, controlPlane))}
+        ${shown.map((controlPlane) => renderControlPlaneCard(context, authorizer, controlPlane))}
       </div>`,
   )}
   ${renderSection(
@@ -259,16 +259,12 @@ function renderHealthBar(counts: readonly { health: ResourceHealth; count: numbe
   </svg>`;
 }
 
-function renderControlPlaneCard({ view }: WebContext, controlPlane: ControlPlane): Html {
+function renderControlPlaneCard({ view }: WebContext, authorizer: Authorizer, controlPlane: ControlPlane): Html {
   const { cr, summary, members } = controlPlane;
   const now = view.now();
   const release = readStoredStatus(cr)?.['release'];
   const warnings = collectUniqueWarnings(
-    [...members, summary].flatMap((member) => {
-      const kind = view.kinds.find(({ declaration }) => declaration.kind === member.kind);
-      const found = kind && view.find(kind, member);
-      return kind === undefined || found === undefined ? [] : [{ kind, cr: found }];
-    }),
+    [...members, summary].flatMap((member) => findVisibleResource(view, authorizer, member.namespace, member) ?? []),
   );
   const key = formatResourceKey(summary);
   return html`<article class="card control-plane" id="control-plane-${key}">

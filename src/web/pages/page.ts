@@ -1,6 +1,7 @@
 import { html, unescapedHtml, type Html } from '../html.ts';
 import { renderHiddenFields, renderIcon, renderSelect, withQuery } from './components.ts';
 import { logoSvg } from './logo.ts';
+import type { IconName } from './icon-shapes.ts';
 
 export interface WebPage {
   readonly title: string;
@@ -30,7 +31,7 @@ export interface AssetPaths {
 export interface NavLink {
   readonly href: string;
   readonly label: string;
-  readonly icon: string;
+  readonly icon: IconName;
   /** True if the page applies the `namespace` query parameter. */
   readonly isNamespaced?: boolean;
 }

@@ -30,12 +30,13 @@ import { renderTimelineTab } from './tabs/timeline.ts';
 import { renderTopologyTab } from './tabs/topology.ts';
 import { renderYamlTab } from './tabs/yaml.ts';
 import { renderWorkflowProgress } from './workflows.ts';
+import type { IconName } from './icon-shapes.ts';
 
 interface ResourceTab {
   /** The last segment of the tab's URL. */
   readonly id: string;
   readonly label: string;
-  readonly icon: string;
+  readonly icon: IconName;
   readonly render: (tab: ResourceTabContext) => Html | Promise<Html>;
   /** True if rendering the tab sends requests to the API server. Such a tab has no live updates. */
   readonly queriesApiServer?: boolean;

@@ -12,7 +12,14 @@ import {
 import { html, type Html } from '../html.ts';
 import { getResourceIdentity } from '../keys.ts';
 import { renderLegend } from './canvas.ts';
-import { renderCard, renderEmptyState, renderTimestamp, resourcePagePath, withQuery } from './components.ts';
+import {
+  renderCard,
+  renderEmptyState,
+  renderIcon,
+  renderTimestamp,
+  resourcePagePath,
+  withQuery,
+} from './components.ts';
 
 /** A step that took less than this fraction of the run gets no row of its own. */
 const minRowFraction = 0.005;
@@ -94,7 +101,8 @@ function renderGroup(chart: Waterfall, run: Run, { cr, spans }: Waterfall['group
   const rows = spans.filter((span) => span.isRunning || durationOf(span) >= durationOf(chart) * minRowFraction);
   return html`<details id="waterfall-${run.start}-${cr.kind}" ${isOpen && html`open`}>
     <summary class="waterfall-row">
-      <span class="waterfall-name"><strong>${cr.kind}</strong></span> ${renderBars(chart, spans)}
+      <span class="waterfall-name">${renderIcon('chevron-right')}<strong>${cr.kind}</strong></span>
+      ${renderBars(chart, spans)}
       <span>${formatStepDuration(last.end - first.start)}</span>
     </summary>
     ${rows.map(

@@ -10,6 +10,7 @@ import { renderCanvas, renderLegend, renderZoomControls } from '../canvas.ts';
 import { renderDownloadLinks, renderIcon, renderTimestamp, resourcePagePath, withQuery } from '../components.ts';
 import { renderMachineDetails } from './machine-details.ts';
 import type { ResourceTabContext } from './tab.ts';
+import type { IconName } from '../icon-shapes.ts';
 
 /** Returns the URL of the current view with some query parameters changed. An undefined value removes a parameter. */
 type LinkBuilder = (changes: Readonly<Partial<Record<'at' | 'select' | 'show', string | undefined>>>) => string;
@@ -113,7 +114,7 @@ function renderReplayControls(frames: readonly ReplayFrame[], index: number | un
   if (frames.length === 0) return html`<div class="replay note">No transitions recorded yet</div>`;
   const position = index ?? frames.length;
   const frame = frames[position];
-  const step = (id: string, icon: string, label: string, target: number): Html =>
+  const step = (id: string, icon: IconName, label: string, target: number): Html =>
     html`<a
       class="button icon-only"
       id="${id}"
@@ -134,7 +135,7 @@ function renderReplayControls(frames: readonly ReplayFrame[], index: number | un
         title="Play the history"
         data-preserve
       >
-        ${renderIcon('play')}
+        ${renderIcon('play')}${renderIcon('pause')}
       </button>
       ${step('replay-next', 'chevron-right', 'Next transition', position + 1)}
     </div>
