@@ -10,6 +10,7 @@ import {
   renderEmptyState,
   renderHealthBadge,
   renderIcon,
+  renderOutageBadge,
   renderPageHeader,
   renderResourceBadge,
   renderResourceLink,
@@ -114,14 +115,14 @@ function renderScenarios(activeFaults: readonly string[], context: WebContext, c
   const summary = summarizeResource(requireStateMachine(context, controlPlaneKind).kind, cr, context.view.now());
   return html`<div class="card">
       <div class="toolbar">
-        ${renderResourceLink(summary)} ${renderResourceBadge(summary)}
+        ${renderResourceLink(summary)} ${renderResourceBadge(summary)} ${renderOutageBadge(summary)}
         <span class="note"
           >${activeFaults.length === 0 ? 'No active faults' : html`Active faults: <code>${activeFaults.join(' ')}</code>`}</span
         >
         ${activeFaults.length > 0 && renderButton('/clear-faults', 'Clear all faults', 'Clear all faults')}
       </div>
     </div>
-    ${renderWorkflowProgress(cr)}
+    ${renderWorkflowProgress(cr, summary.health)}
     <h2>Inject a fault</h2>
     <div class="cards">
       ${listFaultScenarios(cr).map((scenario) => renderFault(scenario, activeFaults.includes(scenario.fault)))}

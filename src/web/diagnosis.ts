@@ -8,7 +8,14 @@ import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 import type { ResourceEvaluation, OperatorView } from '../runtime/server/operator-view.ts';
 import type { Authorizer } from './access/access.ts';
 import { SuggestedAction, buildSuggestedAction } from './advice.ts';
-import { RootCause, findRootCause, getBlockingObject, ResourceRef, followBlockingChain } from './root-cause.ts';
+import {
+  RootCause,
+  findBlockingStep,
+  findRootCause,
+  getBlockingObject,
+  ResourceRef,
+  followBlockingChain,
+} from './root-cause.ts';
 import { findFailingContainer } from './children.ts';
 import { getStatusMessage, summarizeResource, isBlockedBy, type ResourceSummary } from './summary.ts';
 
@@ -106,7 +113,7 @@ export function diagnoseResource(
   }
   const { decision } = evaluation;
   const steps = diagnoseSteps(kind, evaluation);
-  const blockingStep = steps.find((step) => step.progress !== 'done') ?? steps.find((step) => !step.healthy);
+  const blockingStep = selectBlockingStep(cr, steps);
   const { namespace = '' } = cr.metadata;
   const isVisible = ({ kind: refKind }: ResourceRef): boolean =>
     authorizer.canView(refKind, namespace) || !view.kinds.some(({ declaration }) => declaration.kind === refKind);
@@ -159,6 +166,18 @@ export function diagnoseSteps(
     const { progress, healthy, reason, message, involvedObject } = stepStatus;
     return [{ name, progress, healthy, reason, message, ...(involvedObject === undefined ? {} : { involvedObject }) }];
   });
+}
+
+/** Returns the step that the stored status reports. If the status is out of date, returns the first unfinished step. */
+export function selectBlockingStep(cr: KubeObject, steps: ResourceDiagnosis['steps']) {
+  const unhealthy = steps.filter(({ healthy }) => !healthy);
+  const reported = findBlockingStep(
+    cr,
+    unhealthy.map(({ name }) => name),
+  );
+  return (
+    steps.find(({ name }) => name === reported) ?? steps.find(({ progress }) => progress !== 'done') ?? unhealthy[0]
+  );
 }
 
 /** Returns all outgoing transitions of the current state, or an empty list if the resource could not be evaluated. */

@@ -10,7 +10,7 @@ import type { TransitionCoverage } from './diagrams.ts';
 import { formatStepDuration } from './duration.ts';
 import { healthLabels, isFailure, type ResourceHealth } from './health.ts';
 import { listReplayFrames, listStateVisits, stateAtFrame, type ReplayFrame } from './history/replay.ts';
-import { getBlockingObject } from './root-cause.ts';
+import { findBlockingStep, getBlockingObject } from './root-cause.ts';
 import { summarizeResource, type ResourceSummary } from './summary.ts';
 
 /** The state of a resource at one point in time, either now or after a recorded transition. */
@@ -87,15 +87,22 @@ interface RegionOverlay {
 
 /**
  * Builds the diagram overlay for one resource. In each region, it marks the completed states, the current state and
- * the transitions that the region waits for.
+ * the transitions that the region waits for. `skipped` lists the workflow states that have no work.
  */
-export function buildResourceOverlay(graph: StateMachineGraph, moment: MachineMoment): DiagramOverlay {
+export function buildResourceOverlay(
+  graph: StateMachineGraph,
+  moment: MachineMoment,
+  skipped: readonly string[] = [],
+): DiagramOverlay {
   const provisioning = annotateProvisioning(graph, moment);
   const workflows = moment.workflowStates.map((state) => annotateWorkflow(graph, moment, state));
   const byPriority = isFailure(moment.health) ? [provisioning, ...workflows] : [...workflows, provisioning];
   const { kind, metadata } = moment.cr;
   return {
-    states: Object.fromEntries(byPriority.flatMap(({ states }) => Object.entries(states))),
+    states: Object.fromEntries([
+      ...byPriority.flatMap(({ states }) => Object.entries(states)),
+      ...skipped.filter((id) => !moment.workflowStates.includes(id)).map((id) => [id, { note: 'skipped' }] as const),
+    ]),
     edges: Object.fromEntries(byPriority.flatMap(({ edges }) => Object.entries(edges))),
     focus: byPriority.find(({ focus }) => focus !== undefined)?.focus ?? moment.state,
     title: `${kind} ${metadata.namespace}/${metadata.name} is in state ${moment.state}`,
@@ -115,9 +122,9 @@ function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): 
   const next = chain[position + 1];
   const completed = chain.slice(0, next === undefined ? position : position + 1);
   const unhealthy = completed.filter((step) => moment.unhealthySteps.includes(step));
-  const states = annotateCompletedSteps(moment, completed, unhealthy, next === undefined);
-  const edges: Record<string, EdgeAnnotation> = {};
-  for (const [index, to] of chain.slice(1, position + 1).entries()) edges[`${chain[index]}>${to}`] = { mark: 'taken' };
+  const cause = findBlockingStep(moment.cr, unhealthy) ?? unhealthy[0];
+  const states = annotateCompletedSteps(moment, completed, cause, next === undefined);
+  const edges = markTakenEdges(chain.slice(0, position + 1), states);
   const waitsFor = blocker === undefined ? '' : `: ${blocker}`;
   if (next === undefined) {
     states[state] = { health, note: health === 'done' ? 'current' : healthLabels[health], isCurrent: true };
@@ -126,7 +133,7 @@ function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): 
     else if (lane !== undefined) states[lane] = { health, note: `${shortStateName(state)}${waitsFor}` };
     const recovery = findEdge(graph, { from: state, to: state === 'Paused' ? 'Pending' : 'Ready' });
     if (recovery !== undefined) edges[recovery.id] = { mark: 'blocked', health };
-    return { states, edges, focus: unhealthy[0] ?? recovery?.id };
+    return { states, edges, focus: cause ?? recovery?.id };
   }
   const blocked = `${state}>${next}`;
   const work = health === 'done' ? 'active' : health;
@@ -138,19 +145,27 @@ function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): 
   return { states, edges, focus: blocked };
 }
 
-/** Marks completed steps with their duration. If `isCause` is true, the first unhealthy step explains the health. */
+/** Marks the edges along a path. The edge into a failing step stays unmarked, because green would suggest success. */
+function markTakenEdges(path: readonly string[], states: RegionOverlay['states']): RegionOverlay['edges'] {
+  const edges: RegionOverlay['edges'] = {};
+  for (const [index, to] of path.slice(1).entries())
+    if (!isFailure(states[to]?.health)) edges[`${path[index]}>${to}`] = { mark: 'taken' };
+  return edges;
+}
+
+/** Marks completed steps with their duration. If `isCause` is true, the step `cause` explains the resource's health. */
 function annotateCompletedSteps(
-  { cr, frames, health }: MachineMoment,
+  { cr, frames, health, unhealthySteps: unhealthy }: MachineMoment,
   completed: readonly string[],
-  unhealthy: readonly string[],
+  cause: string | undefined,
   isCause: boolean,
 ): Record<string, StateAnnotation> {
   const visits = listStateVisits(cr, frames);
   const annotate = (step: string, index: number): StateAnnotation => {
     if (unhealthy.includes(step) && health === 'active')
-      return step === unhealthy[0] ? { health, note: 'updating' } : { note: 'not ready yet' };
-    if (unhealthy.includes(step))
-      return { health: isCause && step === unhealthy[0] && isFailure(health) ? health : 'waiting', note: 'unhealthy' };
+      return step === cause ? { health, note: 'updating' } : { note: 'not ready yet' };
+    if (isCause && step === cause && isFailure(health)) return { health, note: 'unhealthy' };
+    if (unhealthy.includes(step)) return { health: 'waiting', note: 'not ready' };
     const visit = visits.findLast(({ state, next }) => state === completed[index - 1] && next === step);
     return { health: 'done', note: describeDone(visit) };
   };
@@ -171,28 +186,31 @@ function annotateWorkflow(graph: StateMachineGraph, moment: MachineMoment, state
   const visits = listStateVisits(moment.cr, run);
   const states: Record<string, StateAnnotation> = {};
   const edges: Record<string, EdgeAnnotation> = {};
+  const isPlanned = (id: string): boolean => graph.nodes.find((node) => node.id === id)?.category !== 'fault';
   for (const { from, to } of run) {
-    edges[`${from}>${to}`] = { mark: 'taken' };
-    if (from !== initial)
+    // Green means progress, so the path into a fault state stays unmarked.
+    if (isPlanned(to)) edges[`${from}>${to}`] = { mark: 'taken' };
+    if (!isPlanned(from)) states[from] = { note: 'earlier' };
+    else if (from !== initial)
       states[from] = { health: 'done', note: describeDone(visits.findLast((visit) => visit.state === from)) };
   }
   const health = workflowHealth(category, moment.health);
   // The region does not wait for a transition to a fault state.
-  const isPlanned = (id: string): boolean => graph.nodes.find((node) => node.id === id)?.category !== 'fault';
   const awaited = graph.edges.filter(
     ({ from, to, direction }) => from === state && direction === 'forward' && isPlanned(to),
   );
   for (const { id } of awaited) edges[id] = { mark: 'blocked', health };
   const status = moment.workflows.find(({ name }) => name === workflow);
-  states[state] = { health, note: healthLabels[health], isCurrent: true };
+  states[state] = { health, note: health === 'waiting' ? 'blocked' : healthLabels[health], isCurrent: true };
   states[workflow] = { health, note: status === undefined ? shortStateName(state) : describeProgress(status) };
   return { states, edges, focus: awaited.length === 1 ? awaited[0]?.id : state };
 }
 
-function workflowHealth(category: 'planned' | 'fault', resourceHealth: ResourceHealth): ResourceHealth {
+/** Returns the health of an active workflow. A planned change cannot advance while the resource fails or waits. */
+export function workflowHealth(category: 'planned' | 'fault', resourceHealth: ResourceHealth): ResourceHealth {
   if (category === 'fault') return 'failed';
   if (resourceHealth === 'paused') return 'paused';
-  return isFailure(resourceHealth) ? 'waiting' : 'active';
+  return isFailure(resourceHealth) || resourceHealth === 'waiting' ? 'waiting' : 'active';
 }
 
 function describeProgress({ category, step, total, message }: WorkflowStatus): string {

@@ -1,4 +1,6 @@
 import { z } from 'zod';
+import type { KubeObject } from '../kube/object.ts';
+import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 import { blockerCategories } from '../machines/engine/status/blocker-category.ts';
 import { getStatusMessage, type ResourceSummary } from './summary.ts';
 import { formatResourceKey } from './keys.ts';
@@ -80,4 +82,17 @@ export function findRootCause(
 export function getBlockingObject({ kind, name, cause, ready }: ResourceSummary): ResourceRef | undefined {
   if (cause === undefined || ready === 'True' || (cause.kind === kind && cause.name === name)) return undefined;
   return { kind: cause.kind, name: cause.name };
+}
+
+/**
+ * Returns the step that keeps a resource from being Ready. It is not always the first unhealthy step, because a fault
+ * takes precedence over a planned change. The Ready condition is a copy of that step's condition.
+ */
+export function findBlockingStep(cr: KubeObject, stepNames: readonly string[]): string | undefined {
+  const { conditions = [] } = readStoredStatus(cr) ?? {};
+  const ready = conditions.find(({ type }) => type === 'Ready');
+  return conditions.find(
+    ({ type, status, reason, message }) =>
+      stepNames.includes(type) && status === 'False' && reason === ready?.reason && message === ready.message,
+  )?.type;
 }

@@ -10,6 +10,7 @@ import { mountAssets } from './assets.ts';
 import { listVisibleNamespaces, type WebContext } from './context.ts';
 import { loadTransitionCoverage, loadDiagrams } from './diagrams.ts';
 import { renderActivityPage } from './pages/activity.ts';
+import { hasNarrowScreen } from './pages/canvas.ts';
 import { renderDependenciesPage } from './pages/dependencies.ts';
 import { renderErrorPage } from './pages/error.ts';
 import { renderHelpPage } from './pages/help.ts';
@@ -86,7 +87,9 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
   addPage('/resources/:kind/:namespace/:name{/:tab}', (authorizer, query, request) =>
     renderResourcePage(context, authorizer, query, request),
   );
-  addPage('/dependencies', (authorizer, query) => renderDependenciesPage(context, authorizer, query['namespace']));
+  addPage('/dependencies', (authorizer, query, request) =>
+    renderDependenciesPage(context, authorizer, query['namespace'], hasNarrowScreen(request)),
+  );
   addPage('/activity', (authorizer, query) => renderActivityPage(context, authorizer, query));
   addPage('/help', () => renderHelpPage());
   if (extension !== undefined) {

@@ -36,6 +36,16 @@ const queryOf = (page: Page, name: string): string | null => new URL(page.url())
 const waitForState = (page: Page, state: string) => page.locator(`.here[data-state="${state}"]`).waitFor();
 const focusedId = (page: Page) => page.evaluate(() => document.activeElement?.id);
 
+const phone = { viewport: { width: 390, height: 844 } };
+const countBoxesOutsideScreen = (page: Page, selector: string) =>
+  page
+    .locator(selector)
+    .evaluateAll(
+      (all) =>
+        all.map((each) => each.getBoundingClientRect()).filter(({ left, right }) => left < 0 || right > innerWidth)
+          .length,
+    );
+
 async function bottomOf(page: Page, selector: string): Promise<number> {
   const box = await page.locator(selector).boundingBox();
   return box === null ? Infinity : box.y + box.height;
@@ -187,12 +197,12 @@ describe('the statechart of a service', () => {
     expect(await slider.inputValue()).toBe(await slider.getAttribute('max'));
   });
 
-  it('scrolls to the current state on a phone', async () => {
-    const page = await openPage(`${keystone}?select=Deployed`, { viewport: { width: 390, height: 844 } });
-    const box = await page.locator('[data-state="Deployed"]').boundingBox();
-    expect(box?.x).toBeGreaterThan(0);
-    expect((box?.x ?? 0) + (box?.width ?? 0)).toBeLessThan(390);
-    expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
+  it('shows all provisioning states on a phone without scrolling sideways', async () => {
+    const page = await openPage(keystone, phone);
+    await page.locator('.diagram.narrow').waitFor();
+    expect(await countBoxesOutsideScreen(page, '[data-state]')).toBe(0);
+    await page.setViewportSize({ width: 1440, height: 900 });
+    await page.locator('.diagram:not(.narrow)').waitFor();
   });
 });
 
@@ -223,6 +233,14 @@ describe('a control plane', () => {
     },
   );
 
+  it('shows all services on a phone without scrolling sideways', async () => {
+    const page = await openPage(cloud, phone);
+    await page.locator('.topology.narrow').waitFor();
+    expect(await page.locator('[data-service]').count()).toBe(9);
+    expect(await countBoxesOutsideScreen(page, '[data-service]')).toBe(0);
+    expect(await findAccessibilityViolations(page)).toEqual([]);
+  });
+
   it('shows the critical path of the bring-up', async () => {
     harness.world.faults.clear(fault);
     await waitUntil(
@@ -246,6 +264,7 @@ describe('a control plane', () => {
     await page.locator('.state.failed[data-state="IdentityReady"]').waitFor();
     await page.locator('.here.failed[data-state="Degraded"]').waitFor();
     expect(await page.locator('[data-state="InfrastructureReady"]').getAttribute('class')).toBe('state done');
+    expect(await page.locator('#details .guards').innerText()).toMatch(/^false\s+all healthy/);
     harness.world.faults.clear('pod-crash:cloud-keystone-api');
     await waitForState(page, 'Ready');
   });
@@ -258,6 +277,24 @@ describe('a control plane', () => {
     expect(await page.locator('[data-state="Upgrade.UpgradingKeystone"]').getAttribute('class')).toContain('done');
     expect(await page.locator('[data-frame="Upgrade"] .note').textContent()).toMatch(/^Step \d+ of \d+/);
     expect(await bottomOf(page, '[data-state="Upgrade.UpgradingGlance"]')).toBeLessThan(900);
+    expect(await findAccessibilityViolations(page)).toEqual([]);
+  });
+
+  it('omits the upgrade state of a disabled service until the user expands the lane', async () => {
+    const page = await openPage(`${cloud}/machine`);
+    await page.locator('[data-state="Upgrade.PointOfNoReturn"]').waitFor();
+    const barbican = page.locator('[data-state="Upgrade.UpgradingBarbican"]');
+    expect(await barbican.count()).toBe(0);
+    await page.locator('#lane-Upgrade').click();
+    expect(await barbican.locator('.note').textContent()).toBe('skipped');
+  });
+
+  it('shows a blocked upgrade in the same color in the progress bar and in the diagram', async () => {
+    const page = await openPage(`${cloud}/machine`);
+    harness.world.faults.clear();
+    harness.world.faults.inject('job-fail:cloud-glance-db-sync');
+    await page.locator('main:has(.workflow.waiting) .region.waiting[data-frame="Upgrade"]').waitFor();
+    expect(await page.locator('.workflow-step').innerText()).toBe('Step 2 of 5, blocked');
     expect(await findAccessibilityViolations(page)).toEqual([]);
   });
 });

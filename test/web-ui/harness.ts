@@ -106,11 +106,14 @@ export class WebUiHarness {
     this.#pages = pages;
   }
 
-  static async open(): Promise<WebUiHarness> {
+  static async open(nodeCount = 1): Promise<WebUiHarness> {
     const world = startSimulatedCluster({
       clock: systemClock,
       random: systemRandom,
       delays: 'realistic',
+      nodes: Array.from({ length: nodeCount }, (_, index) => ({
+        name: `sandbox-node${index === 0 ? '' : `-${index + 1}`}`,
+      })),
       speed: () => 20,
     });
     const admin = world.client({ manager: 'kubectl' });

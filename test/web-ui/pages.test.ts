@@ -343,9 +343,9 @@ it('distinguishes states by icon, label and border without relying on color', as
       border: `${getComputedStyle(pill).borderStyle} ${getComputedStyle(pill).borderWidth}`,
     })),
   );
-  expect(pills).toHaveLength(7);
-  expect(new Set(pills.map(({ icon }) => icon)).size).toBe(7);
-  expect(new Set(pills.map(({ text }) => text)).size).toBe(7);
+  expect(pills).toHaveLength(8);
+  expect(new Set(pills.map(({ icon }) => icon)).size).toBe(8);
+  expect(new Set(pills.map(({ text }) => text)).size).toBe(8);
   expect(new Set(pills.map(({ border }) => border)).size).toBeGreaterThanOrEqual(4);
   await context.close();
 });

@@ -8,7 +8,14 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
 import { allowAllAuthorizer } from '../../src/web/access/access.ts';
-import { openBrowser, openMonitoredPage, serveWebUi, WebUiHarness, waitUntil } from './harness.ts';
+import {
+  fakeViewWithMemcacheds,
+  openBrowser,
+  openMonitoredPage,
+  serveWebUi,
+  WebUiHarness,
+  waitUntil,
+} from './harness.ts';
 
 const [reviewFolder, pattern = ''] = process.argv.slice(2);
 const cloud = '/resources/OpenStackControlPlane/openstack/cloud';
@@ -26,7 +33,7 @@ const docsPictures: Readonly<Record<string, 'light' | 'dark'>> = {
 };
 const shortPictures = ['topology', 'playground'];
 
-const harness = await WebUiHarness.open();
+const harness = await WebUiHarness.open(3);
 const browser = await openBrowser();
 const { page } = await openMonitoredPage(browser, {
   deviceScaleFactor: reviewFolder === undefined ? 1.5 : 1,
@@ -50,6 +57,12 @@ async function capture(name: string, path: string, prepare?: (page: Page) => Pro
       await page.locator('body:is([data-connection], :not([data-stream-query]))').waitFor();
       await prepare?.(page);
     }
+    // The browser script requests another layout of a diagram when the width changes.
+    await page
+      .locator(`#statechart, .topology`)
+      .and(page.locator(width === 390 ? ':not(.narrow, :has(.narrow))' : '.narrow, :has(.narrow)'))
+      .first()
+      .waitFor({ state: 'detached' });
     for (const colorScheme of reviewFolder === undefined ? [docsTheme ?? 'light'] : (['light', 'dark'] as const)) {
       await page.emulateMedia({ colorScheme });
       const file =
@@ -97,12 +110,30 @@ async function captureUpgrade(spec: object): Promise<void> {
   harness.world.faults.inject('job-fail:cloud-glance-db-sync');
   await waitUntil('the migration fails', () => statusOf('Glance', 'cloud-glance')?.cause?.reason === 'JobFailed');
   await capture('diagram', glance);
+  await capture('upgrade-blocked', `${cloud}/machine`);
+  await capture('replay', `${glance}?at=${statusOf('Glance', 'cloud-glance')?.machine.history[2]?.at}`);
+}
+
+async function captureMembership(): Promise<void> {
+  await harness.apply('MariaDB', 'galera', { galeraEnabled: true, replicas: 3 });
+  await waitUntil('the Galera cluster is Ready', () => statusOf('MariaDB', 'galera')?.state === 'Ready');
+  harness.world.faults.inject('pod-crash:galera-server');
+  await waitUntil(
+    'the cluster has lost its quorum',
+    () => statusOf('MariaDB', 'galera')?.workflows?.[0]?.state === 'NoQuorum',
+  );
+  await capture('membership', '/resources/MariaDB/openstack/galera');
 }
 
 async function captureErrorStates(): Promise<void> {
   await capture('not-found', '/resources/Keystone/openstack/absent');
   harness.access = () => Promise.resolve({ ...allowAllAuthorizer, canList: () => Promise.resolve(false) });
   await capture('forbidden', `${keystone}/events`);
+  const starting = await serveWebUi({ ...fakeViewWithMemcacheds(0), isSynced: () => false }, 0, 'e', harness.access);
+  await capture('loading', starting.http.url);
+  await page.goto('about:blank');
+  starting.pages.close();
+  await starting.http.close(0);
   const signIn = await serveWebUi(harness.operator.view, 0, 'e', harness.access, undefined, true);
   await capture('sign-in', `${signIn.http.url}/sign-in`);
   await capture('disconnected', signIn.http.url, async () => {
@@ -118,7 +149,7 @@ try {
   if (reviewFolder !== undefined) mkdirSync(reviewFolder, { recursive: true });
   await capture('empty', '/');
   const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
-  for (const name of ['cloud', 'staging']) {
+  for (const name of ['staging', 'cloud']) {
     await harness.apply('OpenStackControlPlane', name, spec);
     await waitUntilReady(name);
   }
@@ -126,6 +157,7 @@ try {
   await capture('waterfall', `${cloud}/timeline`);
   await captureOutage();
   await captureUpgrade(spec);
+  if (reviewFolder !== undefined) await captureMembership();
   await captureErrorStates();
 } finally {
   await browser.close();

@@ -34,7 +34,7 @@ import {
   type WorkflowGuardResults,
 } from './machine/machine-input.ts';
 import { nextWorkflowState } from './machine/next-state.ts';
-import { evaluateWorkflowGuards, isUpgrading, observeWorkflow, type Workflow } from './workflow.ts';
+import { evaluateWorkflowGuards, isUpgrading, listSkippedStates, observeWorkflow, type Workflow } from './workflow.ts';
 import { selectorLabels } from './ownership.ts';
 import { completeOwnershipTransfer, trackMissingDependencies } from './recreation.ts';
 import type { CustomResource } from './custom-resource.ts';
@@ -73,6 +73,8 @@ export interface ObservedState {
    * must then repeat the observation with the new checkpoint.
    */
   readonly hasWorkflowProgress?: boolean;
+  /** The IDs of the workflow states that have no work for the current spec. */
+  readonly skippedStates?: readonly string[];
 }
 
 /**
@@ -122,6 +124,7 @@ export function observeCustomResource(
       ...workflowInput,
     },
     hasWorkflowProgress,
+    skippedStates: (kind.plan.workflows ?? []).flatMap((workflow) => listSkippedStates(workflow, scope)),
     actions,
     checkpoint: nextCheckpoint,
     attempts: updateAttempts(observedResources, snapshot.attempts),

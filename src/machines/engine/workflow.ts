@@ -47,6 +47,11 @@ export interface WorkflowState<State extends string, GuardName extends string, S
    */
   readonly progress?: (scope: RenderContext<Spec>) => WorkflowProgress;
   /**
+   * Returns true if the workflow has no work in this state for the current spec, for example because a service is
+   * disabled. It affects only the live diagram. The guards must still pass the state or end the workflow before it.
+   */
+  readonly isSkipped?: (scope: RenderContext<Spec>) => boolean;
+  /**
    * The first transition whose guard is satisfied is taken. Each target must be declared after this state. The engine
    * adds the transition back to the initial state.
    */
@@ -102,6 +107,13 @@ export function observeWorkflow<Spec>(
   const { description = '', progress } = workflow.states[state] ?? {};
   const { step, total, message = description.replace(/\.$/, '') } = progress?.(scope) ?? positionOf(workflow, state);
   return { name: workflow.name, state, category, step, total, message: truncateMessage(message) };
+}
+
+/** Returns the IDs of the states that have no work for the current spec, such as `Upgrade.UpgradingBarbican`. */
+export function listSkippedStates<Spec>({ name, states }: Workflow<Spec>, scope: RenderContext<Spec>): string[] {
+  return Object.entries(states).flatMap(([state, { isSkipped }]) =>
+    isSkipped?.(scope) === true ? `${name}.${state}` : [],
+  );
 }
 
 /** Counts the planned states on the longest path through `state`: up to and including that state, and in total. */

@@ -138,16 +138,17 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, { upgrade, rollback 
     if (stages[0] === undefined) return;
     guards[guard] = test;
     entries.unshift({ guard, target: stages[0].state });
-    stages.forEach(({ state, description, completeWhen = '', resources, isDone, isComplete }, index) => {
+    stages.forEach(({ state, description, completeWhen = '', resources, isDone, isComplete, isNeeded }, index) => {
       const next = stages[index + 1];
       if (next !== undefined)
         guards[completeWhen] = (scope) =>
           listWorkloads(scope, resources).every((workload) => isDone(scope, workload)) && isComplete?.(scope) !== false;
       states[state] = {
         description,
+        isSkipped: (scope) => isNeeded?.(scope) === false,
         progress: (scope) => ({
           step: index + 1,
-          total: stages.filter(({ isNeeded }) => isNeeded?.(scope) !== false).length,
+          total: stages.filter((stage) => stage.isNeeded?.(scope) !== false).length,
         }),
         transitions: next === undefined ? [] : [{ guard: completeWhen, target: next.state }],
       };

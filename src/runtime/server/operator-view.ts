@@ -54,6 +54,8 @@ export interface OperatorView {
 export interface ResourceEvaluation {
   readonly machineInput: MachineInput;
   readonly decision: MachineDecision;
+  /** The IDs of the workflow states that have no work for the current spec. */
+  readonly skippedStates: readonly string[];
   /** The actions that the next reconcile would execute. */
   readonly actions: readonly Action[];
   /** The custom resources and Secrets that the resource depends on. */
@@ -116,7 +118,7 @@ export function createOperatorView(context: ViewContext): {
       if (typeof parsed === 'string') return parsed;
       const termination = await getTerminationState(context, kind, cr, signal);
       const snapshot = await buildClusterSnapshot(context, kind, parsed, undefined, termination, signal);
-      const { machineInput, actions } = observeCustomResource(kind, parsed, snapshot);
+      const { machineInput, actions, skippedStates = [] } = observeCustomResource(kind, parsed, snapshot);
       const decision = nextState(kind, readStoredStatus(cr)?.machine, machineInput);
       const activeIds = new Set(decision.effects.map(({ resource }) => resource));
       const resourceRefs = Object.values(kind.plan.dependencies ?? {}).flatMap((dependency) => {
@@ -130,6 +132,7 @@ export function createOperatorView(context: ViewContext): {
       return {
         machineInput,
         decision,
+        skippedStates,
         actions: [...actions].flatMap(([id, actionsOfResource]) => (activeIds.has(id) ? actionsOfResource : [])),
         dependencies: [...resourceRefs, ...secrets],
       };

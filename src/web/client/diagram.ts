@@ -21,6 +21,7 @@ export function setUpDiagrams(refresh: () => void): void {
     true,
   );
   addEventListener('popstate', refresh);
+  setUpResponsiveLayout(refresh);
   setUpZoom();
   setUpDragging();
   setUpKeyboard();
@@ -30,6 +31,25 @@ export function setUpDiagrams(refresh: () => void): void {
     const focus = canvas.querySelector('[tabindex="0"]');
     if (focus !== null) canvas.scrollLeft += centerOf(focus).x - centerOf(canvas).x;
   }
+}
+
+const narrowScreen = matchMedia('(max-width: 560px)');
+
+/**
+ * Stores the size class of the window in a cookie, because the server computes the layout of the diagrams. All windows
+ * share the cookie, so call this function before each request. Returns true if the size class has changed.
+ */
+export function storeScreenSize(): boolean {
+  if (document.cookie.includes('screen=narrow') === narrowScreen.matches) return false;
+  document.cookie = `screen=${narrowScreen.matches ? 'narrow' : 'wide'}; path=/; samesite=strict`;
+  return true;
+}
+
+function setUpResponsiveLayout(refresh: () => void): void {
+  if (document.querySelector('.canvas') === null) return;
+  // The delay ignores brief changes, such as the resize for a screenshot of the whole page.
+  narrowScreen.addEventListener('change', () => setTimeout(refresh, 300));
+  if (storeScreenSize()) setTimeout(refresh);
 }
 
 function closest({ target }: Event, selector: string): HTMLElement | null {

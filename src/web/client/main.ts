@@ -1,7 +1,7 @@
 import type { ResourceSummary } from '../summary.ts';
 import { formatDuration } from '../duration.ts';
 import { renderResourceRow } from '../pages/components.ts';
-import { setUpDiagrams } from './diagram.ts';
+import { setUpDiagrams, storeScreenSize } from './diagram.ts';
 import { morphElement, getSelectedBlocks } from './morph.ts';
 import { setUpShell } from './shell.ts';
 import { applyTableSettings, setUpTables } from './tables.ts';
@@ -126,6 +126,7 @@ function refreshNow(): void {
 }
 
 async function refreshPage(): Promise<void> {
+  storeScreenSize();
   const response = await fetch(location.href, { headers: { Accept: 'text/html' } });
   // The server redirects to the sign-in page when the session has expired.
   if (response.redirected) return location.assign(response.url);

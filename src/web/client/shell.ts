@@ -16,9 +16,6 @@ export function setUpShell(): void {
   });
   document.addEventListener('submit', () => setLoading(true));
   addEventListener('pageshow', () => setLoading(false));
-  // On a narrow screen, the current link can be outside the visible part of its bar.
-  for (const link of document.querySelectorAll<HTMLElement>('nav > [aria-current]'))
-    link.parentElement?.scrollTo({ left: link.offsetLeft + (link.offsetWidth - innerWidth) / 2 });
 }
 
 /** Stores the theme in a cookie, so that the server renders the next page in that theme without a flash. */

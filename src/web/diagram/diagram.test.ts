@@ -80,9 +80,9 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
 
     it('has a readable layout', () => expect(findLayoutProblems(geometry)).toEqual([]));
 
-    it('has a readable layout of the visible states in every state', () => {
+    it.each(['wide', 'narrow'])('has a readable %s layout of the visible states in every state', (screen) => {
       for (const { id } of states) {
-        const layout = layoutStateMachine(graph, selectVisibleNodes(graph, [id], id, []));
+        const layout = layoutStateMachine(graph, selectVisibleNodes(graph, [id], id, []), screen === 'narrow');
         expect(layout.nodes.map((node) => node.id)).toContain(id);
         expect(findLayoutProblems(layout), id).toEqual([]);
       }
@@ -178,6 +178,12 @@ function findLayoutProblems({ nodes, edges, width, height }: DiagramLayout): str
     nodes.some(
       (node) => [id, id.split('.')[0], 'live'].includes(node.id) && point !== undefined && touches(point, node),
     );
+  // The edge that resets a workflow has no single source state.
+  const startsAtLabel = ({ to, direction, points, labelBox }: DiagramLayout['edges'][number]): boolean =>
+    direction === 'backward' &&
+    nodes.some(({ id, category }) => id === to && category !== undefined) &&
+    labelBox !== undefined &&
+    isInside({ ...points[0]!, width: 0, height: 0 }, labelBox);
   const segmentsOf = (points: readonly Point[]): BoundingBox[] =>
     points.slice(1).map(({ x, y }, index) => {
       const before = points[index]!;
@@ -198,7 +204,9 @@ function findLayoutProblems({ nodes, edges, width, height }: DiagramLayout): str
       .map(({ id }) => `${id} is too narrow`),
     ...edges
       .filter(
-        ({ points, from, to }) => !touchesStateOrFrame(points[0], from) || !touchesStateOrFrame(points.at(-1), to),
+        (edge) =>
+          !(startsAtLabel(edge) || touchesStateOrFrame(edge.points[0], edge.from)) ||
+          !touchesStateOrFrame(edge.points.at(-1), edge.to),
       )
       .map(({ id }) => `${id} is not connected`),
     ...edges

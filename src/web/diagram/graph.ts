@@ -125,7 +125,7 @@ function bundleTransitions(kind: KindDefinition, states: readonly StateNode[], l
     const isReset = isBackward && workflow !== undefined;
     const isStepRepeated = isBackward && getGuards(kind).get(guard)?.step !== undefined;
     const label = isReset ? workflowReturnLabel : guard;
-    const text = isReset ? 'finished' : isStepRepeated ? '' : guard || 'all steps done';
+    const text = isReset ? 'when finished' : isStepRepeated ? '' : guard || 'all steps done';
     const isShared = isReset || isStepRepeated || groupOf(from) !== groupOf(to) || isShortcut(from, to, guard);
     const key = `${isShared ? '' : from} ${to} ${label}`;
     const bundle = bundles.get(key) ?? { to, label, text, from: [] };

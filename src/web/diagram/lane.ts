@@ -46,7 +46,7 @@ interface Segment {
   y: number;
 }
 
-/** The path of an edge between states that are not neighbors. Without `start`, it begins at the lane's border. */
+/** The path of an edge between states that are not neighbors. Without `start`, it begins at its label. */
 interface Route {
   readonly edge: GraphEdge;
   readonly start?: Port;
@@ -119,13 +119,25 @@ export function layoutLane(
   };
 }
 
+/** Returns the width of the states in a lane, and the smallest gap between two of them. */
+function measureGrid(states: readonly GraphNode[], edges: readonly GraphEdge[]) {
+  const nameWidths = states.map(({ id }) => estimateTextWidth(shortStateName(id), fontSizesPx.title, 'bold') + 16);
+  // A label can wrap only between words, so the gap between two states must fit the longest word.
+  const wordWidths = edges
+    .flatMap(({ text }) => text.split(' '))
+    .map((word) => estimateTextWidth(word, fontSizesPx.label) + 26);
+  return { width: Math.max(minStateWidth, ...nameWidths), neededGap: Math.max(minGap, ...wordWidths) };
+}
+
+/** Returns the width of a lane that has two columns, which is the minimum. */
+export function minLaneWidth(states: readonly GraphNode[], edges: readonly GraphEdge[]): number {
+  const { width, neededGap } = measureGrid(states, edges);
+  return 2 * (width + sidePadding) + neededGap;
+}
+
 /** Assigns a row and a column to each state. A branch starts a new row unless it fits into the rest of the last row. */
 function placeInGrid(bounds: LaneBounds, states: readonly GraphNode[], edges: readonly GraphEdge[]) {
-  const nameWidths = states.map(({ id }) => estimateTextWidth(shortStateName(id), fontSizesPx.title, 'bold') + 16);
-  const width = Math.max(minStateWidth, ...nameWidths);
-  // A label can wrap only between words, so the gap between two states must fit the longest word.
-  const words = edges.flatMap(({ text }) => text.split(' '));
-  const neededGap = Math.max(minGap, ...words.map((word) => estimateTextWidth(word, fontSizesPx.label) + 26));
+  const { width, neededGap } = measureGrid(states, edges);
   const innerWidth = bounds.width - 2 * sidePadding;
   const columns = Math.max(2, Math.floor((innerWidth + neededGap) / (width + neededGap)));
   const pitch = Math.floor((innerWidth - width) / (columns - 1));
@@ -173,11 +185,11 @@ function connectNeighbors(
   return { ...edge, points: [start, end], ...centerLabel(label, center) };
 }
 
-/** Plans the edge that resets a workflow. It starts at the lane's border, because it leaves every state in the lane. */
+/** Plans the edge that resets a workflow. It leaves every state in the lane, so it starts at its own label. */
 function planReset(edge: GraphEdge, target: Cell, bounds: LaneBounds): Route {
   const channel = target.row + 1;
   const end = { cell: target, channel, towardX: bounds.x, x: 0 };
-  return { edge, end, segments: [{ channel, from: { x: bounds.x }, to: end, y: 0 }] };
+  return { edge, end, segments: [{ channel, from: end, to: end, y: 0 }] };
 }
 
 function planRoute(edge: GraphEdge, source: Cell, target: Cell, bounds: LaneBounds, index: number): Route {
@@ -238,6 +250,8 @@ function stackSegments(segments: readonly Segment[], top: number, bounds: LaneBo
   }
   let y = top;
   for (const track of tracks) {
+    // An edge that starts at its label needs room for a visible line above the label.
+    if (track.some(({ from, to }) => from === to)) y += 8;
     const height = Math.max(4, ...track.map(({ label }) => label?.height ?? 0)) + 4;
     for (const segment of track) segment.y = y + height / 2;
     y += height;
@@ -250,7 +264,7 @@ function lengthOf({ from, to }: Segment): number {
 }
 
 function labelCenterX({ from, to, label }: Segment, bounds: LaneBounds): number {
-  const half = (label?.width ?? 0) / 2 + (from.x === bounds.x ? 6 : sidePadding - 4);
+  const half = (label?.width ?? 0) / 2 + (from === to ? 6 : sidePadding - 4);
   return Math.min(Math.max((from.x + to.x) / 2, bounds.x + half), bounds.x + bounds.width - half);
 }
 

@@ -17,16 +17,44 @@ const [width, height, gap, columnGap] = [228, 80, 20, 74];
 /** The height in pixels that an edge occupies in each column that it crosses. */
 const waypointHeight = 0;
 
-/** Arranges the nodes in columns. Each node is placed to the right of its dependencies and close to them. */
-export function layoutDependencyGraph(
-  names: readonly string[],
-  edges: readonly DependencyEdge[],
-): {
+export interface DependencyLayout {
   readonly width: number;
   readonly height: number;
   readonly boxes: ReadonlyMap<string, BoundingBox>;
   readonly edges: readonly RoutedDependencyEdge[];
-} {
+}
+
+/**
+ * Arranges the nodes in one column, for narrow screens. Each node is placed below its dependencies. The edges run to the
+ * left of the column, in one track for each dependency.
+ */
+export function layoutDependencyColumn(names: readonly string[], edges: readonly DependencyEdge[]): DependencyLayout {
+  const order = [...layoutDependencyGraph(names, edges).boxes].sort(([, a], [, b]) => a.x - b.x).map(([name]) => name);
+  const targets = order.filter((name) => edges.some(({ to }) => to === name));
+  const [left, boxWidth, pitch] = [92, 256, height + 14];
+  const topOf = (name: string): number => 4 + order.indexOf(name) * pitch;
+  return {
+    width: left + boxWidth + 8,
+    height: order.length * pitch,
+    boxes: new Map(order.map((name) => [name, { x: left, y: topOf(name), width: boxWidth, height }])),
+    edges: edges.map((edge) => {
+      const track = 6 + ((left - 22) * targets.indexOf(edge.to)) / targets.length;
+      const [start, end] = [topOf(edge.from) + 26, topOf(edge.to) + height - 26];
+      return {
+        ...edge,
+        points: [
+          { x: left, y: start },
+          { x: track, y: start },
+          { x: track, y: end },
+          { x: left, y: end },
+        ],
+      };
+    }),
+  };
+}
+
+/** Arranges the nodes in columns. Each node is placed to the right of its dependencies and close to them. */
+export function layoutDependencyGraph(names: readonly string[], edges: readonly DependencyEdge[]): DependencyLayout {
   const levels = new Map<string, number>();
   const levelOf = (name: string): number => {
     const cached = levels.get(name);

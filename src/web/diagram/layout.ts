@@ -5,8 +5,8 @@ import {
   type PositionedEdge,
   type PositionedNode,
 } from './geometry.ts';
-import type { GraphEdge, StateMachineGraph } from './graph.ts';
-import { centerLabel, layoutLane, measureLabel, stateHeight } from './lane.ts';
+import type { GraphEdge, GraphNode, StateMachineGraph } from './graph.ts';
+import { centerLabel, layoutLane, measureLabel, minLaneWidth, stateHeight } from './lane.ts';
 
 const margin = 2;
 const laneGap = 12;
@@ -16,29 +16,39 @@ const lifecycleEdgeLength = 46;
 /**
  * Computes the coordinates of a state diagram. Each region is a horizontal lane, and the lanes are stacked in the order
  * of `visible`. The result omits all other nodes and edges. It is deterministic and fast enough for every request.
+ *
+ * If `isNarrow` is true, the lanes have two columns, unless the edges to the `Paused` state need the full width.
  */
 export function layoutStateMachine(
   graph: StateMachineGraph,
   visible: Pick<StateMachineGraph, 'nodes' | 'edges'> = graph,
+  isNarrow = false,
 ): DiagramLayout {
+  const topLevel = visible.nodes.filter(({ parent }) => parent === undefined);
+  const contentOf = (lane: string): [GraphNode[], GraphEdge[]] => {
+    const states = visible.nodes.filter(({ parent }) => parent === lane);
+    const contains = (id: string): boolean => states.some((state) => state.id === id);
+    return [
+      states,
+      visible.edges.filter(({ transitions, to }) => contains(to) && transitions.some(({ from }) => contains(from))),
+    ];
+  };
+  const width =
+    isNarrow && topLevel.every(({ type }) => type !== 'state')
+      ? Math.max(...topLevel.map(({ id }) => minLaneWidth(...contentOf(id)))) + 2 * margin
+      : canvasWidth;
   const nodes: PositionedNode[] = [];
   const edges: PositionedEdge[] = [];
   let y = margin;
-  for (const node of visible.nodes.filter(({ parent }) => parent === undefined)) {
+  for (const node of topLevel) {
     if (node.type === 'state') {
       y += lifecycleEdgeLength - laneGap;
       nodes.push({ ...node, x: 80, y, width: 220, height: stateHeight });
       y += stateHeight + lifecycleEdgeLength;
       continue;
     }
-    const states = visible.nodes.filter(({ parent }) => parent === node.id);
-    const contains = (id: string): boolean => states.some((state) => state.id === id);
-    const bounds = { x: margin, y, width: canvasWidth - 2 * margin };
-    const lane = layoutLane(
-      bounds,
-      states,
-      visible.edges.filter(({ transitions, to }) => contains(to) && transitions.some(({ from }) => contains(from))),
-    );
+    const bounds = { x: margin, y, width: width - 2 * margin };
+    const lane = layoutLane(bounds, ...contentOf(node.id));
     nodes.push({ ...node, ...bounds, height: lane.height }, ...lane.nodes);
     edges.push(...lane.edges);
     y += lane.height + laneGap;
@@ -53,7 +63,7 @@ export function layoutStateMachine(
       edges.push(routeBetweenLanes(edge, source, target));
   }
   const { id, version, hash } = graph;
-  return { id, version, hash, width: canvasWidth, height: y - laneGap + margin, nodes, edges };
+  return { id, version, hash, width, height: y - laneGap + margin, nodes, edges };
 }
 
 /**

@@ -34,6 +34,7 @@ export const diagramCss = `
 .diagram .edge.blocked path:not(.tip) { stroke-width: 2.25; stroke-dasharray: 6 3; }
 .diagram .label text { font-size: ${fontSizesPx.label}px; fill: var(--muted); }
 .diagram .label > rect { fill: var(--paper); stroke: var(--border); }
-.diagram .label.blocked > rect { fill: var(--tone); stroke: var(--tone); }
-.diagram .label.blocked text { fill: var(--paper); }
+.diagram .label.blocked > rect { fill: var(--tint); stroke: var(--tone); stroke-width: 1.5; }
+.diagram .label.blocked text { fill: var(--tone); }
+.diagram .label > circle { fill: var(--paper); }
 `;

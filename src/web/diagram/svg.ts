@@ -2,6 +2,7 @@ import { html, unescapedHtml, type Html } from '../html.ts';
 import type { ResourceHealth } from '../health.ts';
 import { themeCss } from '../theme.ts';
 import {
+  canvasWidth,
   fontSizesPx,
   estimateTextWidth,
   labelLineHeight,
@@ -85,7 +86,7 @@ export function renderSvg(
   });
   return html`<svg
     xmlns="http://www.w3.org/2000/svg"
-    class="diagram"
+    class="${classNames('diagram', width < canvasWidth && 'narrow')}"
     viewBox="0 0 ${width} ${height}"
     width="${width}"
     height="${height}"
@@ -188,10 +189,14 @@ function renderEdgeLabel(edge: PositionedEdge, options: RenderOptions): Html | '
   if (box === undefined) return '';
   const body = html`<rect x="${box.x}" y="${box.y}" width="${box.width}" height="${box.height}" rx="6" />
     ${box.lines.map((line, index) => html`<text x="${box.x + box.width / 2}" y="${box.y + (index + 1) * labelLineHeight}">${line}</text> `)}`;
+  // Without the clock, a highlighted label such as `all healthy` reads as a fact.
+  const clock =
+    options.edges?.[id]?.mark === 'blocked' &&
+    html`<circle cx="${box.x}" cy="${box.y}" r="8" />${renderSvgIcon('waiting', box.x - 6.8, box.y - 6.8)}`;
   const label = [text, `transition from ${laneTitle(from)} to ${to}`, options.edges?.[id]?.mark].filter(Boolean);
   const attributes = html`class="label ${edgeClasses(edge, options)}" data-label="${id}"
   aria-label="${label.join(', ')}"`;
-  return renderTarget(id, attributes, body, options);
+  return renderTarget(id, attributes, html`${body}${clock}`, options);
 }
 
 function classNames(...names: readonly (string | false | undefined)[]): string {
@@ -199,7 +204,7 @@ function classNames(...names: readonly (string | false | undefined)[]): string {
 }
 
 /** Returns SVG path data for a polyline with rounded corners. */
-function roundedPath(points: readonly Point[]): string {
+export function roundedPath(points: readonly Point[]): string {
   return points
     .map((point, index) => {
       const before = points[index - 1];

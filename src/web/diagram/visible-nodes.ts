@@ -11,13 +11,14 @@ export interface VisibleNodes {
 /**
  * Selects the part of a state machine that matters now: the provisioning lane, and the current branch of each active
  * workflow. `current` lists the state of each region. `subject` is a state or an edge that must be visible, and
- * `expanded` lists the lanes to show completely.
+ * `expanded` lists the lanes to show completely. The `skipped` states at the end of a branch are omitted.
  */
 export function selectVisibleNodes(
   graph: StateMachineGraph,
   current: readonly string[],
   subject: string,
   expanded: readonly string[],
+  skipped: readonly string[] = [],
 ): VisibleNodes {
   const { nodes, edges } = graph;
   const edge = edges.find(({ id }) => id === subject);
@@ -30,9 +31,13 @@ export function selectVisibleNodes(
   const onBranch = new Set(
     required.flatMap(({ id }) => [...follow(graph, id, 'from', 'to'), ...follow(graph, id, 'to', 'from')]),
   );
+  const isUnused = (id: string): boolean =>
+    [...follow(graph, id, 'from', 'to')].every(
+      (later) => skipped.includes(later) && !required.some((node) => node.id === later),
+    );
   const isRelevant = (node: GraphNode): boolean =>
     requiredLanes.has(laneOf(node)) &&
-    (node.category === undefined || !activeLanes.has(laneOf(node)) || onBranch.has(node.id));
+    (node.category === undefined || !activeLanes.has(laneOf(node)) || (onBranch.has(node.id) && !isUnused(node.id)));
   const showsLifecycle = requiredLanes.has('Deleting') || expanded.includes('Deleting');
   return {
     // The edges outside the normal sequence are rare, so they appear together with pausing and deletion.

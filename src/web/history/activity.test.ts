@@ -46,12 +46,18 @@ describe('an outage', () => {
     kind: string,
     name: string,
     cause: string,
-    times: Partial<Outage>,
+    ...periods: Partial<Outage>[]
   ): { kind: string; cr: KubeObject } => {
     const { cr } = resourceWithHistory(name, ['2026-01-01T00:00:01.000Z', 'Deployed', 'Ready']);
     const [causeKind = '', causeName = ''] = cause.split('/');
-    const outage = { kind: causeKind, name: causeName, reason: 'X', message: `${cause} is unhealthy`, ...times };
-    return { kind, cr: { ...cr, kind, status: { ...(cr['status'] as object), outages: [outage] } } };
+    const outages = periods.map((times) => ({
+      kind: causeKind,
+      name: causeName,
+      reason: 'X',
+      message: `${cause} is unhealthy`,
+      ...times,
+    }));
+    return { kind, cr: { ...cr, kind, status: { ...(cr['status'] as object), outages } } };
   };
   const night = { startTime: '2026-01-01T02:00:00Z', endTime: '2026-01-01T02:10:00Z' };
   const database = resourceWithOutage('MariaDB', 'db', 'Pod/db-0', { ...night, count: 3 });
@@ -74,9 +80,22 @@ describe('an outage', () => {
     ]);
     expect(outages[1]).toMatchObject({
       at: night.startTime,
+      blockedUntil: '2026-01-01T02:11:00Z',
       reason: 'Pod/db-0 is unhealthy',
       outage: { ...night, count: 3 },
     });
+  });
+
+  it('is not blamed for a later outage that starts soon after it has ended', () => {
+    const startTime = '2026-01-01T02:10:20Z';
+    const outages = buildActivityTimeline([
+      resourceWithOutage('MariaDB', 'db', 'Pod/db-0', night, { startTime }),
+      resourceWithOutage('Keystone', 'k', 'MariaDB/db', { startTime }),
+    ]).filter(({ outage }) => outage !== undefined);
+    expect(outages.map(({ at, blocked }) => [at, blocked])).toEqual([
+      [startTime, ['Keystone/k']],
+      [night.startTime, undefined],
+    ]);
   });
 
   it('names its root cause if only the affected resource is requested', () => {

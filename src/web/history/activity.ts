@@ -11,6 +11,8 @@ export interface TimelineEntry extends TransitionRecord {
   readonly outage?: Pick<Outage, 'startTime' | 'endTime' | 'count' | 'remainedAvailable'>;
   /** The other resources that this outage affected, each as `Kind/name`. Only outage entries have this field. */
   readonly blocked?: readonly string[];
+  /** The time when the last of the `blocked` resources recovered. Undefined if one of them has not recovered. */
+  readonly blockedUntil?: string | undefined;
 }
 
 interface ResourceWithKind {
@@ -40,7 +42,10 @@ export function buildActivityTimeline(
   const outages = allOutages.flatMap((current): TimelineEntry[] => {
     const root = roots.get(current) ?? current;
     if (!requested.has(current.cr) || (root !== current && requested.has(root.cr))) return [];
-    const blocked = allOutages.filter((other) => other !== current && roots.get(other) === current).map(nameOf);
+    const effects = allOutages.filter((other) => other !== current && roots.get(other) === current);
+    const blocked = effects.map(nameOf);
+    const ends = effects.flatMap((effect) => effect.outage.endTime ?? []).sort();
+    const blockedUntil = ends.length === effects.length ? ends.at(-1) : undefined;
     const { cr, kind, outage } = current;
     const { startTime, endTime, count, remainedAvailable } = outage;
     return [
@@ -61,7 +66,7 @@ export function buildActivityTimeline(
           ...(count === undefined ? {} : { count }),
           ...(remainedAvailable === undefined ? {} : { remainedAvailable }),
         },
-        ...(blocked.length === 0 ? {} : { blocked: [...new Set(blocked)] }),
+        ...(blocked.length === 0 ? {} : { blocked: [...new Set(blocked)], blockedUntil }),
       },
     ];
   });

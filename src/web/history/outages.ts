@@ -30,7 +30,10 @@ export function findRootOutage(
   const seen = new Set<Outage>();
   for (let root = start; ;) {
     seen.add(root.outage);
-    const next = findCauseOutages(root).find(({ outage }) => !seen.has(outage) && overlapsInTime(outage, root.outage));
+    const gapTo = ({ outage }: ResourceOutage): number => gapBetween(outage, root.outage);
+    const [next] = findCauseOutages(root)
+      .filter((cause) => !seen.has(cause.outage) && gapTo(cause) <= detectionLagMs)
+      .sort((a, b) => gapTo(a) - gapTo(b));
     if (next === undefined) return root;
     root = next;
   }
@@ -42,8 +45,9 @@ export function findRootOutage(
  */
 const detectionLagMs = 60_000;
 
-function overlapsInTime(a: Outage, b: Outage): boolean {
+/** Returns the time between two outages in milliseconds, or 0 if they overlap. */
+function gapBetween(a: Outage, b: Outage): number {
   const startMs = ({ startTime, endTime = '' }: Outage): number => Date.parse(startTime ?? endTime);
   const endMs = ({ endTime }: Outage): number => (endTime === undefined ? Infinity : Date.parse(endTime));
-  return startMs(a) <= endMs(b) + detectionLagMs && startMs(b) <= endMs(a) + detectionLagMs;
+  return Math.max(0, startMs(a) - endMs(b), startMs(b) - endMs(a));
 }

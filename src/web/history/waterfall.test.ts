@@ -82,6 +82,31 @@ describe('a waterfall', () => {
     expect([...criticalPath].map(({ cr }) => cr.kind)).toEqual(['Memcached', 'OVNNetwork']);
   });
 
+  it('does not put a service on the critical path of an upgrade while it only waits for the upgraded service', () => {
+    const owner = resource('OpenStackControlPlane', 0, [
+      ['Ready', 1],
+      ['Upgrade.UpgradingKeystone', 10],
+      ['Upgrade.Idle', 41],
+    ]);
+    const services = [
+      resource('Keystone', 0, [
+        ['Ready', 1],
+        ['Progressing', 10],
+        ['Upgrade.MigratingSchema', 10],
+        ['Upgrade.Idle', 40],
+        ['Ready', 40],
+      ]),
+      resource('Nova', 0, [
+        ['Ready', 1],
+        ['Progressing', 10.1],
+        ['Ready', 40.1],
+      ]),
+    ];
+    const { longest, groups } = buildWaterfall(owner, services, listRuns(owner).at(-1)!, 500_000);
+    expect(longest).toMatchObject({ cr: { kind: 'Keystone' }, state: 'Upgrade.MigratingSchema' });
+    expect(groups.at(-1)?.spans[0]).toMatchObject({ waitsFor: 'Keystone', end: 40_000 });
+  });
+
   it('lists the bring-up, updates and workflows, but not an update that is part of a workflow', () => {
     const keystone = resource('Keystone', 0, [
       ['Ready', 10],

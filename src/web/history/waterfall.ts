@@ -136,7 +136,9 @@ export function durationOf({ start, end }: Pick<Span, 'start' | 'end'>): number 
 /** Separates the time that a step waited for its dependencies from the time that it worked. */
 function splitWaiting(span: Span, { kind, cr }: TracedResource, members: readonly TracedResource[], run: Run): Span[] {
   const { steps, dependencies = {} } = kind.plan;
-  const kinds = (steps[span.state]?.dependsOn ?? []).map((name) => dependencies[name]?.kind);
+  // A deployed resource reports `Progressing` while any of its dependencies is being updated.
+  const awaited = span.state === 'Progressing' ? Object.keys(dependencies) : (steps[span.state]?.dependsOn ?? []);
+  const kinds = awaited.map((name) => dependencies[name]?.kind);
   const readyTimes = members.flatMap(({ cr: other }) => {
     const times = getTransitionHistory(other).flatMap(({ to, at }) => (to === 'Ready' ? [Date.parse(at)] : []));
     const isStillAwaited = span.isRunning && run.name === 'Bring-up' && times.length === 0;

@@ -13,6 +13,7 @@ import {
   renderSearchField,
   renderSelect,
   renderTimestamp,
+  renderUnavailableBadge,
   withQuery,
 } from './components.ts';
 import { paginate, parsePageQuery } from './list.ts';
@@ -83,9 +84,16 @@ export function listActivity(
   );
 }
 
+/** Only an ongoing outage has the color of a failure. */
+function renderOutageSeverity({ remainedAvailable, endTime }: NonNullable<TimelineEntry['outage']>): Html {
+  const severity = remainedAvailable === true ? 'degraded' : 'unavailable';
+  if (endTime !== undefined) return html`<span class="tag">Was ${severity}</span>`;
+  return remainedAvailable === true ? renderHealthBadge('waiting', severity) : renderUnavailableBadge();
+}
+
 export function renderActivityTable(entries: readonly TimelineEntry[], now: number, id = 'activity'): Html {
   const rows = entries.map((entry) => {
-    const { at, from, to, reason, outage, blocked = [] } = entry;
+    const { at, from, to, reason, outage, blocked = [], blockedUntil } = entry;
     const cells =
       outage === undefined
         ? [
@@ -93,9 +101,8 @@ export function renderActivityTable(entries: readonly TimelineEntry[], now: numb
             html`<span title="${reason}">${reason}</span>`,
           ]
         : [
-            html`${outage.remainedAvailable === true ? renderHealthBadge('waiting', 'degraded') : renderHealthBadge('failed', 'unavailable')}
-              <span class="note">${renderOutagePeriod(outage, now)}</span>`,
-            html`${reason}${blocked.length > 0 && html`<div class="note">Also affected: ${blocked.join(', ')}</div>`}`,
+            html`${renderOutageSeverity(outage)} <span class="note">${renderOutagePeriod(outage, now)}</span>`,
+            html`${reason}${blocked.length > 0 && html`<div class="note">Also affected${blockedUntil !== undefined && html` until ${renderTimestamp(blockedUntil)}`}: ${blocked.join(', ')}</div>`}`,
           ];
     return [renderTimestamp(at), renderResourceLink(entry), ...cells];
   });

@@ -1,6 +1,12 @@
+import type { Request } from 'express';
 import { html, type Html } from '../html.ts';
 import { renderIcon } from './components.ts';
 import type { IconName } from './icon-shapes.ts';
+
+/** Returns true if the browser script has reported a screen that needs the narrow layout of the diagrams. */
+export function hasNarrowScreen(request: Request): boolean {
+  return /(?:^|; )screen=narrow(?:;|$)/.test(request.get('Cookie') ?? '');
+}
 
 /** Wraps a diagram in a scrollable area. The browser script adds panning and zooming. `id` must be unique on the page. */
 export function renderCanvas(id: string, diagram: Html): Html {

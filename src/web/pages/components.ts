@@ -23,7 +23,11 @@ export function renderResourceBadge(summary: ResourceSummary): Html {
  * for a failed dependency can be down too.
  */
 export function renderOutageBadge(summary: ResourceSummary): Html | '' {
-  return isDown(summary) ? html`<span class="pill failed">${renderIcon('unplug')} Unavailable</span>` : '';
+  return isDown(summary) ? renderUnavailableBadge() : '';
+}
+
+export function renderUnavailableBadge(): Html {
+  return html`<span class="pill failed">${renderIcon('unplug')} Unavailable</span>`;
 }
 
 /** Returns true if a resource was deployed successfully but does not serve requests now. */

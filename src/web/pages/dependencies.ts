@@ -43,6 +43,7 @@ export function renderDependenciesPage(
   context: WebContext,
   authorizer: Authorizer,
   namespace: string | undefined,
+  isNarrow: boolean,
 ): WebPage {
   const all = listVisibleSummaries(context, authorizer, namespace === undefined ? {} : { namespace });
   if (all.length > maxGraphNodes && namespace === undefined) return renderNamespacePicker(all);
@@ -52,10 +53,10 @@ export function renderDependenciesPage(
     found.toSorted((a, b) => Number(a.health === 'done') - Number(b.health === 'done')).slice(0, maxGraphNodes),
   );
   const shownResources = found.filter((resource) => kept.has(resource));
-  const body = html`${renderPageHeader('Dependencies', 'Each resource depends on the connected resources to its left. Select a resource to open it.')}
+  const body = html`${renderPageHeader('Dependencies', 'Each arrow points from a resource to one of its dependencies. Select a resource to open it.')}
   ${shownResources.length === 0 && html`<div class="card">${renderEmptyState('network', 'No resources found', 'The graph appears when you create a custom resource.')}</div>`}
   ${found.length > maxGraphNodes && html`<p class="callout">Showing ${maxGraphNodes} of ${found.length} resources, starting with those that are not Ready. <a href="${withQuery('/resources', { namespace })}">View all</a></p>`}
-  ${[...Map.groupBy(shownResources, (resource) => resource.namespace)].map(([name, members]) => renderNamespace(context, name, members, edges))}`;
+  ${[...Map.groupBy(shownResources, (resource) => resource.namespace)].map(([name, members]) => renderNamespace(context, name, members, edges, isNarrow))}`;
   return {
     title: 'Dependencies',
     path: '/dependencies',
@@ -69,6 +70,7 @@ function renderNamespace(
   namespace: string,
   members: readonly ResourceSummary[],
   allEdges: readonly DependencyEdge[],
+  isNarrow: boolean,
 ): Html {
   const edges = allEdges.filter(({ from }) => parseResourceKey(from).namespace === namespace);
   const missing = new Set(edges.filter(({ exists }) => !exists).map(({ to }) => to));
@@ -80,6 +82,7 @@ function renderNamespace(
     context,
     nodes,
     edges.map((edge) => ({ ...edge, blocking: edge.blocking || !edge.exists })),
+    isNarrow,
   );
   return html`<section class="card chart" aria-label="${namespace}">
     <div class="chart-toolbar">

@@ -1,7 +1,13 @@
 import { html } from '../html.ts';
 import { healthValues } from '../health.ts';
 import type { WebPage } from './page.ts';
-import { renderCard, renderCommands, renderHealthBadge, renderPageHeader } from './components.ts';
+import {
+  renderCard,
+  renderCommands,
+  renderHealthBadge,
+  renderPageHeader,
+  renderUnavailableBadge,
+} from './components.ts';
 
 const healthDescriptions = {
   active: 'The operator is creating, updating or deleting objects. The status message shows the current step.',
@@ -34,7 +40,14 @@ export function renderHelpPage(): WebPage {
   const body = html`${renderPageHeader('Help')}
     <div class="columns">
       <div>
-        ${renderCard('Resource status', html`<dl class="facts">${statuses}</dl>`)}
+        ${renderCard(
+          'Resource status',
+          html`<dl class="facts stacked">
+            ${statuses}
+            <dt>${renderUnavailableBadge()}</dt>
+            <dd>The resource does not serve requests. This badge appears next to the status.</dd>
+          </dl>`,
+        )}
         ${renderCard(
           'State diagrams',
           html`<p>

@@ -5,8 +5,10 @@ import { formatResourceKey } from '../keys.ts';
 import type { Incident } from '../incidents.ts';
 import {
   getStatusLabel,
+  isDown,
   renderElapsedSince,
   renderHealthIcon,
+  renderOutageBadge,
   renderResourceBadge,
   renderResourceLink,
   resourcePagePath,
@@ -23,18 +25,23 @@ export function renderIncidentCard(
   isExpanded: boolean,
 ): Html {
   const key = formatResourceKey(root);
-  const more = affected.length - maxAffected;
+  // The cause of a failure can change, for example with each attempt of a Job. The incident started with the first one.
+  const since = root.state === 'Degraded' ? root.since : (root.cause?.since ?? root.since);
   return html`<article class="card incident ${root.health}" id="incident-${key}">
     <div class="incident-header">
       <h3>${renderResourceLink(root)}</h3>
-      ${renderResourceBadge(root)}
+      ${renderResourceBadge(root)} ${renderOutageBadge(root)}
       <span class="note"
         >in ${root.namespace}
-        ${renderElapsedSince(root.cause?.since ?? root.since, now)}${root.available === 'True' ? ', still available' : ''}</span
+        ${renderElapsedSince(since, now)}${root.available === 'True' ? ', still available' : ''}</span
       >
     </div>
     <p>${getStatusMessage(root)}</p>
-    ${affected.length > 0 && html`<div class="chips"><span class="note">Also affected</span>${affected.slice(0, maxAffected).map((other) => renderResourceChip(other, other.name))}${more > 0 && html`<span class="note">and ${more} more</span>`}</div>`}
+    ${renderAffected('Unavailable as a result', affected.filter(isDown))}
+    ${renderAffected(
+      'Also affected',
+      affected.filter((other) => !isDown(other)),
+    )}
     ${
       advice &&
       html`<details id="advice-${key}" ${isExpanded && html`open`}>
@@ -43,6 +50,15 @@ export function renderIncidentCard(
       </details>`
     }
   </article>`;
+}
+
+function renderAffected(label: string, affected: readonly ResourceSummary[]): Html | '' {
+  if (affected.length === 0) return '';
+  const more = affected.length - maxAffected;
+  return html`<div class="chips">
+    <span class="note">${label}</span
+    >${affected.slice(0, maxAffected).map((other) => renderResourceChip(other, other.name))}${more > 0 && html`<span class="note">and ${more} more</span>`}
+  </div>`;
 }
 
 /** Renders a compact link to a resource, with the icon and color of its health. */

@@ -10,6 +10,7 @@ import {
   renderCard,
   renderDownloadLinks,
   renderHtmlTable,
+  renderIcon,
   renderPageHeader,
   renderResourceTable,
   withQuery,
@@ -20,13 +21,20 @@ export function renderStateMachineListPage({ view, diagrams }: WebContext): WebP
     <div class="cards">
       ${view.kinds.map(({ declaration: { kind, description }, plan: { workflows = [] } }) => {
         const { nodes = [], edges = [] } = diagrams.get(kind) ?? {};
-        return html`<div class="card">
-          <h2><a href="/statemachines/${kind}">${kind}</a></h2>
-          <p>${description}</p>
-          <p class="toolbar">
+        return html`<div class="card action-card">
+          <header>
+            <span class="avatar">${renderIcon('workflow')}</span>
+            <div>
+              <h2><a href="/statemachines/${kind}">${kind}</a></h2>
+              <span class="note"
+                >${nodes.filter(({ type }) => type === 'state').length} states, ${edges.length} transitions</span
+              >
+            </div>
+          </header>
+          <p>${description.split(/(?<=\.) /)[0]}</p>
+          <div class="chips">
             ${['Provisioning', ...workflows.map(({ name }) => name)].map((name) => html`<span class="tag">${name}</span>`)}
-          </p>
-          <p class="note">${nodes.filter(({ type }) => type === 'state').length} states, ${edges.length} transitions</p>
+          </div>
         </div>`;
       })}
     </div>`;

@@ -233,10 +233,13 @@ function renderHealthSummary(
     </div>
     <div class="card stat ${incidents.length > 0 ? 'failed' : ''}">
       <span class="note">${renderIcon('triangle-alert')} Incidents</span>
-      <span><b>${incidents.length}</b> open${affected > 0 && `, ${affected} affected`}</span>
+      <span
+        ><b>${incidents.length}</b>
+        open${affected > 0 && `, in ${affected} ${affected === 1 ? 'resource' : 'resources'}`}</span
+      >
     </div>
     <a class="card stat" href="${withQuery('/activity', { namespace, type: 'outages', hours: '24' })}">
-      <span class="note">${renderIcon('history')} Outages ${renderIcon('arrow-right')}</span>
+      <span class="note">${renderIcon('history')} Service outages ${renderIcon('arrow-right')}</span>
       <span><b>${outageCount}</b> in the last 24 h</span>
     </a>
     <div class="card stat wide">
@@ -273,17 +276,17 @@ function renderControlPlaneCard({ view }: WebContext, authorizer: Authorizer, co
       <div>
         <h3><a href="${resourcePagePath(summary)}">${summary.name}</a></h3>
         <span class="note"
-          >${summary.namespace}${typeof release === 'string' && ` · ${release}`}${summary.available === 'True' && ' · Available'}</span
+          >${summary.namespace}${typeof release === 'string' && ` · ${release}`}${summary.available === 'True' && summary.health !== 'done' && ' · Available'}</span
         >
       </div>
-      <span class="chips badges">${renderOutageBadge(summary)}${renderResourceBadge(summary)}</span>
+      <span class="chips badges">${renderResourceBadge(summary)}${renderOutageBadge(summary)}</span>
     </div>
-    ${renderWorkflowProgress(cr)}
+    ${renderWorkflowProgress(cr, summary.health)}
     <div class="chips">${members.map((member) => renderResourceChip(member, member.kind))}</div>
     ${renderAvailabilityTimeline(cr, now)}
     <div class="control-plane-footer">
       <span class="note">${describeDowntime(cr, now)}</span>
-      <a href="${resourcePagePath(summary)}/timeline">Timeline ${renderIcon('arrow-right')}</a>
+      <a href="${resourcePagePath(summary)}/timeline">Durations and outages ${renderIcon('arrow-right')}</a>
     </div>
     ${
       warnings.length > 0 &&

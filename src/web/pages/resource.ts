@@ -4,6 +4,7 @@ import type { Authorizer } from '../access/access.ts';
 import { HttpProblemError } from '../api/problem.ts';
 import { abortSignalForRequest, listVisibleChildren, requireVisibleResource, type WebContext } from '../context.ts';
 import { diagnoseResource, type ResourceDiagnosis } from '../diagnosis.ts';
+import { isFailure } from '../health.ts';
 import { html, type Html } from '../html.ts';
 import { getOwnedCustomKinds } from '../owned.ts';
 import { describeState } from '../summary.ts';
@@ -133,18 +134,18 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, href 
       </div>
       ${diagnosis.advice && href !== summaryPath && html`<a class="button small" href="${summaryPath}">${renderIcon('lightbulb')} Suggested action</a>`}
     </div>
-    ${renderWorkflowProgress(cr)}`;
+    ${renderWorkflowProgress(cr, summary.health)}`;
 }
 
 /** Renders the chain of blocking resources as links, ending with the root cause. */
 function renderRootCause({ cause }: ResourceDiagnosis, namespace: string): Html | '' {
   if (cause === undefined) return '';
-  const { chain, object, health } = cause;
+  const { chain, object, health, reason } = cause;
   const links = chain.map(
     (ref, index) => html`${index === 0 ? '' : ' → '}${renderResourceLink({ ...ref, namespace })}`,
   );
   return html`<p id="cause">
     ${health === 'active' ? 'Waiting for' : 'Root cause'}:
-    ${links}${object && html` → <strong>${object.kind}/${object.name}</strong>`}
+    ${links}${object && html` → <strong>${object.kind}/${object.name}</strong>`}${isFailure(health) && reason !== undefined && ` (${reason})`}
   </p>`;
 }

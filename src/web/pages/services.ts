@@ -14,7 +14,7 @@ import {
 } from '../owned.ts';
 import type { ResourceHealth } from '../health.ts';
 import { linkifyResourceNames } from './linkify.ts';
-import { resourcePagePath, renderHealthBadge } from './components.ts';
+import { resourcePagePath, renderHealthBadge, renderResourceBadge } from './components.ts';
 
 /** Renders the custom resources that `cr` owns, with one column per step. Returns an empty string if it owns none. */
 export function renderOwnedResourcesSection(
@@ -92,9 +92,9 @@ function renderServiceCard(
   const statusText =
     blockedBy === undefined ? renderMessage(getStatusMessage(summary)) : html`Waiting for ${link(blockedBy)}`;
   return html`<div class="card ${summary.health}">
-    <strong>${link(member)}</strong> ${renderHealthBadge(summary.health)}
-    ${release === undefined ? '' : html`<span class="mono">${release}</span>`}
-    ${summary.state === 'Ready' ? '' : html`<span class="mono">${summary.state}</span>`}
+    <strong>${link(member)}</strong> ${renderResourceBadge(summary)}
+    ${release === undefined ? '' : html`<span class="mono note">${release}</span>`}
+    ${['Ready', 'Degraded'].includes(summary.state) ? '' : html`<span class="mono note">${summary.state}</span>`}
     ${isReady ? '' : html`<p>${statusText}</p>`}
     ${isReady || blocks.length === 0 ? '' : html`<p class="note">Also affected: ${blocks.map((ref, index) => html`${index === 0 ? '' : ', '}${link(ref)}`)}</p>`}
   </div>`;

@@ -16,13 +16,17 @@ export function renderAvailabilityTimeline(cr: KubeObject, now: number, others: 
   const shown = others.filter((other) =>
     buildAvailabilitySpans(other, now).some(({ phase, until }) => isOutage(phase) && until > startMs),
   );
+  const spans = [cr, ...shown]
+    .flatMap((each) => buildAvailabilitySpans(each, now))
+    .filter(({ until }) => until > startMs);
+  const legend = Object.entries(phaseLabels).filter(([phase]) => spans.some((span) => span.phase === phase));
   const ticks = [0, 1, 2, 3, 4].map((index) => new Date(startMs + ((now - startMs) * index) / 4).toISOString());
   return html`<div class="timeline ${shown.length === 0 ? '' : 'many'}">
     ${shown.length === 0 ? renderLane(cr, startMs, now) : [cr, ...shown].map((resource) => html`<a href="${resourcePagePath(getResourceIdentity(resource))}">${resource.kind}</a>${renderLane(resource, startMs, now)}`)}
     <div class="ticks" aria-hidden="true">
       ${ticks.map((at, index) => html`<span>${index === 4 ? 'now' : renderTimestamp(at)}</span>`)}
     </div>
-    ${renderLegend(phaseLabels)}
+    ${renderLegend(Object.fromEntries(legend))}
   </div>`;
 }
 
@@ -91,7 +95,9 @@ function describeSpans(spans: readonly AvailabilitySpan[], startMs: number, now:
   const down = spans.filter(({ phase }) => phase === 'unavailable');
   const total = down.reduce((sum, { from, until }) => sum + until - Math.max(from, startMs), 0);
   if (down.length === 0) return `No downtime ${within}.`;
-  return `Unavailable for ${formatDuration(total)} ${within}${down.length === 1 ? '' : ` (${down.length} outages)`}.`;
+  // The rounded durations alone can suggest that the resource was never available.
+  const percent = Math.floor((100 * total) / (now - startMs));
+  return `Unavailable ${down.length === 1 ? 'once,' : `${down.length} times,`} for ${formatDuration(total)} ${within}${percent === 0 ? '' : ` (${percent}%)`}.`;
 }
 
 /**

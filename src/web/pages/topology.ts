@@ -1,15 +1,20 @@
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { WebContext } from '../context.ts';
 import { canvasWidth, fontSizesPx, truncateText, type BoundingBox } from '../diagram/geometry.ts';
-import { layoutDependencyGraph, removeTransitiveEdges, type RoutedDependencyEdge } from '../diagram/layered-layout.ts';
-import { renderArrowhead, renderSvgIcon } from '../diagram/svg.ts';
+import {
+  layoutDependencyColumn,
+  layoutDependencyGraph,
+  removeTransitiveEdges,
+  type RoutedDependencyEdge,
+} from '../diagram/layered-layout.ts';
+import { renderArrowhead, renderSvgIcon, roundedPath } from '../diagram/svg.ts';
 import { isFailure } from '../health.ts';
 import { html, type Html } from '../html.ts';
 import { formatResourceKey, parseResourceKey } from '../keys.ts';
 import { followBlockingChain } from '../root-cause.ts';
 import { getStatusMessage, type ResourceSummary } from '../summary.ts';
 import { renderLegend } from './canvas.ts';
-import { capitalize, getStatusLabel, resourcePagePath } from './components.ts';
+import { capitalize, getStatusLabel, isDown, resourcePagePath } from './components.ts';
 
 export interface TopologyNode {
   readonly kind: string;
@@ -33,17 +38,18 @@ export function renderTopologyLegend(): Html {
 }
 
 /**
- * Draws resources of one namespace, each to the right of its dependencies. Edges to other resources are ignored. An
- * edge that a longer path implies is drawn only while it blocks a resource.
+ * Draws resources of one namespace, each to the right of its dependencies, or below them if `isNarrow` is true. Edges
+ * to other resources are ignored. An edge that a longer path implies is drawn only while it blocks a resource.
  */
 export function renderTopologySvg(
   context: WebContext,
   nodes: readonly TopologyNode[],
   allEdges: readonly TopologyEdge[],
+  isNarrow: boolean,
 ): Html {
   const byKey = new Map(nodes.map((node) => [formatResourceKey(node), node]));
   const edges = allEdges.filter(({ from, to }) => byKey.has(from) && byKey.has(to));
-  const layout = layoutDependencyGraph(
+  const layout = (isNarrow ? layoutDependencyColumn : layoutDependencyGraph)(
     [...byKey.keys()],
     removeTransitiveEdges(edges, ({ blocking }) => blocking),
   );
@@ -61,9 +67,9 @@ export function renderTopologySvg(
   };
   const focus =
     nodes.find(({ summary }) => isRootCause(summary)) ?? nodes.find(({ summary }) => summary?.health !== 'done');
-  const [width, height] = [Math.max(layout.width, canvasWidth), layout.height + 24];
+  const [width, height] = [Math.max(layout.width, isNarrow ? 0 : canvasWidth), layout.height + 24];
   return html`<svg
-    class="diagram topology"
+    class="diagram topology ${isNarrow && 'narrow'}"
     viewBox="${(layout.width - width) / 2} -16 ${width} ${height}"
     width="${width}"
     height="${height}"
@@ -77,7 +83,9 @@ export function renderTopologySvg(
         .map(({ edge, classes }) => {
           const end = edge.points.at(-1) ?? { x: 0, y: 0 };
           return html`<g class="edge ${classes}"
-            ><path d="${curvedPath(edge)}" />${renderArrowhead([{ x: end.x + 1, y: end.y }, end])}</g
+            ><path
+              d="${isNarrow ? roundedPath(edge.points) : curvedPath(edge)}"
+            />${renderArrowhead([{ x: end.x + (isNarrow ? -1 : 1), y: end.y }, end])}</g
           >`;
         })}
     </g>
@@ -137,7 +145,8 @@ function renderNode(
 
 function describeStatus(summary: ResourceSummary, workflow: string | undefined, step: string | undefined): string {
   const { health, cause, reason } = summary;
-  if (health === 'waiting' && cause !== undefined) return `Waiting for ${cause.kind}`;
+  if (health === 'waiting' && cause !== undefined)
+    return `${isDown(summary) ? 'Unavailable, needs' : 'Waiting for'} ${cause.kind}`;
   const label = capitalize(getStatusLabel(summary));
   if (isFailure(health)) return `${label}: ${cause?.reason ?? reason}`;
   const work = health === 'active' ? (workflow ?? step) : undefined;

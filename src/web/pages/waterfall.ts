@@ -52,7 +52,7 @@ export function renderWaterfallCard(
     <div class="card-header">
       <h2>Step durations</h2>
       <div class="toolbar">
-        ${runs.map((each) => html`<a class="chip" href="${withQuery(href, { run: keyOf(each) })}" ${each === run && html`aria-current="true"`}>${each.name} <span class="note">${renderTimestamp(new Date(each.start).toISOString())}</span></a>`)}
+        ${runs.map((each) => html`<a class="chip" href="${withQuery(href, { run: keyOf(each) })}" ${each === run && html`aria-current="true"`}>${each.name} <span class="note">at ${renderTimestamp(new Date(each.start).toISOString())}</span></a>`)}
       </div>
     </div>
     ${selected !== undefined && selected !== keyOf(run) && html`<p class="callout">The requested run is no longer in the recorded history. This is the latest run.</p>`}
@@ -74,12 +74,18 @@ function keyOf({ name, start }: Run): string {
 
 function renderHeadline({ name, end }: Run, chart: Waterfall): Html {
   const { longest } = chart;
+  const [, ...members] = chart.groups.map(({ cr, spans }) => ({
+    kind: cr.kind,
+    ms: (spans.at(-1)?.end ?? 0) - (spans[0]?.start ?? 0),
+  }));
+  const [slowest] = members.sort((a, b) => b.ms - a.ms);
   return html`<p id="waterfall-headline">
     ${name} ${end === undefined ? 'has been running for' : 'took'}
     <strong>${formatStepDuration(durationOf(chart))}</strong>.
+    ${name === 'Bring-up' && slowest && html`The service that took longest is ${slowest.kind}, with <strong>${formatStepDuration(slowest.ms)}</strong>.`}
     ${
       longest &&
-      html`The longest step on the critical path is
+      html`The longest single step on the critical path is
         <a class="ref" href="${spanPath(longest)}">${longest.cr.kind} ${shortStateName(longest.state)}</a>, with
         <strong>${formatStepDuration(durationOf(longest))}</strong>
         (${Math.round((100 * durationOf(longest)) / durationOf(chart))}%).`
@@ -102,14 +108,14 @@ function renderGroup(chart: Waterfall, run: Run, { cr, spans }: Waterfall['group
   return html`<details id="waterfall-${run.start}-${cr.kind}" ${isOpen && html`open`}>
     <summary class="waterfall-row">
       <span class="waterfall-name">${renderIcon('chevron-right')}<strong>${cr.kind}</strong></span>
-      ${renderBars(chart, spans)}
+      ${renderBars(chart, spans, true)}
       <span>${formatStepDuration(last.end - first.start)}</span>
     </summary>
     ${rows.map(
       (span) =>
         html`<div class="waterfall-row">
           <span class="waterfall-name"><a href="${spanPath(span)}">${describeSpan(span)}</a></span>
-          ${renderBars(chart, [span])}
+          ${renderBars(chart, [span], false)}
           <span>${formatStepDuration(durationOf(span))}${span.isRunning && '…'}</span>
         </div>`,
     )}
@@ -120,7 +126,7 @@ function describeSpan({ state, waitsFor }: Span): string {
   return waitsFor === undefined ? shortStateName(state) : `Waiting for ${waitsFor}`;
 }
 
-function renderBars(chart: Waterfall, spans: readonly Span[]): Html {
+function renderBars(chart: Waterfall, spans: readonly Span[], isLabeled: boolean): Html {
   const toPercent = (ms: number): string => `${((100 * ms) / durationOf(chart)).toFixed(2)}%`;
   const isCritical = spans.some((span) => chart.criticalPath.has(span));
   return html`<svg
@@ -132,7 +138,7 @@ function renderBars(chart: Waterfall, spans: readonly Span[]): Html {
       const type = span.waitsFor === undefined ? (chart.criticalPath.has(span) ? 'critical' : 'work') : 'wait';
       const height = { critical: 20, work: 16, wait: 4 }[type];
       const hasLabel =
-        spans.length > 1 &&
+        isLabeled &&
         type !== 'wait' &&
         (minLabeledWidth * durationOf(span)) / durationOf(chart) >
           estimateTextWidth(describeSpan(span), fontSizesPx.label) + 6;

@@ -225,7 +225,8 @@ function buildWorkflow(
       if (next !== undefined) guards[finished] = (scope) => hasFinished(inOrder(listProgress(scope)), kind, direction);
       const transitions = next === undefined ? [] : [{ guard: finished, target: stateOf(next) }];
       const description = `The operator ${verb} ${kind}, and waits until it is Ready.`;
-      states[stateOf(kind)] = { description, progress, transitions };
+      const isSkipped = (scope: Scope): boolean => listProgress(scope).every((service) => service.kind !== kind);
+      states[stateOf(kind)] = { description, progress, isSkipped, transitions };
       if (!isUpgrade || kind !== irreversibleKind) return;
 
       const started = `first ${kind} Pod upgraded`;
@@ -233,11 +234,13 @@ function buildWorkflow(
       states[stateOf(kind)] = {
         description: `The operator migrates the database schema of ${kind}. A rollback is still possible.`,
         progress,
+        isSkipped,
         transitions: [{ guard: started, target: pointOfNoReturnState }],
       };
       states[pointOfNoReturnState] = {
         description: `The operator replaces the ${kind} Pods. A rollback is no longer possible.`,
         progress,
+        isSkipped,
         transitions,
       };
     });
@@ -287,10 +290,11 @@ function describeRollback(services: readonly ServiceRelease[], oldRelease: strin
     .join(', ');
   if (incompatibleKinds !== '')
     return `You can roll back until the upgrade to release ${newRelease} reaches ${incompatibleKinds}. To roll back before then, set spec.release to "${oldRelease}"`;
-  if (pointOfNoReturn === undefined) return `To roll back without data loss, set spec.release to "${oldRelease}"`;
+  if (pointOfNoReturn === undefined)
+    return `You can still roll back without data loss: set spec.release to "${oldRelease}"`;
   const { kind, release } = pointOfNoReturn;
   if (release === newRelease)
     return `You can roll back until the first ${kind} Pod is upgraded. To roll back before then, set spec.release to "${oldRelease}"`;
   const service = pointOfNoReturn === services.at(-1) ? `${kind}, the last service,` : kind;
-  return `To roll back without data loss, set spec.release to "${oldRelease}". This is possible until the first Pod of ${service} is upgraded`;
+  return `You can still roll back without data loss: set spec.release to "${oldRelease}". This is possible until the first Pod of ${service} is upgraded`;
 }

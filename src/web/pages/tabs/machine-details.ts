@@ -33,6 +33,8 @@ type Fact = readonly [label: string, value: Html | string | false | undefined];
 interface Details {
   readonly title: Html;
   readonly description: string;
+  /** The status message of the state, if it has one. */
+  readonly message?: Html | undefined;
   readonly facts: readonly Fact[];
   /** The edges whose guards are listed. */
   readonly edges: readonly GraphEdge[];
@@ -63,6 +65,7 @@ export function renderMachineDetails(tab: ResourceTabContext, view: MachineDetai
       <h2>${details.title}</h2>
       ${view.isSelected && html`<a class="button icon-only" id="details-close" href="${view.link(undefined)}" aria-label="Close details" title="Close details">${renderIcon('x')}</a>`}
     </div>
+    ${details.message && html`<p class="callout">${details.message}</p>`}
     <div class="details-columns">
       <div>
         <p class="note">${details.description}</p>
@@ -74,7 +77,7 @@ export function renderMachineDetails(tab: ResourceTabContext, view: MachineDetai
           )}
         </dl>
       </div>
-      ${view.frame === undefined ? html`${renderGuards(tab, view, details.edges)}${renderObjects(tab, details)}` : html`<p class="note">The history records transitions and their causes. Guard values and objects are shown only for the current state.</p>`}
+      ${view.frame === undefined ? html`${renderGuards(tab, view, details)}${renderObjects(tab, details)}` : html`<p class="note">The history records transitions and their causes. Guard values and objects are shown only for the current state.</p>`}
     </div>
   </section>`;
 }
@@ -89,25 +92,35 @@ function describeState(tab: ResourceTabContext, view: MachineDetailsView, node: 
   const work = visits.findLast(
     ({ state, next }) => state === chain[chain.indexOf(node.id) - 1] && (next ?? node.id) === node.id,
   );
-  const outgoing = tab.geometry.edges.filter(({ from }) => from === node.id);
-  const incoming = tab.geometry.edges.filter(({ to, direction }) => to === node.id && direction === 'forward');
-  const isForward = ({ direction }: GraphEdge): number => Number(direction === 'forward');
   return {
     title: html`<span class="note">${isCurrent ? 'Current state' : 'State'}</span> ${laneTitle(node.id)}
       ${health !== undefined && renderHealthBadge(health, health === 'done' && note !== 'current' ? 'done' : undefined)}`,
     description: node.description,
+    message: view.frame === undefined ? renderStatusMessage(tab, view, node.id) : undefined,
     facts: [
-      ['Status', view.frame === undefined && renderStatusMessage(tab, view, node.id)],
       ['Step duration', isStep && renderVisitDuration(tab, view, work)],
-      ['Time in state', renderVisitDuration(tab, view, own.at(-1)) || 'No visit recorded'],
+      ['Time in state', (isCurrent || !isStep) && (renderVisitDuration(tab, view, own.at(-1)) || 'No visit recorded')],
       ['Recorded visits', own.length > 1 && String(own.length)],
     ],
-    edges: isStep
-      ? [...incoming, ...outgoing.filter(isForward)]
-      : outgoing.toSorted((a, b) => isForward(b) - isForward(a)),
+    edges: listRelevantEdges(tab, view, node.id),
     step: node.id,
     isCurrent,
   };
+}
+
+/** Returns the edges whose guards explain a state. */
+function listRelevantEdges(
+  { kind, geometry: { edges } }: ResourceTabContext,
+  { overlay, moment }: MachineDetailsView,
+  id: string,
+): GraphEdge[] {
+  const isForward = ({ direction }: GraphEdge): number => Number(direction === 'forward');
+  const outgoing = edges.filter(({ from }) => from === id);
+  if (!kind.stepNames.includes(id)) return outgoing.toSorted((a, b) => isForward(b) - isForward(a));
+  // The guard of a completed step stays true if the step fails later. The resource then waits for its recovery.
+  if (moment.state === 'Degraded' && moment.unhealthySteps.includes(id))
+    return edges.filter((edge) => edge.to === 'Ready' && overlay.edges?.[edge.id]?.mark === 'blocked');
+  return [...edges.filter(({ to }) => to === id), ...outgoing].filter(isForward);
 }
 
 function renderStatusMessage(tab: ResourceTabContext, { moment }: MachineDetailsView, id: string): Html | undefined {
@@ -127,7 +140,7 @@ function describeEdge(tab: ResourceTabContext, view: MachineDetailsView, edge: G
   const isBlocked = mark === 'blocked';
   return {
     title: html`<span class="note">${isBlocked ? 'Next transition' : 'Transition'}</span>
-      ${edge.transitions.length > 1 && taken === undefined ? `${laneTitle(edge.from)} and other states` : laneTitle(taken?.from ?? edge.from)}
+      ${edge.transitions.length > 1 && taken === undefined ? `${laneTitle(edge.from)} and other states` : shortStateName(laneTitle(taken?.from ?? edge.from))}
       → ${shortStateName(edge.to)} ${health !== undefined && renderHealthBadge(health)}`,
     description: describeWork(tab, edge),
     facts: [
@@ -185,7 +198,11 @@ function evaluateEdgeGuard({ kind, evaluation }: ResourceTabContext, { label }: 
     : evaluateGuard(kind, label, evaluation.machineInput);
 }
 
-function renderGuards(tab: ResourceTabContext, { link }: MachineDetailsView, edges: readonly GraphEdge[]): Html | '' {
+function renderGuards(
+  tab: ResourceTabContext,
+  { link }: MachineDetailsView,
+  { edges, message: stateMessage }: Details,
+): Html | '' {
   const items = edges.flatMap((edge) => {
     const result = evaluateEdgeGuard(tab, edge);
     if (result === undefined) return [];
@@ -196,7 +213,7 @@ function renderGuards(tab: ResourceTabContext, { link }: MachineDetailsView, edg
       <div>
         <a href="${link(edge.id)}">${edge.label}</a>
         ${!isOnlyEdge && html`<span class="note">→ ${shortStateName(edge.to)}</span>`}
-        ${isOnlyEdge && message !== edge.label && html`<p>${linkify(tab, message)}</p>`}
+        ${isOnlyEdge && stateMessage === undefined && message !== edge.label && html`<p>${linkify(tab, message)}</p>`}
         ${isOnlyEdge && path.includes('.') && html`<p class="note"><code>${path}</code> is <code>${value}</code>${!satisfied && html`, expected <code>${expected}</code>`}</p>`}
       </div>
     </li>`;
@@ -235,7 +252,7 @@ function renderObjects(tab: ResourceTabContext, { step, isCurrent }: Details): H
         ({ kind: objectKind, name, health, message = '' }) =>
           html`<li class="${health}">
             ${renderHealthIcon(health)}
-            <div>${linkify(tab, `${objectKind}/${name}`)} <span class="note">${message}</span></div>
+            <div>${linkify(tab, `${objectKind}/${name}`)} <span class="note" title="${message}">${message}</span></div>
           </li>`,
       )}
     </ul>

@@ -3,10 +3,10 @@ import { shortStateName, type DiagramLayout } from '../../diagram/geometry.ts';
 import { layoutStateMachine } from '../../diagram/layout.ts';
 import { selectVisibleNodes, type VisibleNodes } from '../../diagram/visible-nodes.ts';
 import { renderSvg, type DiagramInteraction } from '../../diagram/svg.ts';
-import { findFrameIndex, type ReplayFrame } from '../../history/replay.ts';
+import { findFrameIndex, listStateVisits, type ReplayFrame } from '../../history/replay.ts';
 import { html, unescapedHtml, type Html } from '../../html.ts';
 import { buildResourceOverlay, currentMoment, findEdge, pastMoment, type MachineMoment } from '../../overlay.ts';
-import { renderCanvas, renderLegend, renderZoomControls } from '../canvas.ts';
+import { hasNarrowScreen, renderCanvas, renderLegend, renderZoomControls } from '../canvas.ts';
 import { renderDownloadLinks, renderIcon, renderTimestamp, resourcePagePath, withQuery } from '../components.ts';
 import { renderMachineDetails } from './machine-details.ts';
 import type { ResourceTabContext } from './tab.ts';
@@ -28,20 +28,18 @@ const pulseWindowMs = 5_000;
  * @throws A 400 `HttpProblemError` if `at` is not a time.
  */
 export function renderMachineTab(tab: ResourceTabContext): Html {
-  const { context, geometry, cr, summary, diagnosis, query, href } = tab;
+  const { context, geometry, cr, summary, diagnosis, request, query, href } = tab;
   const { at, select, show } = query;
   const link: LinkBuilder = (changes) => withQuery(href, { at, select, show, ...changes });
   const now = currentMoment(cr, summary, diagnosis.cause?.health);
-  const requested = at === undefined ? undefined : requireFrameIndex(now.frames, at);
-  const index = requested === undefined || now.frames.length === 0 ? undefined : Math.max(0, requested);
-  const moment = index === undefined ? now : pastMoment(now, index);
-  const frame = index === undefined ? undefined : now.frames[index];
-  const overlay = buildResourceOverlay(geometry, moment);
+  const { requested, index, moment, frame } = selectMoment(now, at);
+  const skipped = listSkippedStates(tab, now, moment);
+  const overlay = buildResourceOverlay(geometry, moment, skipped);
   const selected = [...geometry.nodes, ...geometry.edges].find(({ id }) => id === select)?.id;
   const subject = selected ?? (frame && findEdge(geometry, frame)?.id) ?? overlay.focus ?? moment.state;
   const expanded = show?.split(',') ?? [];
-  const visible = selectVisibleNodes(geometry, [moment.state, ...moment.workflowStates], subject, expanded);
-  const layout = layoutStateMachine(geometry, visible);
+  const visible = selectVisibleNodes(geometry, [moment.state, ...moment.workflowStates], subject, expanded, skipped);
+  const layout = layoutStateMachine(geometry, visible, hasNarrowScreen(request));
   const recent = frame
     ? [frame]
     : now.frames.filter((each) => context.view.now() - Date.parse(each.at) < pulseWindowMs);
@@ -59,10 +57,32 @@ export function renderMachineTab(tab: ResourceTabContext): Html {
       ${renderCanvas('diagram', unescapedHtml(svg))}
       <div class="chart-footer">
         ${renderLaneToggles(visible, moment, expanded, link)}
-        ${renderLegend({ taken: 'Taken', blocked: 'Waiting for guard', back: 'Step runs again' })}
+        ${renderLegend({ taken: 'Taken', blocked: 'Waiting until this is true', back: 'Step runs again' })}
       </div>
     </section>
     ${renderMachineDetails(tab, { subject, overlay, moment, frame, isSelected: selected !== undefined, link: (id) => link({ select: id }) })}`;
+}
+
+/** Returns the moment that `at` selects. `requested` is -1 if the history starts later, and the first frame is used. */
+function selectMoment(now: MachineMoment, at: string | undefined) {
+  const requested = at === undefined ? undefined : requireFrameIndex(now.frames, at);
+  if (requested === undefined || now.frames.length === 0) return { requested, moment: now };
+  const index = Math.max(0, requested);
+  return { requested, index, moment: pastMoment(now, index), frame: now.frames[index] };
+}
+
+/** Returns the states of active workflows that have no work. A replay keeps the states that had work for an earlier spec. */
+function listSkippedStates(
+  { evaluation, geometry, cr }: ResourceTabContext,
+  now: MachineMoment,
+  moment: MachineMoment,
+): string[] {
+  if (typeof evaluation === 'string') return [];
+  const active = geometry.nodes.filter(({ id, category }) => moment.workflowStates.includes(id) && category !== 'idle');
+  const worked = moment === now ? [] : listStateVisits(cr, now.frames).filter(({ start, end }) => end !== start);
+  return evaluation.skippedStates.filter(
+    (id) => active.some(({ parent }) => id.startsWith(`${parent}.`)) && !worked.some(({ state }) => state === id),
+  );
 }
 
 function requireFrameIndex(frames: readonly ReplayFrame[], at: string): number {
@@ -103,7 +123,7 @@ function renderLaneToggles(
         aria-expanded="${String(isOpen)}"
         title="${description}"
         >${renderIcon(isOpen ? 'minus' : 'plus')}${id === 'Deleting' ? 'Pause and deletion' : id}
-        <span class="note">${isPartial ? 'other branches' : shortStateName(state)}</span></a
+        <span class="note">${isPartial ? 'all states' : shortStateName(state)}</span></a
       >`;
     })}
   </div>`;

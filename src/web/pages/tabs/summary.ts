@@ -1,5 +1,6 @@
 import type { Condition } from '../../../kube/object.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
+import { selectBlockingStep } from '../../diagnosis.ts';
 import { stepProgressLabel, type ResourceHealth } from '../../health.ts';
 import { html, type Html } from '../../html.ts';
 import { getResourceWarnings } from '../../warnings.ts';
@@ -40,13 +41,19 @@ export function renderSummaryTab(tab: ResourceTabContext): Html {
 /** Renders the steps. The step that blocks the resource has the same color as the resource. */
 function renderSteps({ context, authorizer, cr, summary, diagnosis: { steps } }: ResourceTabContext): Html {
   if (steps.length === 0) return renderEmptyState('list', 'No steps', 'The operator cannot evaluate the current spec.');
-  const current = steps.find((step) => step.progress !== 'done') ?? steps.find((step) => !step.healthy);
+  const current = selectBlockingStep(cr, steps);
   const rows = steps.map((step, index) => {
     const isDone = step.progress === 'done';
     const otherHealth: ResourceHealth = isDone ? (step.healthy ? 'done' : 'waiting') : 'unknown';
     const health = step === current && summary.health !== 'done' ? summary.health : otherHealth;
     const label =
-      isDone && !step.healthy ? (health === 'active' ? 'updating' : 'unhealthy') : stepProgressLabel(step.progress);
+      isDone && !step.healthy
+        ? step !== current
+          ? 'not ready'
+          : health === 'active'
+            ? 'updating'
+            : 'unhealthy'
+        : stepProgressLabel(step.progress);
     return [
       html`<span class="mono">${step.name}</span>`,
       health === 'unknown' ? html`<span class="note">${label}</span>` : renderHealthBadge(health, label),

@@ -4,13 +4,21 @@ import { html, type Html } from '../../html.ts';
 import { formatResourceKey } from '../../keys.ts';
 import { getOwnedCustomKinds, groupOwnedResourcesByStep, isControlledBy } from '../../owned.ts';
 import { summarizeResource } from '../../summary.ts';
-import { renderCanvas, renderZoomControls } from '../canvas.ts';
+import { hasNarrowScreen, renderCanvas, renderZoomControls } from '../canvas.ts';
 import { renderEmptyState } from '../components.ts';
 import { renderTopologyLegend, renderTopologySvg, type TopologyNode } from '../topology.ts';
 import type { ResourceTabContext } from './tab.ts';
 
 /** Renders the services of a control plane and their dependencies, including services that do not exist yet. */
-export function renderTopologyTab({ context, authorizer, kind, cr, summary, children }: ResourceTabContext): Html {
+export function renderTopologyTab({
+  context,
+  authorizer,
+  kind,
+  cr,
+  summary,
+  children,
+  request,
+}: ResourceTabContext): Html {
   const { view } = context;
   const { namespace } = summary;
   const definitionOf = (name: string) => view.kinds.find(({ declaration }) => declaration.kind === name);
@@ -51,7 +59,7 @@ export function renderTopologyTab({ context, authorizer, kind, cr, summary, chil
       <h2>Services <span class="note">${readyCount} of ${nodes.length} Ready</span></h2>
       ${renderZoomControls()}
     </div>
-    ${renderCanvas('diagram', renderTopologySvg(context, nodes, edges))}
+    ${renderCanvas('diagram', renderTopologySvg(context, nodes, edges, hasNarrowScreen(request)))}
     <div class="chart-footer">
       <span class="note">Select a service to open its state machine.</span>${renderTopologyLegend()}
     </div>
