@@ -149,7 +149,7 @@ try {
   if (reviewFolder !== undefined) mkdirSync(reviewFolder, { recursive: true });
   await capture('empty', '/');
   const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
-  for (const name of ['staging', 'cloud']) {
+  for (const name of ['cloud', 'staging']) {
     await harness.apply('OpenStackControlPlane', name, spec);
     await waitUntilReady(name);
   }

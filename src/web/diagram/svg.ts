@@ -192,7 +192,11 @@ function renderEdgeLabel(edge: PositionedEdge, options: RenderOptions): Html | '
   // Without the clock, a highlighted label such as `all healthy` reads as a fact.
   const clock =
     options.edges?.[id]?.mark === 'blocked' &&
-    html`<circle cx="${box.x}" cy="${box.y}" r="8" />${renderSvgIcon('waiting', box.x - 6.8, box.y - 6.8)}`;
+    html`<circle
+        cx="${box.x}"
+        cy="${box.y + box.height}"
+        r="8"
+      />${renderSvgIcon('waiting', box.x - 6.8, box.y + box.height - 6.8)}`;
   const label = [text, `transition from ${laneTitle(from)} to ${to}`, options.edges?.[id]?.mark].filter(Boolean);
   const attributes = html`class="label ${edgeClasses(edge, options)}" data-label="${id}"
   aria-label="${label.join(', ')}"`;

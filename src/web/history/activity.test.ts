@@ -86,7 +86,7 @@ describe('an outage', () => {
     });
   });
 
-  it('is not blamed for a later outage that starts soon after it has ended', () => {
+  it('is not blamed for a later outage that starts soon after the recovery', () => {
     const startTime = '2026-01-01T02:10:20Z';
     const outages = buildActivityTimeline([
       resourceWithOutage('MariaDB', 'db', 'Pod/db-0', night, { startTime }),
