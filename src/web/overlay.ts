@@ -202,7 +202,7 @@ function annotateWorkflow(graph: StateMachineGraph, moment: MachineMoment, state
   for (const { id } of awaited) edges[id] = { mark: 'blocked', health };
   const status = moment.workflows.find(({ name }) => name === workflow);
   states[state] = { health, note: health === 'waiting' ? 'blocked' : healthLabels[health], isCurrent: true };
-  states[workflow] = { health, note: status === undefined ? shortStateName(state) : describeProgress(status) };
+  states[workflow] = { health, note: status === undefined ? shortStateName(state) : describeProgress(status, health) };
   return { states, edges, focus: awaited.length === 1 ? awaited[0]?.id : state };
 }
 
@@ -213,8 +213,10 @@ export function workflowHealth(category: 'planned' | 'fault', resourceHealth: Re
   return isFailure(resourceHealth) || resourceHealth === 'waiting' ? 'waiting' : 'active';
 }
 
-function describeProgress({ category, step, total, message }: WorkflowStatus): string {
-  return category === 'fault' ? message : `Step ${step} of ${total}: ${message}`;
+function describeProgress({ category, step, total, message }: WorkflowStatus, health: ResourceHealth): string {
+  return category === 'fault'
+    ? message
+    : `${health === 'waiting' ? 'Blocked at step' : 'Step'} ${step} of ${total}: ${message}`;
 }
 
 const healthBySeverity: readonly ResourceHealth[] = [

@@ -4,8 +4,9 @@ import { Label } from '../machines/engine/annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { API_GROUP } from '../machines/engine/custom-resource.ts';
 import { managedResourceName } from '../machines/engine/render-context.ts';
+import type { OperatorView } from '../runtime/server/operator-view.ts';
 import type { ResourceRef } from './root-cause.ts';
-import { isBlockedBy, type ResourceSummary } from './summary.ts';
+import { isBlockedBy, summarizeResource, type ResourceSummary } from './summary.ts';
 
 /**
  * A custom resource that another resource owns, with its dependencies on its siblings. Siblings are resources with the
@@ -45,6 +46,20 @@ export function isControlledBy(cr: KubeObject, owner: KubeObject): boolean {
   return (cr.metadata.ownerReferences ?? []).some(
     ({ controller, uid }) => controller === true && uid === owner.metadata.uid,
   );
+}
+
+/** Summarizes the custom resources among `children` that `owner` controls. */
+export function summarizeOwnedResources(
+  view: OperatorView,
+  owner: KubeObject,
+  children: readonly KubeObject[],
+): ResourceWithSummary[] {
+  return children.flatMap((cr) => {
+    const kind = view.kinds.find(({ declaration }) => declaration.kind === cr.kind);
+    return kind !== undefined && isControlledBy(cr, owner)
+      ? [{ cr, summary: summarizeResource(kind, cr, view.now()) }]
+      : [];
+  });
 }
 
 /**

@@ -191,7 +191,13 @@ it.each(causes)(
         return [
           status().waitingFor ?? '',
           fromApi,
-          await page.locator('#message').innerText(),
+          // The page shows the times in a message in the local format.
+          await page.locator('#message').evaluate(({ childNodes }) =>
+            [...childNodes]
+              .map((node) => (node instanceof HTMLTimeElement ? node.dateTime : node.textContent))
+              .join('')
+              .trim(),
+          ),
           printed.split('\n')[1] ?? '',
         ];
       };

@@ -69,7 +69,8 @@ describe('the statechart of a service', () => {
     const page = await openPage('/resources/Placement/openstack/placement');
     await page.locator('.state.failed[data-state="DBSynced"]').waitFor();
     expect(await page.locator('.here[data-state="DBCreated"]').getAttribute('class')).toBe('state done here');
-    expect(await page.locator('.label.blocked').getAttribute('aria-label')).toMatch(/^db-sync Job succeeded/);
+    expect(await page.locator('.label.blocked').getAttribute('aria-label')).toMatch(/^until db-sync Job succeeded/);
+    expect(await page.locator('#details').innerText()).toContain('Goal: The database schema');
     expect(await page.locator('#blocker').innerText()).toMatch(/\/placement-db-sync/);
     expect(await page.locator('#details .unsatisfied code').first().innerText()).toBe('DBSynced.progress');
     expect(await bottomOf(page, '#diagram')).toBeLessThan(900);
@@ -295,6 +296,7 @@ describe('a control plane', () => {
     harness.world.faults.inject('job-fail:cloud-glance-db-sync');
     await page.locator('main:has(.workflow.waiting) .region.waiting[data-frame="Upgrade"]').waitFor();
     expect(await page.locator('.workflow-step').innerText()).toBe('Step 2 of 5, blocked');
+    expect(await page.locator('[data-frame="Upgrade"] .note').textContent()).toMatch(/^Blocked at step 2 of 5/);
     expect(await findAccessibilityViolations(page)).toEqual([]);
   });
 });

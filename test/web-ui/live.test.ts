@@ -2,6 +2,7 @@ import type { Browser, Response } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import {
   extractIntegers,
+  findAccessibilityViolations,
   openBrowser,
   openMonitoredPage,
   WebUiHarness,
@@ -111,6 +112,7 @@ it('counts down to the next retry and shows the failure count from the status', 
     await page.clock.setFixedTime(Date.parse(machine().retryAt ?? '') - seconds * 1000);
     await page.locator('time[data-until]', { hasText: new RegExp(`^\\D*${seconds}\\D*$`) }).waitFor();
   }
+  expect(await page.locator('#message time').innerText()).toMatch(/^\d\d:\d\d:\d\d$/);
   const withoutTimes = await page
     .locator('p:has(> time[data-until])')
     .evaluate(({ childNodes }) => [...childNodes].map((node) => (node instanceof Text ? node.data : ' ')).join(''));
@@ -127,6 +129,7 @@ it('reports a lost server connection and catches up after reconnecting', async (
   await waitUntilLive(page);
   const port = await harness.closeHttp();
   await page.locator('#stale:not(:empty)').waitFor();
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   await harness.apply('Memcached', 'meanwhile');
   await waitUntil('Memcached is Ready', () => getMachineState(harness.cr('Memcached', 'meanwhile')) === 'Ready');
   await harness.openHttp(port, true);

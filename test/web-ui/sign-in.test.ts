@@ -35,6 +35,7 @@ it('signs in and out through the forms with the Origin header that a browser sen
   await page.goto(http.url);
   await token.fill('bad');
   expect(await submit(signIn)).toContain('invalid token');
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   expect(await signOut.count()).toBe(0);
   await token.fill('good');
   expect(await submit(signIn)).toContain('cache-00000');

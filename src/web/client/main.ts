@@ -152,7 +152,8 @@ function startTimeUpdates(): void {
 function formatClock(date: Date): string {
   const time = date.toTimeString();
   if (date.toDateString() === new Date().toDateString()) return time.slice(0, 8);
-  return `${date.getDate()} ${date.toDateString().slice(4, 7)}, ${time.slice(0, 5)}`;
+  const year = date.getFullYear() === new Date().getFullYear() ? '' : ` ${date.getFullYear()}`;
+  return `${date.getDate()} ${date.toDateString().slice(4, 7)}${year}, ${time.slice(0, 5)}`;
 }
 
 function updateTimeElements(): void {

@@ -189,7 +189,6 @@ function renderEdgeLabel(edge: PositionedEdge, options: RenderOptions): Html | '
   if (box === undefined) return '';
   const body = html`<rect x="${box.x}" y="${box.y}" width="${box.width}" height="${box.height}" rx="6" />
     ${box.lines.map((line, index) => html`<text x="${box.x + box.width / 2}" y="${box.y + (index + 1) * labelLineHeight}">${line}</text> `)}`;
-  // Without the clock, a highlighted label such as `all healthy` reads as a fact.
   const clock =
     options.edges?.[id]?.mark === 'blocked' &&
     html`<circle

@@ -98,6 +98,16 @@ describe('an outage', () => {
     ]);
   });
 
+  it('names the latest cause if it has recurred', () => {
+    const again = { startTime: '2026-01-01T02:15:00Z', name: 'db-1', message: 'Pod/db-1 is unhealthy' };
+    const merged = resourceWithOutage('Keystone', 'k', 'MariaDB/db', { startTime: night.startTime, count: 2 });
+    const [entry] = buildActivityTimeline(
+      [merged],
+      [merged, resourceWithOutage('MariaDB', 'db', 'Pod/db-0', night, again)],
+    );
+    expect(entry?.reason).toEqual(mentioning('Pod/db-1'));
+  });
+
   it('names its root cause if only the affected resource is requested', () => {
     expect(buildActivityTimeline([indirectDependent], all)[0]).toMatchObject({
       name: 'n',

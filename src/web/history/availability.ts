@@ -14,6 +14,8 @@ export interface AvailabilitySpan {
   readonly from: number;
   readonly until: number;
   readonly description: string;
+  /** Set if the period covers several outages and the recoveries between them. It is the number of outages. */
+  readonly count?: number | undefined;
 }
 
 const dayMs = 86_400_000;
@@ -79,7 +81,11 @@ function withOutage(spans: readonly AvailabilitySpan[], outage: Outage, now: num
   const after = spans
     .filter((span) => span.until > until)
     .map((span) => ({ ...span, from: Math.max(span.from, until) }));
-  return [...before, { phase, description: `${description}: ${outage.message}`, from, until }, ...after];
+  return [
+    ...before,
+    { phase, description: `${description}: ${outage.message}`, from, until, count: outage.count },
+    ...after,
+  ];
 }
 
 /** Drops empty spans and merges adjacent spans that have the same phase and description. */

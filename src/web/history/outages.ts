@@ -21,7 +21,7 @@ export function listResourceOutages(kind: string, cr: KubeObject): ResourceOutag
 /**
  * Follows the chain of causes from the outage `start` and returns the root outage. A cause must overlap its effect in
  * time. Returns `start` if no other outage caused it. Each outage names a causing resource, and `findCauseOutages`
- * returns all outages of that resource.
+ * returns all outages of that resource, oldest first.
  */
 export function findRootOutage(
   start: ResourceOutage,
@@ -33,6 +33,8 @@ export function findRootOutage(
     const gapTo = ({ outage }: ResourceOutage): number => gapBetween(outage, root.outage);
     const [next] = findCauseOutages(root)
       .filter((cause) => !seen.has(cause.outage) && gapTo(cause) <= detectionLagMs)
+      // An outage names its most recent cause, so the last of several overlapping outages is preferred.
+      .reverse()
       .sort((a, b) => gapTo(a) - gapTo(b));
     if (next === undefined) return root;
     root = next;

@@ -82,6 +82,16 @@ describe('a waterfall', () => {
     expect([...criticalPath].map(({ cr }) => cr.kind)).toEqual(['Memcached', 'OVNNetwork']);
   });
 
+  it('does not add the rounding of the creation time to the first step', () => {
+    const mariadb = resource('MariaDB', 0, [
+      ['SecretsReady', 0.9],
+      ['Deployed', 1.5],
+      ['Ready', 1.5],
+    ]);
+    const { start, groups } = buildWaterfall(cloud, [mariadb], listRuns(cloud)[0]!, 500_000);
+    expect([start, groups[1]?.spans.map(({ state }) => state)]).toEqual([900, ['Deployed']]);
+  });
+
   it('does not put a service on the critical path of an upgrade while it only waits for the upgraded service', () => {
     const owner = resource('OpenStackControlPlane', 0, [
       ['Ready', 1],

@@ -94,7 +94,8 @@ export function buildWaterfall(
   run: Run,
   now: number,
 ): Waterfall {
-  const [start, end] = [run.start, Math.max(run.end ?? now, run.start + 1)];
+  const start = run.name === 'Bring-up' ? estimateCreationTime(run.start, [owner, ...members]) : run.start;
+  const end = Math.max(run.end ?? now, start + 1);
   const spansOf = ({ kind, cr }: TracedResource, workflow: string | undefined): Span[] =>
     listStateVisits(cr, getTransitionHistory(cr)).flatMap((visit) => {
       const state = visit.workflow === workflow ? workDuring(kind, visit) : undefined;
@@ -127,6 +128,17 @@ export function buildWaterfall(
     criticalPath: new Set(path),
     longest: path.toSorted((a, b) => durationOf(b) - durationOf(a))[0],
   };
+}
+
+/**
+ * Returns the time of the first transition if it is in the second of the creation. Otherwise, the rounded creation time
+ * would add up to one second to the first step.
+ */
+function estimateCreationTime(rounded: number, resources: readonly TracedResource[]): number {
+  const times = resources
+    .flatMap(({ cr }) => getTransitionHistory(cr).map(({ at }) => Date.parse(at)))
+    .filter((at) => at >= rounded && at < rounded + creationTimePrecisionMs);
+  return times.length === 0 ? rounded : Math.min(...times);
 }
 
 export function durationOf({ start, end }: Pick<Span, 'start' | 'end'>): number {

@@ -8,6 +8,7 @@ import {
   renderHealthBadge,
   renderHiddenFields,
   renderHtmlTable,
+  renderMessage,
   renderPageHeader,
   renderResourceLink,
   renderSearchField,
@@ -98,11 +99,12 @@ export function renderActivityTable(entries: readonly TimelineEntry[], now: numb
       outage === undefined
         ? [
             html`<span class="mono transition">${from} → <strong>${to}</strong></span>`,
-            html`<span title="${reason}">${reason}</span>`,
+            html`<span title="${reason}">${renderMessage(reason)}</span>`,
           ]
         : [
             html`${renderOutageSeverity(outage)} <span class="note">${renderOutagePeriod(outage, now)}</span>`,
-            html`${reason}${blocked.length > 0 && html`<div class="note">Also affected${blockedUntil !== undefined && html` until ${renderTimestamp(blockedUntil)}`}: ${blocked.join(', ')}</div>`}`,
+            html`<span title="${reason}">${renderMessage(reason)}</span
+              >${blocked.length > 0 && html`<div class="note">Also affected${blockedUntil !== undefined && html` until ${renderTimestamp(blockedUntil)}`}: ${blocked.join(', ')}</div>`}`,
           ];
     return [renderTimestamp(at), renderResourceLink(entry), ...cells];
   });

@@ -58,6 +58,15 @@ export function renderTimestamp(at: string | undefined): Html | '' {
     : html`<time datetime="${at}" data-clock title="${at}">${at.slice(0, 19).replace('T', ' ')} UTC</time>`;
 }
 
+/** Renders a status message. The browser script converts the RFC 3339 times in it to the user's time zone. */
+export function renderMessage(message: string): Html {
+  return html`${message
+    .split(/(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)/)
+    .map((part, index) =>
+      index % 2 === 0 ? part : html`<time datetime="${part}" data-clock title="${part}">${part}</time>`,
+    )}`;
+}
+
 /** Renders a start time and the elapsed duration. The browser script keeps the duration up to date. */
 export function renderElapsedSince(at: string | undefined, now: number): Html | '' {
   return at === undefined
@@ -79,6 +88,12 @@ export function withQuery(path: string, query: Readonly<Record<string, string | 
 
 export function renderResourceLink(ref: { kind: string; namespace: string; name: string }): Html {
   return html`<a class="ref" href="${resourcePagePath(ref)}">${ref.kind}/${ref.name}</a>`;
+}
+
+/** Renders links to resources as an enumeration, such as `A, B and C`. */
+export function renderResourceLinks(refs: readonly ResourceSummary[]): Html {
+  const separatorBefore = (index: number): string => (index === 0 ? '' : index === refs.length - 1 ? ' and ' : ', ');
+  return html`${refs.map((ref, index) => html`${separatorBefore(index)}${renderResourceLink(ref)}`)}`;
 }
 
 export function renderPageHeader(title: string, description?: Html | string, actions?: Html): Html {
@@ -159,9 +174,9 @@ export function renderResourceRow(summary: ResourceSummary): Html {
   const cells = [
     renderResourceLink(summary),
     summary.namespace,
-    renderResourceBadge(summary),
+    html`${renderResourceBadge(summary)} ${renderOutageBadge(summary)}`,
     html`<span class="mono">${summary.activity ?? summary.state}</span>`,
-    summary.waitingFor ?? '',
+    renderMessage(summary.waitingFor ?? ''),
     renderTimestamp(summary.since),
   ];
   return renderRow(resourceColumns, cells, key);

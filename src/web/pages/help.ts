@@ -43,10 +43,14 @@ export function renderHelpPage(): WebPage {
         ${renderCard(
           'Resource status',
           html`<dl class="facts stacked">
-            ${statuses}
-            <dt>${renderUnavailableBadge()}</dt>
-            <dd>The resource does not serve requests. This badge appears next to the status.</dd>
-          </dl>`,
+              ${statuses}
+              <dt>${renderUnavailableBadge()}</dt>
+              <dd>The resource does not serve requests. This badge appears next to the status.</dd>
+            </dl>
+            <p class="note">
+              The state is separate from the status. A resource is in the state <code>Degraded</code> if it was deployed
+              successfully and then it or one of its dependencies failed. Times are in the time zone of your browser.
+            </p>`,
         )}
         ${renderCard(
           'State diagrams',

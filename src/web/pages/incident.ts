@@ -1,4 +1,7 @@
-import type { SuggestedAction } from '../advice.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import type { OperatorView } from '../../runtime/server/operator-view.ts';
+import type { Authorizer } from '../access/access.ts';
+import { findVisibleResource, suggestActionForResource } from '../diagnosis.ts';
 import { html, type Html } from '../html.ts';
 import { getStatusMessage, type ResourceSummary } from '../summary.ts';
 import { formatResourceKey } from '../keys.ts';
@@ -8,6 +11,7 @@ import {
   isDown,
   renderElapsedSince,
   renderHealthIcon,
+  renderMessage,
   renderOutageBadge,
   renderResourceBadge,
   renderResourceLink,
@@ -19,12 +23,18 @@ const maxAffected = 12;
 
 /** Renders an incident with its root cause, start time, affected resources and suggested action. */
 export function renderIncidentCard(
+  view: OperatorView,
+  authorizer: Authorizer,
   { root, affected }: Incident,
-  advice: SuggestedAction | undefined,
-  now: number,
   isExpanded: boolean,
 ): Html {
   const key = formatResourceKey(root);
+  const advice = suggestActionForResource(view, authorizer, root);
+  // A resource with a failure of its own can be down for another reason.
+  const { cr } = findVisibleResource(view, authorizer, root.namespace, root) ?? {};
+  const dependencyOutage = (cr && readStoredStatus(cr))?.conditions.find(
+    ({ type, reason }) => type === 'Available' && reason === 'DependencyNotAvailable',
+  );
   // The cause of a failure can change, for example with each attempt of a Job. The incident started with the first one.
   const since = root.state === 'Degraded' ? root.since : (root.cause?.since ?? root.since);
   return html`<article class="card incident ${root.health}" id="incident-${key}">
@@ -33,10 +43,11 @@ export function renderIncidentCard(
       ${renderResourceBadge(root)} ${renderOutageBadge(root)}
       <span class="note"
         >in ${root.namespace}
-        ${renderElapsedSince(since, now)}${root.available === 'True' ? ', still available' : ''}</span
+        ${renderElapsedSince(since, view.now())}${root.available === 'True' ? ', still available' : ''}</span
       >
     </div>
-    <p>${getStatusMessage(root)}</p>
+    <p>${renderMessage(getStatusMessage(root))}</p>
+    ${isDown(root) && dependencyOutage && html`<p>It is unavailable for another reason: ${dependencyOutage.message}.</p>`}
     ${renderAffected('Unavailable as a result', affected.filter(isDown))}
     ${renderAffected(
       'Also affected',
@@ -63,7 +74,7 @@ function renderAffected(label: string, affected: readonly ResourceSummary[]): Ht
 
 /** Renders a compact link to a resource, with the icon and color of its health. */
 export function renderResourceChip(summary: ResourceSummary, text: string): Html {
-  const label = `${summary.kind}/${summary.name}: ${getStatusLabel(summary)}`;
+  const label = `${summary.kind}/${summary.name}: ${getStatusLabel(summary)}${isDown(summary) ? ', unavailable' : ''}`;
   return html`<a
     class="resource-chip ${summary.health}"
     href="${resourcePagePath(summary)}"

@@ -3,7 +3,7 @@ import type { Authorizer } from '../access/access.ts';
 import type { WebContext } from '../context.ts';
 import { html, type Html } from '../html.ts';
 import { findVisibleResource } from '../diagnosis.ts';
-import { resourcePagePath } from './components.ts';
+import { renderMessage, resourcePagePath } from './components.ts';
 
 /** Matches `Kind/name`. */
 const objectRefPattern = /\b[A-Z][A-Za-z]+\/[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?/g;
@@ -25,9 +25,11 @@ export function linkifyResourceNames(
     const [kind = '', name = ''] = text.split('/');
     if (findVisibleResource(view, authorizer, namespace, { kind, name }) === undefined) continue;
     parts.push(
-      html`${message.slice(offset, index)}<a href="${resourcePagePath({ kind, namespace, name })}">${text}</a>`,
+      html`${renderMessage(message.slice(offset, index))}<a href="${resourcePagePath({ kind, namespace, name })}"
+          >${text}</a
+        >`,
     );
     offset = index + text.length;
   }
-  return html`${parts}${message.slice(offset)}`;
+  return html`${parts}${renderMessage(message.slice(offset))}`;
 }

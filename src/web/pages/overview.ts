@@ -2,7 +2,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
-import { findVisibleResource, suggestActionForResource } from '../diagnosis.ts';
+import { findVisibleResource } from '../diagnosis.ts';
 import { healthLabels, type ResourceHealth } from '../health.ts';
 import { buildAvailabilitySpans } from '../history/availability.ts';
 import { html, type Html } from '../html.ts';
@@ -67,8 +67,7 @@ export function renderOverviewPage(
     incidents,
     maxShown.incidents,
     byStatus,
-    (shown) =>
-      html`${shown.map((incident, index) => renderIncidentCard(incident, suggestActionForResource(view, authorizer, incident.root), now, index === 0))}`,
+    (shown) => html`${shown.map((incident, index) => renderIncidentCard(view, authorizer, incident, index === 0))}`,
   )}
   ${renderSection(
     'Control planes',
@@ -281,7 +280,7 @@ function renderControlPlaneCard({ view }: WebContext, authorizer: Authorizer, co
       </div>
       <span class="chips badges">${renderResourceBadge(summary)}${renderOutageBadge(summary)}</span>
     </div>
-    ${renderWorkflowProgress(cr, summary.health)}
+    ${renderWorkflowProgress(cr, summary.health, members)}
     <div class="chips">${members.map((member) => renderResourceChip(member, member.kind))}</div>
     ${renderAvailabilityTimeline(cr, now)}
     <div class="control-plane-footer">

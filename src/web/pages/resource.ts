@@ -6,7 +6,7 @@ import { abortSignalForRequest, listVisibleChildren, requireVisibleResource, typ
 import { diagnoseResource, type ResourceDiagnosis } from '../diagnosis.ts';
 import { isFailure } from '../health.ts';
 import { html, type Html } from '../html.ts';
-import { getOwnedCustomKinds } from '../owned.ts';
+import { getOwnedCustomKinds, summarizeOwnedResources } from '../owned.ts';
 import { describeState } from '../summary.ts';
 import { getResourceWarnings } from '../warnings.ts';
 import {
@@ -16,6 +16,7 @@ import {
   renderOutageBadge,
   renderResourceBadge,
   renderResourceLink,
+  renderResourceLinks,
   resourcePagePath,
   withQuery,
 } from './components.ts';
@@ -103,9 +104,13 @@ export async function renderResourcePage(
   };
 }
 
-function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, href }: ResourceTabContext): Html {
+function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, children, href }: ResourceTabContext): Html {
   const { namespace, owner, failures, retryAt } = summary;
   const warnings = getResourceWarnings(kind, cr);
+  const members = summarizeOwnedResources(context.view, cr, children.shown).map((member) => member.summary);
+  const otherFailures = members.filter(
+    ({ name, health }) => isFailure(health) && diagnosis.cause?.chain.some((ref) => ref.name === name) === false,
+  );
   const summaryPath = `${resourcePagePath(summary)}/summary`;
   return html`<div class="resource-header">
       <h1>${summary.name}</h1>
@@ -113,7 +118,7 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, href 
       ${renderOutageBadge(summary)}
       <ul class="meta">
         <li>
-          <span class="mono" id="state">${describeState(summary)}</span>
+          State <span class="mono" id="state">${describeState(summary)}</span>
           ${renderElapsedSince(summary.since, context.view.now())}
         </li>
         ${summary.available === 'True' && html`<li>Available</li>`}
@@ -128,13 +133,14 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, href 
         </p>
         <div class="banner-details">
           ${renderRootCause(diagnosis, namespace)}
+          ${otherFailures.length > 0 && html`<p id="other-failures">Also failing: ${renderResourceLinks(otherFailures)}</p>`}
           ${(failures > 0 || retryAt !== undefined) && html`<p>${failures > 0 && `Failed attempts: ${failures}. `}${retryAt !== undefined && html`Next retry <time datetime="${retryAt}" data-until>${retryAt}</time>.`}</p>`}
           ${summary.observedGeneration !== summary.generation && html`<p>The operator has not reconciled the latest spec change yet.</p>`}
         </div>
       </div>
       ${diagnosis.advice && href !== summaryPath && html`<a class="button small" href="${summaryPath}">${renderIcon('lightbulb')} Suggested action</a>`}
     </div>
-    ${renderWorkflowProgress(cr, summary.health)}`;
+    ${renderWorkflowProgress(cr, summary.health, members)}`;
 }
 
 /** Renders the chain of blocking resources as links, ending with the root cause. */

@@ -4,17 +4,17 @@ import type { Authorizer } from '../access/access.ts';
 import type { ResourceRef } from '../root-cause.ts';
 import type { WebContext } from '../context.ts';
 import { html, type Html } from '../html.ts';
-import { getStatusMessage, summarizeResource } from '../summary.ts';
+import { getStatusMessage } from '../summary.ts';
 import {
-  isControlledBy,
   getOwnedCustomKinds,
   groupOwnedResourcesByStep,
+  summarizeOwnedResources,
   type OwnedResourceNode,
   type OwnedResourceStage,
 } from '../owned.ts';
 import type { ResourceHealth } from '../health.ts';
 import { linkifyResourceNames } from './linkify.ts';
-import { resourcePagePath, renderHealthBadge, renderResourceBadge } from './components.ts';
+import { resourcePagePath, renderHealthBadge, renderOutageBadge, renderResourceBadge } from './components.ts';
 
 /** Renders the custom resources that `cr` owns, with one column per step. Returns an empty string if it owns none. */
 export function renderOwnedResourcesSection(
@@ -25,12 +25,8 @@ export function renderOwnedResourcesSection(
 ): Html | '' {
   const { namespace = '' } = cr.metadata;
   if (getOwnedCustomKinds(kind).length === 0) return '';
-  const owned = context.view.managedResources(kind, cr).flatMap((child) => {
-    const definition = context.view.kinds.find(({ declaration }) => declaration.kind === child.kind);
-    return definition === undefined || !authorizer.canView(child.kind, namespace) || !isControlledBy(child, cr)
-      ? []
-      : [{ cr: child, summary: summarizeResource(definition, child) }];
-  });
+  const visible = context.view.managedResources(kind, cr).filter((child) => authorizer.canView(child.kind, namespace));
+  const owned = summarizeOwnedResources(context.view, cr, visible);
   const stages = groupOwnedResourcesByStep(kind, cr, owned, (name) => authorizer.canView(name, namespace));
   const members = stages.flatMap((stage) => stage.members);
   if (members.length === 0) return '';
@@ -92,7 +88,7 @@ function renderServiceCard(
   const statusText =
     blockedBy === undefined ? renderMessage(getStatusMessage(summary)) : html`Waiting for ${link(blockedBy)}`;
   return html`<div class="card ${summary.health}">
-    <strong>${link(member)}</strong> ${renderResourceBadge(summary)}
+    <strong>${link(member)}</strong> ${renderResourceBadge(summary)} ${renderOutageBadge(summary)}
     ${release === undefined ? '' : html`<span class="mono note">${release}</span>`}
     ${['Ready', 'Degraded'].includes(summary.state) ? '' : html`<span class="mono note">${summary.state}</span>`}
     ${isReady ? '' : html`<p>${statusText}</p>`}

@@ -97,7 +97,10 @@ function describeSpans(spans: readonly AvailabilitySpan[], startMs: number, now:
   if (down.length === 0) return `No downtime ${within}.`;
   // The rounded durations alone can suggest that the resource was never available.
   const percent = Math.floor((100 * total) / (now - startMs));
-  return `Unavailable ${down.length === 1 ? 'once,' : `${down.length} times,`} for ${formatDuration(total)} ${within}${percent === 0 ? '' : ` (${percent}%)`}.`;
+  const times = down.reduce((sum, { count = 1 }) => sum + count, 0);
+  // The status does not record the recoveries within a merged outage.
+  if (times > down.length) return `Unavailable ${times} times, for at most ${formatDuration(total)} ${within}.`;
+  return `Unavailable ${times === 1 ? 'once,' : `${times} times,`} for ${formatDuration(total)} ${within}${percent === 0 ? '' : ` (${percent}%)`}.`;
 }
 
 /**

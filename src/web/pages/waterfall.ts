@@ -72,17 +72,23 @@ function keyOf({ name, start }: Run): string {
   return `${name}_${new Date(start).toISOString()}`;
 }
 
-function renderHeadline({ name, end }: Run, chart: Waterfall): Html {
+/** Returns the service that took longest in a bring-up. Other runs have no such service. */
+function findSlowestService({ name }: Run, { groups }: Waterfall): { kind: string; ms: number } | undefined {
+  if (name !== 'Bring-up') return undefined;
+  return groups
+    .slice(1)
+    .map(({ cr, spans }) => ({ kind: cr.kind, ms: (spans.at(-1)?.end ?? 0) - (spans[0]?.start ?? 0) }))
+    .sort((a, b) => b.ms - a.ms)[0];
+}
+
+function renderHeadline(run: Run, chart: Waterfall): Html {
+  const { name, end } = run;
   const { longest } = chart;
-  const [, ...members] = chart.groups.map(({ cr, spans }) => ({
-    kind: cr.kind,
-    ms: (spans.at(-1)?.end ?? 0) - (spans[0]?.start ?? 0),
-  }));
-  const [slowest] = members.sort((a, b) => b.ms - a.ms);
+  const slowest = findSlowestService(run, chart);
   return html`<p id="waterfall-headline">
     ${name} ${end === undefined ? 'has been running for' : 'took'}
     <strong>${formatStepDuration(durationOf(chart))}</strong>.
-    ${name === 'Bring-up' && slowest && html`The service that took longest is ${slowest.kind}, with <strong>${formatStepDuration(slowest.ms)}</strong>.`}
+    ${slowest && html`The service that took longest is ${slowest.kind}, with <strong>${formatStepDuration(slowest.ms)}</strong>.`}
     ${
       longest &&
       html`The longest single step on the critical path is
@@ -103,7 +109,8 @@ function spanPath({ cr, state, end, isRunning }: Span): string {
 function renderGroup(chart: Waterfall, run: Run, { cr, spans }: Waterfall['groups'][number]): Html | '' {
   const [first, last] = [spans[0], spans.at(-1)];
   if (first === undefined || last === undefined) return '';
-  const isOpen = chart.groups.length === 1 || chart.longest?.cr === cr;
+  const isOpen =
+    chart.groups.length === 1 || chart.longest?.cr === cr || findSlowestService(run, chart)?.kind === cr.kind;
   const rows = spans.filter((span) => span.isRunning || durationOf(span) >= durationOf(chart) * minRowFraction);
   return html`<details id="waterfall-${run.start}-${cr.kind}" ${isOpen && html`open`}>
     <summary class="waterfall-row">

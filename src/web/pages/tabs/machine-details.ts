@@ -95,7 +95,7 @@ function describeState(tab: ResourceTabContext, view: MachineDetailsView, node: 
   return {
     title: html`<span class="note">${isCurrent ? 'Current state' : 'State'}</span> ${laneTitle(node.id)}
       ${health !== undefined && renderHealthBadge(health, health === 'done' && note !== 'current' ? 'done' : undefined)}`,
-    description: node.description,
+    description: describeNode(tab, node),
     message: view.frame === undefined ? renderStatusMessage(tab, view, node.id) : undefined,
     facts: [
       ['Step duration', isStep && renderVisitDuration(tab, view, work)],
@@ -158,9 +158,15 @@ function describeEdge(tab: ResourceTabContext, view: MachineDetailsView, edge: G
 }
 
 /** A workflow state describes its own work. A provisioning state describes the result of the work before it. */
-function describeWork({ geometry: { nodes } }: ResourceTabContext, { from, to, direction }: GraphEdge): string {
-  const [source, target] = [from, to].map((id) => nodes.find((node) => node.id === id));
-  return (source?.category === 'planned' && direction === 'forward' ? source : target)?.description ?? '';
+function describeWork(tab: ResourceTabContext, { from, to, direction }: GraphEdge): string {
+  const [source, target] = [from, to].map((id) => tab.geometry.nodes.find((node) => node.id === id));
+  const node = source?.category === 'planned' && direction === 'forward' ? source : target;
+  return node === undefined ? '' : describeNode(tab, node);
+}
+
+/** The description of a provisioning step states its result, which is not a fact while the step is incomplete or fails. */
+function describeNode({ kind }: ResourceTabContext, { id, description }: GraphNode): string {
+  return id === 'Ready' || kind.stepNames.includes(id) ? `Goal: ${description}` : description;
 }
 
 function describeLastUse(

@@ -39,7 +39,11 @@ export function renderMachineTab(tab: ResourceTabContext): Html {
   const subject = selected ?? (frame && findEdge(geometry, frame)?.id) ?? overlay.focus ?? moment.state;
   const expanded = show?.split(',') ?? [];
   const visible = selectVisibleNodes(geometry, [moment.state, ...moment.workflowStates], subject, expanded, skipped);
-  const layout = layoutStateMachine(geometry, visible, hasNarrowScreen(request));
+  // Without the prefix, a highlighted label such as `all healthy` reads as a fact.
+  const edges = visible.edges.map((edge) =>
+    overlay.edges?.[edge.id]?.mark === 'blocked' && edge.text !== '' ? { ...edge, text: `until ${edge.text}` } : edge,
+  );
+  const layout = layoutStateMachine(geometry, { ...visible, edges }, hasNarrowScreen(request));
   const recent = frame
     ? [frame]
     : now.frames.filter((each) => context.view.now() - Date.parse(each.at) < pulseWindowMs);
@@ -57,7 +61,7 @@ export function renderMachineTab(tab: ResourceTabContext): Html {
       ${renderCanvas('diagram', unescapedHtml(svg))}
       <div class="chart-footer">
         ${renderLaneToggles(visible, moment, expanded, link)}
-        ${renderLegend({ taken: 'Taken', blocked: 'Waiting until this is true', back: 'Step runs again' })}
+        ${renderLegend({ taken: 'Taken', blocked: 'Waiting', back: 'Step runs again' })}
       </div>
     </section>
     ${renderMachineDetails(tab, { subject, overlay, moment, frame, isSelected: selected !== undefined, link: (id) => link({ select: id }) })}`;

@@ -2,8 +2,7 @@ import type { StoredResource } from '../../../machines/engine/status/stored-stat
 import { buildDependencyGraph } from '../../dependencies.ts';
 import { html, type Html } from '../../html.ts';
 import { formatResourceKey } from '../../keys.ts';
-import { getOwnedCustomKinds, groupOwnedResourcesByStep, isControlledBy } from '../../owned.ts';
-import { summarizeResource } from '../../summary.ts';
+import { groupOwnedResourcesByStep, summarizeOwnedResources } from '../../owned.ts';
 import { hasNarrowScreen, renderCanvas, renderZoomControls } from '../canvas.ts';
 import { renderEmptyState } from '../components.ts';
 import { renderTopologyLegend, renderTopologySvg, type TopologyNode } from '../topology.ts';
@@ -22,12 +21,7 @@ export function renderTopologyTab({
   const { view } = context;
   const { namespace } = summary;
   const definitionOf = (name: string) => view.kinds.find(({ declaration }) => declaration.kind === name);
-  const owned = children.shown.flatMap((child) => {
-    const definition = getOwnedCustomKinds(kind).includes(child.kind) ? definitionOf(child.kind) : undefined;
-    return definition !== undefined && isControlledBy(child, cr)
-      ? [{ cr: child, summary: summarizeResource(definition, child, view.now()) }]
-      : [];
-  });
+  const owned = summarizeOwnedResources(view, cr, children.shown);
   const nodes = groupOwnedResourcesByStep(kind, cr, owned, (name) => authorizer.canView(name, namespace))
     .flatMap(({ members }) => members)
     .map((member): TopologyNode => ({
