@@ -4,7 +4,7 @@
  * commits equally.
  *
  * Options: `--rounds 3`, `--clouds 20` and `--on`, which is `api` (a real API server with simulated nodes), `sandbox`
- * (as in `npm start`) or `node` (a real node, which requires root).
+ * (as in `npm start`), `node` (a real node, which requires root) or `web` (the web UI in Chromium).
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -48,6 +48,14 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   sandbox: {
     args: (folder) => [join(folder, 'src/sandbox-main.ts'), '--once'],
     metrics: { 's until all is Ready': /([\d.]+) s {2}All \d+ resources are Ready/ },
+  },
+  web: {
+    args: (folder) => ['bench/web.ts', '--checkout', folder],
+    metrics: {
+      'overview: ms to first render': /^\/: ([\d.]+) ms/m,
+      'resource list: ms to first render': /^\/resources: ([\d.]+) ms/m,
+      'compressed assets: kB': /^compressed assets: ([\d.]+) kB/m,
+    },
   },
   node: {
     args: (folder) => ['bench/node.ts', '--checkout', folder],
