@@ -174,7 +174,9 @@ export function renderResourceRow(summary: ResourceSummary): Html {
   const cells = [
     renderResourceLink(summary),
     summary.namespace,
-    html`${renderResourceBadge(summary)} ${renderOutageBadge(summary)}`,
+    isDown(summary)
+      ? html`<span class="chips">${renderResourceBadge(summary)} ${renderUnavailableBadge()}</span>`
+      : renderResourceBadge(summary),
     html`<span class="mono">${summary.activity ?? summary.state}</span>`,
     renderMessage(summary.waitingFor ?? ''),
     renderTimestamp(summary.since),

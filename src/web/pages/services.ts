@@ -14,7 +14,7 @@ import {
 } from '../owned.ts';
 import type { ResourceHealth } from '../health.ts';
 import { linkifyResourceNames } from './linkify.ts';
-import { resourcePagePath, renderHealthBadge, renderOutageBadge, renderResourceBadge } from './components.ts';
+import { resourcePagePath, renderHealthBadge, isDown, renderResourceBadge } from './components.ts';
 
 /** Renders the custom resources that `cr` owns, with one column per step. Returns an empty string if it owns none. */
 export function renderOwnedResourcesSection(
@@ -86,9 +86,11 @@ function renderServiceCard(
     </div>`;
   const isReady = summary.ready === 'True';
   const statusText =
-    blockedBy === undefined ? renderMessage(getStatusMessage(summary)) : html`Waiting for ${link(blockedBy)}`;
+    blockedBy === undefined
+      ? renderMessage(getStatusMessage(summary))
+      : html`${isDown(summary) ? 'Unavailable, needs' : 'Waiting for'} ${link(blockedBy)}`;
   return html`<div class="card ${summary.health}">
-    <strong>${link(member)}</strong> ${renderResourceBadge(summary)} ${renderOutageBadge(summary)}
+    <strong>${link(member)}</strong> ${renderResourceBadge(summary)}
     ${release === undefined ? '' : html`<span class="mono note">${release}</span>`}
     ${['Ready', 'Degraded'].includes(summary.state) ? '' : html`<span class="mono note">${summary.state}</span>`}
     ${isReady ? '' : html`<p>${statusText}</p>`}
