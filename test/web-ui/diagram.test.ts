@@ -243,6 +243,13 @@ describe('a control plane', () => {
   });
 
   it('shows the critical path of the bring-up', async () => {
+    const createdAt = Date.parse(harness.cr('OpenStackControlPlane', 'cloud')?.metadata.creationTimestamp ?? '');
+    await waitUntil('the blocked step has taken longer than all earlier steps', () => {
+      const keystone = harness.cr('Keystone', 'cloud-keystone');
+      if (keystone === undefined || getMachineState(keystone) !== 'DBSynced') return false;
+      const blockedAt = Date.parse(readStoredStatus(keystone)?.machine.since ?? '');
+      return Date.now() - blockedAt > blockedAt - createdAt;
+    });
     harness.world.faults.clear(fault);
     await waitUntil(
       'the control plane is Ready',
