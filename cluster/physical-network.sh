@@ -24,9 +24,11 @@ for number in "$@"; do
   child=$(pgrep -P "$pid")
   in_node() { nsenter --target "$child" --net "$@"; }
   ! in_node ip link show tunnel0 >/dev/null 2>&1 || continue
+  index=0
   for switch in tunnel uplink trunk; do
+    mac=02:00:00:00:0$number:0$((++index))   # a real interface keeps its MAC address after a power failure
     ip -n $outside link delete "$switch$number" 2>/dev/null || true
-    ip -n $outside link add "$switch$number" master $switch up type veth peer name ${switch}0 netns "$child"
+    ip -n $outside link add "$switch$number" master $switch up type veth peer name ${switch}0 address "$mac" netns "$child"
     # The userspace datapath of Open vSwitch does not compute offloaded checksums.
     ip netns exec $outside ethtool --offload "$switch$number" tx off >/dev/null
   done

@@ -2,7 +2,7 @@
 
 The administrator's credentials come from OS_CLOUD and clouds.yaml, or from the OS_* environment variables. The script
 discovers the features of the cloud, creates the images, flavors and networks that Tempest needs, and deletes them
-afterwards. It exits with status 1 if a test fails or no test passes.
+afterwards. It exits with status 1 if a test fails or does not finish, or if no test passes.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import json
 import os
 import re
 import secrets
+import signal
 import subprocess
 import sys
 import tempfile
@@ -32,6 +33,9 @@ TEST_SETS = {
     "api": r"^tempest\.(serial_tests\.)?api\.(identity|image|network|compute)\.",
     "scenario": r"^tempest\.scenario\.test_(network_basic_ops|security_groups_basic_ops|server_basic_ops)\.",
 }
+# A test is pending until it has a result.
+OUTCOMES = ("passed", "failed", "skipped", "excluded", "pending")
+TEMPEST_RUN = [str(Path(sys.executable).with_name("tempest")), "run", "--config-file", "tempest.conf"]
 
 
 @dataclass
@@ -132,6 +136,8 @@ def build_config(cloud: Cloud, fixtures: Fixtures, args: argparse.Namespace) -> 
             "flavor_ref_alt": fixtures.flavor(256),
             "min_compute_nodes": cloud.compute_nodes,
             "max_microversion": "latest",
+            # Each poll of an instance also causes two Neutron requests, which slow down a small cloud.
+            "build_interval": 2,
         },
         "compute-feature-enabled": {"resize": True, "block_migration_for_live_migration": True},
         "placement": {**endpoint, "max_microversion": "latest"},
@@ -158,46 +164,86 @@ def load_exclusions(cloud: Cloud) -> list[str]:
     return [test for entry in applicable for test in entry["tests"]]
 
 
-def run_tempest(cloud: Cloud, config: dict[str, dict[str, object]], args: argparse.Namespace) -> None:
+def write_config(config: dict[str, dict[str, object]], output: Path) -> None:
     parser = configparser.ConfigParser(interpolation=None)
     parser.read_dict({name: {key: str(value) for key, value in options.items()} for name, options in config.items()})
-    with open(args.output / "tempest.conf", "w") as file:
+    with open(output / "tempest.conf", "w") as file:
         parser.write(file)
-    (args.output / "excluded.txt").write_text("".join(f"{test}\n" for test in load_exclusions(cloud)))
-    selection = f"(?=.*(?:{args.filter})){TEST_SETS[args.set]}"
-    command = [Path(sys.executable).with_name("tempest"), "run", "--config-file", "tempest.conf"]
-    command += ["--regex", selection, "--exclude-list", "excluded.txt", "--concurrency", str(args.concurrency)]
-    # oslo.config reads the option `[auth] admin_password` from this variable.
-    password = {"OS_AUTH__ADMIN_PASSWORD": cloud.connection.config.get_auth_args()["password"]}
-    subprocess.run(command, cwd=args.output, env={**os.environ, **password}, check=False)
 
 
-def read_results(output: Path) -> dict[str, list[str]]:
-    """Returns the test IDs by outcome. A class that fails or is skipped during its setup counts as one test."""
-    results: dict[str, list[str]] = {"passed": [], "failed": [], "skipped": []}
+class Results:
+    """The outcome of each selected test. It is saved after every change, so that an interrupted run can be resumed."""
 
-    def record(test: dict) -> None:
-        if test["status"] != "exists":
-            results[{"success": "passed", "skip": "skipped"}.get(test["status"], "failed")].append(test["id"])
+    def __init__(self, path: Path, tests: list[str], exclusions: list[str]):
+        self.path = path
+        previous = json.loads(path.read_text()) if path.exists() else {}
+        finished = {test: outcome for outcome in ("passed", "skipped") for test in previous.get(outcome, [])}
+        excluded = {test: "excluded" for test in tests if any(re.search(pattern, test) for pattern in exclusions)}
+        self.outcomes = {**dict.fromkeys(tests, "pending"), **finished, **excluded}
+        self.save()
 
-    collector = testtools.StreamToDict(record)
-    collector.startTestRun()
-    stream = output / ".stestr" / "0"
-    if stream.exists():
-        with open(stream, "rb") as file:
-            subunit.ProtocolTestCase(file).run(testtools.ExtendedToStreamDecorator(collector))
-    collector.stopTestRun()
-    return results
+    def tests(self, outcome: str) -> list[str]:
+        return [test for test, each in self.outcomes.items() if each == outcome]
 
+    def save(self) -> None:
+        draft = self.path.with_suffix(".tmp")
+        draft.write_text(json.dumps({outcome: self.tests(outcome) for outcome in OUTCOMES}, indent=2))
+        draft.replace(self.path)
 
-def print_summary(results: dict[str, list[str]]) -> None:
-    counts: dict[str, collections.Counter] = collections.defaultdict(collections.Counter)
-    for outcome, tests in results.items():
-        for test in tests:
+    def record(self, event: dict) -> None:
+        """Prints and saves a result from `testtools.StreamToDict`."""
+        if event["status"] in ("exists", "inprogress", "unknown"):
+            return
+        outcome = {"success": "passed", "skip": "skipped"}.get(event["status"], "failed")
+        # The result of a class fixture applies to the tests of the class.
+        fixture = re.fullmatch(r"(setUp|tearDown)Class \((.*)\)", event["id"])
+        if fixture is None:
+            self.outcomes[event["id"]] = outcome
+        else:
+            affected = self.tests("pending" if fixture[1] == "setUp" else "passed")
+            tests = [test for test in affected if test.startswith(f"{fixture[2]}.")]
+            # A failed cleanup must remain visible, even if no test of the class has passed.
+            if not tests and outcome == "failed":
+                tests = [event["id"]]
+            self.outcomes.update(dict.fromkeys(tests, outcome))
+        self.save()
+        details = [
+            text.as_text() for name, text in event["details"].items() if name.startswith(("reason", "traceback"))
+        ]
+        print(f"{outcome}: {event['id'].partition('[')[0]}", *details, sep="\n  ", flush=True)
+
+    def print_summary(self) -> None:
+        counts: dict[str, collections.Counter] = collections.defaultdict(collections.Counter)
+        for test, outcome in self.outcomes.items():
             match = re.search(r"(api\.\w+|scenario)\.", test)
             counts[match[1] if match else "other"][outcome] += 1
-    for area, count in sorted(counts.items()):
-        print(f"{area}: " + ", ".join(f"{count[outcome]} {outcome}" for outcome in results))
+        for area, count in sorted(counts.items()):
+            print(f"{area}: " + ", ".join(f"{count[outcome]} {outcome}" for outcome in OUTCOMES))
+
+
+def list_tests(args: argparse.Namespace) -> list[str]:
+    # Tempest lists tests only in a directory that has a repository for results.
+    if not (args.output / ".stestr").exists():
+        subprocess.run([Path(sys.executable).with_name("stestr"), "init"], cwd=args.output, check=True)
+    selection = f"(?=.*(?:{args.filter})){TEST_SETS[args.set]}"
+    command = [*TEMPEST_RUN, "--list-tests", "--regex", selection]
+    lines = subprocess.run(command, cwd=args.output, stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()
+    return sorted(line for line in lines if re.search(selection, line))
+
+
+def run_pending_tests(cloud: Cloud, results: Results, args: argparse.Namespace) -> None:
+    (args.output / "tests.txt").write_text("".join(f"{test}\n" for test in results.tests("pending")))
+    command = [*TEMPEST_RUN, "--load-list", "tests.txt", "--concurrency", str(args.concurrency), "--subunit"]
+    # oslo.config reads the option `[auth] admin_password` from this variable.
+    env = {**os.environ, "OS_AUTH__ADMIN_PASSWORD": cloud.connection.config.get_auth_args()["password"]}
+    collector = testtools.StreamToDict(results.record)
+    collector.startTestRun()
+    with subprocess.Popen(command, cwd=args.output, env=env, stdout=subprocess.PIPE, start_new_session=True) as tempest:
+        try:
+            subunit.ByteStreamToStreamResult(tempest.stdout, non_subunit_name="stdout").run(collector)
+        except BaseException:
+            os.killpg(tempest.pid, signal.SIGTERM)
+            raise
 
 
 def parse_args() -> argparse.Namespace:
@@ -208,13 +254,16 @@ def parse_args() -> argparse.Namespace:
     parser.add_argument("--ssh-user", default="cirros", help="the login user of the image (default: %(default)s)")
     parser.add_argument("--concurrency", type=int, default=2, help="number of test processes (default: %(default)s)")
     parser.add_argument("--output", type=Path, help="an empty directory for the log and results.json")
+    parser.add_argument("--resume", action="store_true", help="run only the pending and failed tests of --output")
     args = parser.parse_args()
     if args.set == "scenario" and not args.image:
         parser.error("the scenario tests log in to instances, so --image is required")
     args.output = (args.output or Path(tempfile.mkdtemp(prefix="tempest-"))).resolve()
     args.output.mkdir(mode=0o700, parents=True, exist_ok=True)
-    if any(args.output.iterdir()):
-        parser.error(f"the output directory {args.output} must be empty")
+    if args.resume and not (args.output / "results.json").exists():
+        parser.error("--resume requires --output with the directory of an earlier run")
+    if not args.resume and any(args.output.iterdir()):
+        parser.error(f"the output directory {args.output} must be empty. To continue an earlier run, add --resume")
     return args
 
 
@@ -224,13 +273,15 @@ def main() -> int:
         cloud = discover_cloud()
     except (keystoneauth1.exceptions.ClientException, openstack.exceptions.SDKException) as error:
         sys.exit(f"error: cannot query the cloud: {error}\nSet OS_CLOUD to an administrator's entry in clouds.yaml.")
+    print(f"The log and the results are in {args.output}.", flush=True)
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("error: terminated. To continue the run, add --resume."))
     with Fixtures(cloud.connection) as fixtures:
-        run_tempest(cloud, build_config(cloud, fixtures, args), args)
-        results = read_results(args.output)
-        (args.output / "results.json").write_text(json.dumps(results, indent=2))
-        print_summary(results)
-        print(f"The log and the results are in {args.output}.")
-    return 0 if results["passed"] and not results["failed"] else 1
+        write_config(build_config(cloud, fixtures, args), args.output)
+        results = Results(args.output / "results.json", list_tests(args), load_exclusions(cloud))
+        if results.tests("pending"):
+            run_pending_tests(cloud, results, args)
+        results.print_summary()
+    return 0 if results.tests("passed") and not results.tests("failed") + results.tests("pending") else 1
 
 
 if __name__ == "__main__":

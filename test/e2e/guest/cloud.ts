@@ -10,6 +10,7 @@ import { toolCacheDir } from '../../support/tools.ts';
 import { allowPrivilegedPods, installOperator, readSecretData, waitForCondition } from '../support/cluster.ts';
 import { applyObject, getObject, kubectl, waitFor } from '../support/kubectl.ts';
 import { runOpenStackScript } from '../support/openstack.ts';
+import { allTestedReleases } from '../support/releases.ts';
 
 export const namespace = 'dataplane';
 export const cloudName = 'cloud';
@@ -54,7 +55,7 @@ const spec = {
 /** Deploys the cloud with an image, a flavor, and a tenant network behind a router. Reuses everything that exists. */
 export async function ensureCloud(): Promise<void> {
   if ((await getObject(namespace, 'node', networkOnlyNode)) === undefined) {
-    runClusterScript('images/build.sh', '--guest');
+    runClusterScript('images/build.sh', '--guest', ...allTestedReleases);
     runClusterScript('images/load.sh');
     // Discard the instances and the bridges of earlier runs. The nodes then also get a fresh copy of the images.
     for (const node of [...computeNodes, networkOnlyNode])

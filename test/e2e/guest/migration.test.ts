@@ -2,10 +2,10 @@ import { execFileSync, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { runKubectlPlugin } from '../../support/plugin.ts';
-import { waitForCondition } from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
-import { kubectl, kubectlTimeoutFlag, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
-import { additionalTestedReleases, allTestedReleases } from '../support/releases.ts';
+import { getObject, kubectl, kubectlTimeoutFlag, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
+import { listUnreadyResources } from '../support/readiness.ts';
+import { additionalTestedReleases } from '../support/releases.ts';
 import {
   addFloatingIP,
   api,
@@ -48,7 +48,7 @@ const drain = (node: string) =>
   kubectl(['drain', node, '--ignore-daemonsets', '--delete-emptydir-data', kubectlTimeoutFlag(400)]);
 
 async function getService(host: string) {
-  type Services = { services: { id: string; status: string; disabled_reason: string | null }[] };
+  type Services = { services: { id: string; status: string; state: string; disabled_reason: string | null }[] };
   return (await api<Services>('compute', 'GET', `/os-services?binary=nova-compute&host=${host}`)).services[0]!;
 }
 
@@ -113,17 +113,30 @@ async function listPodRuns(component: string): Promise<string[]> {
   return table.trim().split('\n');
 }
 
-/** Applies a change, and waits until all Pods of a component are replaced and the control plane is Ready. */
+/** Waits until no rollout or workflow is in progress, and Nova can schedule instances to both compute nodes. */
+async function waitUntilSettled(seconds = 400): Promise<void> {
+  const nodeAgents = ['pods', '-n', namespace, '-l', 'app.kubernetes.io/component in (libvirt, compute-node)'];
+  const isSettled = async () => (await listUnreadyResources(namespace)).length === 0;
+  await waitFor('the control plane to settle', seconds, isSettled, 5000);
+  await kubectl(['wait', ...nodeAgents, '--for=condition=Ready', kubectlTimeoutFlag(seconds)]);
+  // nova-compute disables itself when it loses libvirt, and reconnects only at its next periodic task.
+  for (const node of computeNodes) {
+    const isAvailable = async () => {
+      const { status, state } = await getService(node);
+      return status === 'enabled' && state === 'up';
+    };
+    await waitFor(`nova-compute on ${node} to be available`, 120, isAvailable, 2000);
+  }
+}
+
+/** Applies a change, and waits until all Pods of a component are replaced and the control plane has settled. */
 async function rollOut(component: string, change: () => Promise<unknown>, seconds = 400): Promise<void> {
   const uids = async () => (await listPodRuns(component)).map((line) => line.split(' ')[0]);
   const before = await uids();
   await change();
   const isReplaced = async () => (await uids()).filter((uid) => !before.includes(uid)).length === before.length;
   await waitFor(`the ${component} Pods to be replaced`, seconds, isReplaced, 3000);
-  const pods = ['pods', '-n', namespace, '-l', `app.kubernetes.io/component=${component}`];
-  await kubectl(['wait', ...pods, '--for=condition=Ready', kubectlTimeoutFlag(seconds)]);
-  await waitForCondition(namespace, nova, 'Ready', seconds);
-  await waitForCondition(namespace, controlPlane, 'Ready', seconds);
+  await waitUntilSettled(seconds);
 }
 
 const patchSpec = (spec: object) =>
@@ -135,7 +148,6 @@ describe('Instances on two compute nodes', () => {
   let second: Guest;
 
   beforeAll(async () => {
-    execFileSync('bash', ['cluster/images/build.sh', '--guest', ...allTestedReleases], { stdio: 'inherit' });
     await ensureCloud();
     const boot = async (name: string) => {
       const instance = await bootInstance(name, { host: computeNodes[0] });
@@ -216,7 +228,9 @@ describe('Instances on two compute nodes', () => {
     await api('compute', 'PUT', service, { status: 'disabled', disabled_reason: 'by an administrator' });
     const drained = drain(node);
     await waitForMaintenanceState('Blocked');
-    expect(await readNova('.status.conditions[?(@.type=="NodesDrainable")].message')).toContain(first.id);
+    const namesInstance = async () =>
+      (await readNova('.status.conditions[?(@.type=="NodesDrainable")].message')).includes(first.id);
+    await waitFor('the condition to name the running instance', 60, namesInstance, 2000);
     expect(await getService(otherNode(node))).toMatchObject({ disabled_reason: 'by an administrator' });
     await api('compute', 'PUT', service, { status: 'enabled' });
     await drained;
@@ -231,8 +245,6 @@ describe('Instances on two compute nodes', () => {
     const selector = 'app.kubernetes.io/component=libvirt';
     await expectNoReboot([first, second], async () => {
       await rollOut('libvirt', () => kubectl(['delete', 'pods', '-n', namespace, '-l', selector]));
-      const isEnabled = async (node: string) => (await getService(node)).status === 'enabled';
-      for (const node of computeNodes) await waitFor(`nova-compute to reconnect`, 120, () => isEnabled(node), 2000);
       await run(first, 'echo after the restart >/dev/console');
       expect(await consoleLog(first.id)).toContain('after the restart');
       await liveMigrate(first);
@@ -270,6 +282,18 @@ describe('Instances on two compute nodes', () => {
     expect(await listPodRuns('libvirt')).toEqual(pods);
   });
 
+  it.each(additionalTestedReleases.slice(-1))(
+    'keep running during an upgrade to %s, and can then migrate',
+    async (release) => {
+      await expectNoReboot([first, second], async () => {
+        await rollOut('libvirt', () => patchSpec({ release }), 1200);
+        expect(await getObject(namespace, 'oscp', cloudName)).toMatchObject({ status: { release } });
+        await liveMigrate(first);
+      });
+    },
+    1_800_000,
+  );
+
   it('start again after a power failure of their node', async () => {
     const node = await hostOf(first);
     const bootId = await run(first, 'cat /proc/sys/kernel/random/boot_id');
@@ -278,7 +302,7 @@ describe('Instances on two compute nodes', () => {
     expect(await run(first, 'cat /proc/sys/kernel/random/boot_id')).not.toBe(bootId);
     await expectFileOnDisk(first);
     await waitForStatus(first, 'ACTIVE');
-    await waitForCondition(namespace, controlPlane, 'Ready', 300);
+    await waitUntilSettled();
   });
 
   it('are evacuated from a node that stays off, and lose their disk', async () => {
@@ -289,17 +313,6 @@ describe('Instances on two compute nodes', () => {
     const output = await plugin('evacuate', node, '--powered-off').finally(() => powerOn(node));
     expect(output).toContain(`${first.id} ('migration-1') is ACTIVE on ${otherNode(node)}`);
     expect(await run(first, 'cat /disk/file')).toContain('No such file');
-    await waitForCondition(namespace, controlPlane, 'Ready', 300);
+    await waitUntilSettled();
   });
-
-  it.each(additionalTestedReleases.slice(-1))(
-    'keep running during an upgrade to %s, and can then migrate',
-    async (release) => {
-      await expectNoReboot([first, second], async () => {
-        await rollOut('libvirt', () => patchSpec({ release }), 1200);
-        await liveMigrate(first);
-      });
-    },
-    1_800_000,
-  );
 });

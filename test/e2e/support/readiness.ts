@@ -14,13 +14,11 @@ const types = [
  * Lists everything that is not ready, as `Kind/name`: custom resources that are unready or still changing,
  * unfinished rollouts and unfinished Jobs.
  */
-export async function listUnreadyResources(): Promise<string[]> {
+export async function listUnreadyResources(namespace = controlPlaneNamespace): Promise<string[]> {
   // List the other objects only once the control planes are Ready. This saves CPU time: tests poll this function often,
   // and the services run on the same host.
-  const controlPlanes = await listObjects(controlPlaneNamespace, 'openstackcontrolplanes');
-  const objects = controlPlanes.every(isSettled)
-    ? await listObjects(controlPlaneNamespace, types.join(','))
-    : controlPlanes;
+  const controlPlanes = await listObjects(namespace, 'openstackcontrolplanes');
+  const objects = controlPlanes.every(isSettled) ? await listObjects(namespace, types.join(',')) : controlPlanes;
   return objects.filter((item) => !isSettled(item)).map(({ kind, metadata }) => `${kind}/${metadata.name}`);
 }
 

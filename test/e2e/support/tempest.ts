@@ -9,11 +9,13 @@ import { toolCacheDir } from '../../support/tools.ts';
 import { kubectl, readClusterInfo } from './kubectl.ts';
 
 /** The IDs of the Tempest tests, by outcome. */
-export type TempestResults = Readonly<Record<'passed' | 'failed' | 'skipped', readonly string[]>>;
+export type TempestResults = Readonly<
+  Record<'passed' | 'failed' | 'skipped' | 'excluded' | 'pending', readonly string[]>
+>;
 
 /**
  * Runs the Tempest script with `args` against the in-cluster endpoints of the cloud in `namespace`. Needs root. Throws if
- * the script exits before it has written its results.
+ * the script does not run all selected tests.
  */
 export async function runTempest(namespace: string, ...args: readonly string[]): Promise<TempestResults> {
   const directory = mkdtempSync(join(tmpdir(), 'tempest-'));
@@ -42,6 +44,7 @@ export async function runTempest(namespace: string, ...args: readonly string[]):
   const results = JSON.parse(readFileSync(path('output/results.json'), 'utf8')) as TempestResults;
   // After a failure, keep the Tempest log for debugging.
   if (exitCode === 0) rmSync(directory, { recursive: true });
-  else if (results.failed.length === 0) throw new Error(`the Tempest script exited with code ${exitCode}`);
+  else if (results.failed.length === 0 || results.pending.length > 0)
+    throw new Error(`the Tempest script exited with code ${exitCode}`);
   return results;
 }
