@@ -96,11 +96,24 @@ class Fixtures(contextlib.ExitStack):
         neutron = self.connection.network
         network = next(neutron.networks(is_router_external=True), None)
         if network is None:
-            network = neutron.create_network(name=self.unique_name(), is_router_external=True)
+            network = neutron.create_network(name=self.unique_name(), is_router_external=True, is_default=True)
             self.callback(neutron.delete_network, network)
             # 198.18.0.0/15 is reserved for tests (RFC 2544).
             neutron.create_subnet(network_id=network.id, ip_version=4, cidr="198.18.0.0/22", is_dhcp_enabled=False)
+            if not has_default_subnet_pool(self.connection):
+                pool = neutron.create_subnet_pool(
+                    name=self.unique_name(),
+                    prefixes=["198.19.0.0/16"],
+                    default_prefix_length=26,
+                    is_default=True,
+                    is_shared=True,
+                )
+                self.callback(neutron.delete_subnet_pool, pool)
         return network
+
+
+def has_default_subnet_pool(connection: openstack.connection.Connection) -> bool:
+    return any(connection.network.subnet_pools(is_default=True))
 
 
 def build_config(cloud: Cloud, fixtures: Fixtures, args: argparse.Namespace) -> dict[str, dict[str, object]]:
@@ -108,6 +121,10 @@ def build_config(cloud: Cloud, fixtures: Fixtures, args: argparse.Namespace) -> 
     connection = cloud.connection
     auth = connection.config.get_auth_args()
     external_network = fixtures.external_network()
+    extensions = set(cloud.network_extensions)
+    # Neutron always offers automatic network allocation, but it works only after an administrator has prepared it.
+    if not (external_network.is_default and has_default_subnet_pool(connection)):
+        extensions.discard("auto-allocated-topology")
     image = connection.image.find_image(args.image, ignore_missing=False).id if args.image else fixtures.blank_image()
     ca_file = connection.config.get_requests_verify_args()[0]
     interface = connection.config.get_interface() or "public"
@@ -150,7 +167,7 @@ def build_config(cloud: Cloud, fixtures: Fixtures, args: argparse.Namespace) -> 
             "floating_network_name": external_network.name,
         },
         "network-feature-enabled": {
-            "api_extensions": ",".join(cloud.network_extensions),
+            "api_extensions": ",".join(sorted(extensions)),
             "port_security": True,
             "ipv6_subnet_attributes": True,
         },
