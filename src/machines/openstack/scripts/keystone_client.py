@@ -12,6 +12,10 @@ from keystoneauth1 import exceptions
 from keystoneauth1.identity import v3
 from keystoneauth1.session import Session
 
+REQUEST_TIMEOUT_SECONDS = 120
+# Packets to a new Service can be dropped. The kernel would then wait for more than two minutes before a retry.
+FIRST_LOGIN_TIMEOUT_SECONDS = 15
+
 
 def read_file(path: str) -> str:
     with open(path, encoding="utf-8") as file:
@@ -21,7 +25,8 @@ def read_file(path: str) -> str:
 def create_session(url: str, username: str, password: str, project: str) -> Session:
     """Returns a session for a user and a project in the default domain. It authenticates on first use."""
     domains = {"user_domain_id": "default", "project_domain_id": "default"}
-    return Session(auth=v3.Password(url, username=username, password=password, project_name=project, **domains))
+    auth = v3.Password(url, username=username, password=password, project_name=project, **domains)
+    return Session(auth=auth, timeout=REQUEST_TIMEOUT_SECONDS)
 
 
 class Keystone:
@@ -29,10 +34,12 @@ class Keystone:
         """Authenticates. Waits up to five minutes, because the API or its Service may not be available yet."""
         self.url = url
         self.session = create_session(url, user, password, project)
+        self.session.timeout = FIRST_LOGIN_TIMEOUT_SECONDS
         deadline = time.monotonic() + 300
         while True:
             try:
                 self.session.get_token()
+                self.session.timeout = REQUEST_TIMEOUT_SECONDS
                 return
             except (exceptions.ConnectFailure, exceptions.RetriableConnectionFailure) as error:
                 if time.monotonic() > deadline:
