@@ -27,13 +27,24 @@ const threaded = { threads: 8, processes: 1 };
 it.each([
   { release: '2025.2', nova: { threads: 1, processes: 2 } },
   { release: '2026.1', nova: threaded },
-])('each API of $release serves concurrent requests, without threads under eventlet', async ({ release, nova }) => {
-  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', { release, ovnNetwork: {} }]]);
-  expect(concurrencyOf(cloud, 'keystone', 'api')).toEqual(threaded);
-  expect(concurrencyOf(cloud, 'placement', 'api')).toEqual(threaded);
-  expect(concurrencyOf(cloud, 'neutron', 'server')).toEqual(threaded);
-  expect(concurrencyOf(cloud, 'nova', 'api')).toEqual(nova);
-  expect(concurrencyOf(cloud, 'nova', 'metadata')).toEqual(nova);
+])(
+  'each API of $release serves concurrent requests, without threads in Keystone or eventlet',
+  async ({ release, nova }) => {
+    const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', { release, ovnNetwork: {} }]]);
+    expect(concurrencyOf(cloud, 'keystone', 'api')).toEqual({ threads: 1, processes: 4 });
+    expect(concurrencyOf(cloud, 'placement', 'api')).toEqual(threaded);
+    expect(concurrencyOf(cloud, 'neutron', 'server')).toEqual({ threads: 8, processes: 2 });
+    expect(concurrencyOf(cloud, 'nova', 'api')).toEqual(nova);
+    expect(concurrencyOf(cloud, 'nova', 'metadata')).toEqual(nova);
+  },
+);
+
+it('Neutron does not assign OVN events to a process that has stopped', async () => {
+  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', { ovnNetwork: {} }]]);
+  const files = configFiles(cloud, 'neutron');
+  expect(files['uwsgi.ini']).not.toMatch(/^cheaper/m);
+  const apiWorkers = Number(/^api_workers = (\d+)$/m.exec(files['neutron.conf'] ?? '')?.[1]);
+  expect(apiWorkers).toBeGreaterThan(concurrencyOf(cloud, 'neutron', 'server').processes);
 });
 
 it('each call to another API has a timeout without high availability', async () => {

@@ -30,7 +30,7 @@ import type { RollbackSupport } from './releases.ts';
 import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from './service-container.ts';
 import { contractStages } from './service-upgrade.ts';
 import type { WorkloadGroup } from './upgrade-workflow.ts';
-import { uwsgiConfigFiles, uwsgiContainerOptions } from './uwsgi.ts';
+import { uwsgiConfigFiles, uwsgiContainerOptions, type ProcessModel } from './uwsgi.ts';
 
 /** Returns the container options that replace the generated `defaults`. */
 type ContainerOverrides<Spec> = (scope: RenderContext<Spec>, defaults: ContainerOptions) => Partial<ContainerOptions>;
@@ -55,6 +55,8 @@ interface ApiOptions<Spec> extends ApiEndpoint, Pick<ReadinessOptions, 'preload'
   readonly workload?: string;
   /** Set if the application reads the uWSGI option `start-time`. */
   readonly needsStartTime?: true;
+  /** Set if the application is not thread-safe, or if its idle processes must keep running. */
+  readonly processModel?: ProcessModel;
   /** The CPU request of each Pod with `availability: HA`. Defaults to `150m`. */
   readonly haCpuRequest?: string;
   /**
@@ -170,6 +172,7 @@ function renderConfigFiles(scope: Scope, options: Options): FileTemplates {
       preload: api.preload,
       startTime: api.needsStartTime === true,
       handlesLargeTransfers: api.hasLongTransfers === true,
+      processModel: api.processModel,
     }),
     ...options.files?.(scope),
   };

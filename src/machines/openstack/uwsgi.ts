@@ -25,6 +25,8 @@ interface UwsgiServerOptions extends ReadinessOptions {
    * response.
    */
   readonly handlesLargeTransfers?: boolean;
+  /** Replaces the default worker settings. */
+  readonly processModel?: ProcessModel | undefined;
 }
 
 /**
@@ -106,10 +108,23 @@ export function uwsgiContainerOptions<Spec>(
  * Each process loads the whole application, so uWSGI starts one and adds another only after 60 s of continuous load. It
  * also stops the oldest process after 60 idle seconds. That period must exceed the application's load time, because
  * uWSGI counts a loading process as idle.
- *
- * A client that pauses within a request for longer than the socket timeout gets HTTP 400. The default is only 4 s.
  */
-const defaultWorkerOptions = { processes: 4, cheaper: 1, 'cheaper-overload': 60, threads: 8, 'socket-timeout': 15 };
+const defaultWorkerOptions = { processes: 4, cheaper: 1, 'cheaper-overload': 60, threads: 8 };
+
+/** The uWSGI worker settings for applications that do not work with the default settings. */
+export const processModels = {
+  /**
+   * For an application that is not thread-safe. Several processes replace the threads. uWSGI loads the application once
+   * and then forks the processes, so that they share memory. The application must therefore not open a connection or
+   * start a thread while it loads.
+   */
+  singleThreaded: { processes: 4, threads: 1, 'lazy-apps': false },
+  /** For an application whose processes also work in the background. uWSGI never stops an idle process. */
+  fixed: { processes: 2, threads: defaultWorkerOptions.threads },
+};
+
+/** The name of an entry in `processModels`. */
+export type ProcessModel = keyof typeof processModels;
 
 /**
  * Runs an eventlet application in two single-threaded processes, because eventlet does not support several native
@@ -131,6 +146,11 @@ const transferWorkerOptions = {
   'chunked-input-timeout': 600,
   'chunked-input-limit': 16 * 1024 * 1024,
 };
+
+function workerOptions(server: Pick<UwsgiServerOptions, 'handlesLargeTransfers' | 'processModel'>) {
+  if (server.processModel !== undefined) return processModels[server.processModel];
+  return server.handlesLargeTransfers === true ? transferWorkerOptions : defaultWorkerOptions;
+}
 
 /**
  * Returns the uWSGI options for the TLS listener. Normally a separate router process terminates TLS, because a busy
@@ -165,9 +185,11 @@ export function renderUwsgiConfig(
       module: options.module,
       virtualenv: '/var/lib/kolla/venv',
       master: true,
-      ...(options.handlesLargeTransfers === true ? transferWorkerOptions : defaultWorkerOptions),
       'enable-threads': true,
       'lazy-apps': true,
+      // A client that pauses within a request for longer than this gets HTTP 400. The default is only 4 s.
+      'socket-timeout': 15,
+      ...workerOptions(options),
       'thunder-lock': true,
       'die-on-term': true,
       'hook-master-start': 'unix_signal:15 gracefully_kill_them_all',

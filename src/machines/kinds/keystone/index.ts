@@ -107,8 +107,10 @@ export const keystone = defineOpenStackService({
     livenessPath: '/healthcheck',
     // Keystone requests more CPU than the other services, because all of them call it.
     haCpuRequest: '300m',
+    // Keystone is not thread-safe, and must never run with more than one thread per process.
+    processModel: 'singleThreaded',
     preload: loadPolicyScript + filterLogScript,
-    container: withKeyMounts,
+    container: (scope, base) => ({ ...withKeyMounts(scope, base), requests: { ...base.requests, memory: '384Mi' } }),
   },
   database: {
     sync: ['keystone-manage', 'db_sync'],

@@ -22,6 +22,7 @@ import {
 } from '../../openstack/ovn-client.ts';
 import { dependencyRefField, hostNameField } from '../../openstack/spec-fields.ts';
 import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../openstack/timeouts.ts';
+import { processModels } from '../../openstack/uwsgi.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
 import { metadataProxySecret, neutronApiPort } from './client.ts';
@@ -106,11 +107,13 @@ export const neutron = defineOpenStackService({
     wsgi: 'neutron.wsgi.api:application',
     healthPath: '/healthcheck',
     needsStartTime: true,
+    // Each process handles a share of the OVN events, and loses its queued events when it stops.
+    processModel: 'fixed',
     preload: loadPolicyScript,
     container: (scope, { liveness, requests }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], liveness),
       env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
-      requests: { ...requests, memory: '256Mi' },
+      requests: { ...requests, memory: '448Mi' },
     }),
   },
   workers: {
@@ -211,6 +214,10 @@ function neutronSections(scope: RenderContext<Spec>): IniSections {
       core_plugin: 'ml2',
       ...networkDefaults(scope.cr.spec),
       state_path: '/tmp',
+      // Each API process handles the OVN events of its share of a hash ring. It caches the ring for 60 s, and events for
+      // a stopped process are lost during that time. Neutron does not cache the ring while a Pod has fewer processes than
+      // `api_workers` (neutron/common/ovn/hash_ring_manager.py). The option does not start any process under uWSGI.
+      api_workers: processModels.fixed.processes + 1,
       // Disable the RPC workers, because no Neutron agent uses RPC with the OVN driver.
       rpc_workers: 0,
       rpc_state_report_workers: 0,

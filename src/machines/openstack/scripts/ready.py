@@ -4,6 +4,7 @@ uWSGI loads it after the service's application, in the same interpreter. It read
 connectTimeoutSeconds, preload} from ready.json in the same directory. `preload` is optional Python source.
 """
 
+import gc
 import json
 import sys
 from pathlib import Path
@@ -25,6 +26,9 @@ else:
 settings = json.loads(Path(__file__).with_suffix(".json").read_text(encoding="utf-8"))
 if service_module:
     exec(settings.get("preload", ""), {})
+    if uwsgi.worker_id() == 0:
+        # The master process forks the workers next. Their garbage collectors would otherwise copy every shared page.
+        gc.freeze()
 
 conf = cfg.ConfigOpts()
 conf.register_opt(cfg.StrOpt("connection", secret=True), settings["section"])
