@@ -7,11 +7,17 @@
     - compute\.images\.test_(images|images_oneserver|list_image_filters)\.
     - test_images_oneserver_negative\.\w+\.test_create_second_image_when_first_image_is_being_saved
     - test_server_actions\.\w+\.test_create_backup
+    - test_images_dependency\.\w+\.test_nova_image_snapshot_dependency
 
 - reason: Nova's fake driver does not report the uptime of a hypervisor.
   fakeDriverOnly: true
   tests:
     - test_hypervisor\.\w+\.test_get_hypervisor_uptime
+
+- reason: The console log of a fake instance has only three lines.
+  fakeDriverOnly: true
+  tests:
+    - test_server_actions\.\w+\.test_get_console_output_with_unlimited_size
 
 - reason: A fake compute node has no Open vSwitch, so its ports never become active.
   fakeDriverOnly: true

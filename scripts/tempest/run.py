@@ -116,6 +116,11 @@ def has_default_subnet_pool(connection: openstack.connection.Connection) -> bool
     return any(connection.network.subnet_pools(is_default=True))
 
 
+def max_microversion(service) -> str:
+    """Returns the newest microversion of an API, such as "2.103". Tempest skips the tests that need a newer one."""
+    return ".".join(str(part) for part in service.get_endpoint_data().max_microversion)
+
+
 def build_config(cloud: Cloud, fixtures: Fixtures, args: argparse.Namespace) -> dict[str, dict[str, object]]:
     """Returns the sections of tempest.conf. The password is passed in the environment instead."""
     connection = cloud.connection
@@ -152,12 +157,12 @@ def build_config(cloud: Cloud, fixtures: Fixtures, args: argparse.Namespace) -> 
             "flavor_ref": fixtures.flavor(192),
             "flavor_ref_alt": fixtures.flavor(256),
             "min_compute_nodes": cloud.compute_nodes,
-            "max_microversion": "latest",
+            "max_microversion": max_microversion(connection.compute),
             # Each poll of an instance also causes two Neutron requests, which slow down a small cloud.
             "build_interval": 2,
         },
         "compute-feature-enabled": {"resize": True, "block_migration_for_live_migration": True},
-        "placement": {**endpoint, "max_microversion": "latest"},
+        "placement": {**endpoint, "max_microversion": max_microversion(connection.placement)},
         # The image tests upload random bytes. Glance accepts those only in the raw format.
         "image": {**endpoint, "disk_formats": "raw,ami,ari,aki"},
         "image-feature-enabled": {"image_format_enforcement": False},

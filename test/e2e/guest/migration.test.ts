@@ -113,6 +113,12 @@ async function listPodRuns(component: string): Promise<string[]> {
   return table.trim().split('\n');
 }
 
+/** Returns the sorted creation timestamps of the Pods of a comma-separated list of components. */
+async function listPodCreationTimes(components: string): Promise<string[]> {
+  const pods = await listObjects(namespace, 'pods', '-l', `app.kubernetes.io/component in (${components})`);
+  return pods.map(({ metadata }) => metadata.creationTimestamp ?? '').toSorted();
+}
+
 /** Waits until no rollout or workflow is in progress, and Nova can schedule instances to both compute nodes. */
 async function waitUntilSettled(seconds = 400): Promise<void> {
   const nodeAgents = ['pods', '-n', namespace, '-l', 'app.kubernetes.io/component in (libvirt, compute-node)'];
@@ -290,6 +296,12 @@ describe('Instances on two compute nodes', () => {
         expect(await getObject(namespace, 'oscp', cloudName)).toMatchObject({ status: { release } });
         await liveMigrate(first);
       });
+      // OVN supports only this upgrade order: ovn-controller, the databases, and then ovn-northd.
+      const stages = ['controller', 'nb-db, sb-db', 'northd'];
+      const creationTimes = await Promise.all(stages.map(listPodCreationTimes));
+      console.log(stages.map((stage, index) => `${stage}: ${creationTimes[index]?.join(' ')}`).join('\n'));
+      expect(creationTimes.map(({ length }) => length)).toEqual([3, 2, 1]);
+      expect(creationTimes.flat()).toEqual(creationTimes.flat().toSorted());
     },
     1_800_000,
   );

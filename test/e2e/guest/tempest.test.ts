@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { runTempest } from '../support/tempest.ts';
 import { ensureCloud, namespace, outside } from './cloud.ts';
@@ -10,17 +10,22 @@ const exclusions = parse(readFileSync('scripts/tempest/exclusions.yaml', 'utf8')
   readonly tests: readonly string[];
 }[];
 
+const guest = ['--image', 'guest', '--ssh-user', 'root'];
+
 beforeAll(ensureCloud);
+beforeEach(connectHostToExternalNetwork);
 
 describe('A control plane with real compute nodes', { timeout: 3_600_000 }, () => {
   it('passes the Tempest API tests that the fake driver cannot run', async () => {
     const filter = exclusions.flatMap(({ fakeDriverOnly, tests }) => (fakeDriverOnly === true ? tests : [])).join('|');
-    expect(await runTempest(namespace, 'api', '--filter', filter)).toMatchObject({ failed: [], excluded: [] });
+    const results = await runTempest(namespace, 'api', '--filter', filter, ...guest);
+    expect(results).toMatchObject({ failed: [], excluded: [] });
   });
 
   it('passes the Tempest network scenarios', async () => {
-    await connectHostToExternalNetwork();
-    const { failed } = await runTempest(namespace, 'scenario', '--image', 'guest', '--ssh-user', 'root');
+    // The other scenario, test_server_basic_ops, needs curl and a CD-ROM driver, which the test guest does not have.
+    const filter = 'test_(network|security_groups)_basic_ops';
+    const { failed } = await runTempest(namespace, 'scenario', '--filter', filter, ...guest);
     expect(failed).toEqual([]);
   });
 });
