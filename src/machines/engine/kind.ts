@@ -253,8 +253,10 @@ export function defineKind<
 /**
  * Caches the result of `parseSpec` for each raw spec object. Hits are frequent, because the watch cache reuses a spec
  * object across status updates. Resources of one kind also share the object if their specs are equal.
+ *
+ * An entry references only the schema. A reference to the kind would keep everything that its plan captures in memory.
  */
-const parsedSpecs = new WeakMap<object, { readonly kind: KindDefinition; readonly spec: object | string }>();
+const parsedSpecs = new WeakMap<object, { readonly schema: object; readonly spec: object | string }>();
 
 /**
  * Validates a stored spec and applies its defaults. Returns the parsed spec, or an error message if the spec is
@@ -262,11 +264,12 @@ const parsedSpecs = new WeakMap<object, { readonly kind: KindDefinition; readonl
  */
 export function parseSpec(kind: KindDefinition, rawSpec: object): object | string {
   const cached = parsedSpecs.get(rawSpec);
-  if (cached?.kind === kind) return cached.spec;
-  const { data, error } = kind.declaration.spec.safeParse(rawSpec);
+  const schema = kind.declaration.spec;
+  if (cached?.schema === schema) return cached.spec;
+  const { data, error } = schema.safeParse(rawSpec);
   const spec =
     error?.issues.map(({ path, message }) => `${['spec', ...path].join('.')}: ${message}`).join('; ') ??
     (data as object);
-  if (typeof rawSpec === 'object') parsedSpecs.set(rawSpec, { kind, spec });
+  if (typeof rawSpec === 'object') parsedSpecs.set(rawSpec, { schema, spec });
   return spec;
 }
