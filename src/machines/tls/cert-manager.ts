@@ -59,7 +59,10 @@ function optionalFields({ cr }: RenderContext<TlsSpec>): object {
 /** A Certificate that stays unsigned this long is a fault. An ACME issuer can need several minutes. */
 const signingDeadlineMs = 600_000;
 
-function assessCertificateHealth({ cr, now }: RenderContext<TlsSpec>, live: Certificate): HealthResult {
+/** The checkpoint entry for the time since which cert-manager has not reported on the Certificate's current spec. */
+const unreportedSinceKey = `${certManagerCertificateId}-unreported-since`;
+
+function assessCertificateHealth({ cr, now, checkpoint }: RenderContext<TlsSpec>, live: Certificate): HealthResult {
   const { kind, name } = cr.spec.tls?.issuerRef ?? {};
   const [certificateLabel, issuer] = [`Certificate/${live.metadata.name}`, `${kind}/${name}`];
   const { conditions = [] } = live.status ?? {};
@@ -67,22 +70,35 @@ function assessCertificateHealth({ cr, now }: RenderContext<TlsSpec>, live: Cert
     currentConditionsOfType(live, conditions, 'Ready'),
     currentConditionsOfType(live, conditions, 'Issuing'),
   ];
-  if (ready?.status === 'True')
-    return { health: 'ready', completed: true, reason: 'Ready', message: `${certificateLabel} is signed by ${issuer}` };
+  // Conditions of an earlier generation do not show when the wait began, so the operator records that time.
+  const hasOnlyStaleConditions = conditions.length > 0 && (issuing ?? ready) === undefined;
+  const unreportedSince = hasOnlyStaleConditions
+    ? (checkpoint.jobOutputs[unreportedSinceKey] ?? new Date(now).toISOString())
+    : undefined;
+  const checkpointPatch = { jobOutputs: { [unreportedSinceKey]: unreportedSince } };
+  if (ready?.status === 'True') {
+    const message = `${certificateLabel} is signed by ${issuer}`;
+    return { health: 'ready', completed: true, reason: 'Ready', message, checkpointPatch };
+  }
   const detail =
     (issuing ?? ready)?.message?.slice(0, 300) ?? 'cert-manager has not reported the status of the Certificate yet';
   const message = `${certificateLabel} is waiting to be signed by ${issuer}: ${detail}`;
-  // Conditions of an earlier generation do not show when the wait began, so they set no deadline.
   const pendingSince =
     conditions.length === 0 ? live.metadata.creationTimestamp : (issuing ?? ready)?.lastTransitionTime;
-  const deadline = Date.parse(pendingSince ?? '') + signingDeadlineMs;
   return {
-    ...(deadline <= now && { isFault: true }),
-    ...(deadline > now && { requeueAt: deadline }),
+    ...signingDeadline(unreportedSince ?? pendingSince, now),
+    checkpointPatch,
     health: 'blocked',
     completed: false,
     reason: 'CertificatePending',
     message,
     stalled: issuing?.status === 'False',
   };
+}
+
+/** Reports a fault after the signing deadline, and schedules a reconcile before it. */
+function signingDeadline(pendingSince: string | undefined, now: number): Pick<HealthResult, 'isFault' | 'requeueAt'> {
+  if (pendingSince === undefined) return {};
+  const deadline = Date.parse(pendingSince) + signingDeadlineMs;
+  return deadline > now ? { requeueAt: deadline } : { isFault: true };
 }

@@ -280,6 +280,25 @@ describe('a cert-manager issuer', () => {
     await waitForCARollover(second);
   });
 
+  it('is reported as a fault if it ignores a changed Certificate for ten minutes', async () => {
+    await startReady({ tls: { enabled: true } });
+    await installStubCrd(cloud, Certificate);
+    await enableTls({ issuerRef });
+    const ca = await createTestCa();
+    await issue(ca);
+    await waitForCARollover(ca);
+    await cloud.clock.advance(600_000);
+    await enableTls({ issuerRef, certificate: { durationHours: 1000 } });
+    await cloud.clock.advance(540_000);
+    expect(api('Keystone')?.['status']).toMatchObject({ state: 'Progressing' });
+    await cloud.clock.advance(120_000);
+    expect(conditionOf(api('Keystone'), 'Ready')?.reason).toBe('CertificatePending');
+    expect(api('Keystone')?.['status']).toMatchObject({ state: 'Degraded' });
+    await issue(ca);
+    await waitForCARollover(ca);
+    expect(JSON.stringify(api('Keystone')?.['status'])).not.toContain('unreported-since');
+  });
+
   it('is reported as a fault if it never issues a certificate, and can then be removed from the spec', async () => {
     await startReady({});
     await installStubCrd(cloud, Certificate);
