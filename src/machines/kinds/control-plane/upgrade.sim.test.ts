@@ -136,6 +136,25 @@ describe('A control plane upgrade', () => {
     await waitForRelease('2026.1');
   });
 
+  it('keeps the rollback order if another change restarts the services at the same time', async () => {
+    await applyRelease('2026.1');
+    await waitForRelease('2026.1');
+    await cloud.apply('OpenStackControlPlane', 'c', { ...specOf('2025.1'), tls: { enabled: true } });
+    await cloud.clock.advance(600_000);
+    expect(releases()).toEqual(['2026.1', '2026.1', '2026.1', '2026.1', '2025.1']);
+  });
+
+  it('does not roll back a service that fails after the rollback was rejected', async () => {
+    await applyRelease('2026.1');
+    await waitForRelease('2026.1');
+    await applyRelease('2025.1');
+    await waitFor(() => conditionOf(service('Nova'), 'Stalled')?.reason === 'IncompatibleRelease');
+    cloud.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('c-glance-api'), { neverReady: true });
+    await waitFor(() => !isReady(service('Glance')));
+    await cloud.clock.advance(600_000);
+    expect(releaseOf('Glance')).toBe('2026.1');
+  });
+
   it.each([2, 11, 20])('rolls back after %d seconds without running db-sync with the old release', async (seconds) => {
     const initialJobs = schemaJobs();
     await applyRelease('2026.1');

@@ -1,7 +1,7 @@
 /** The `Upgrade` workflow of a control plane, which changes the release of one service at a time (ADR 21, ADR 39). */
 
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
-import { isResourceNotReady } from '../../engine/status/dependencies.ts';
+import { dependencyNotReady } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
 import {
@@ -54,6 +54,8 @@ interface ServiceProgress {
   /** The state of the service's own `Upgrade` workflow. Undefined if it is idle. */
   readonly state: string | undefined;
   readonly isReady: boolean;
+  /** True if the service is not Ready because of a fault. A planned change, such as a TLS migration, is not a fault. */
+  readonly isFailing: boolean;
   readonly isAtTarget: boolean;
   /** True if the service refuses to return to the target release. */
   readonly rejectsRollback: boolean;
@@ -64,6 +66,7 @@ interface ServiceProgress {
 type Direction = 'upgrade' | 'rollback';
 
 const pointOfNoReturnState = 'PointOfNoReturn';
+const rollbackRejectedState = 'RollbackRejected';
 const upgradingState = (kind: string): string => `Upgrading${kind}`;
 const rollingBackState = (kind: string): string => rollbackStatePrefix + kind;
 
@@ -75,7 +78,7 @@ const rollingBackState = (kind: string): string => rollbackStatePrefix + kind;
  * - Idle → RollbackRejected
  *
  * Each service waits until the previous services are Ready at the target release, so a failure affects only one. A new
- * service never waits, and an unhealthy service rolls back immediately.
+ * service never waits. A failing service rolls back immediately, unless another service has rejected the rollback.
  */
 export function defineControlPlaneUpgrade(
   services: readonly OpenStackServiceKind[],
@@ -99,7 +102,9 @@ export function defineControlPlaneUpgrade(
       const [state, target] = [scope.workflowState(workflow), inputs.targetRelease(scope)];
       const isRollback = target < service.release;
       const ownState = (isRollback ? rollingBackState : upgradingState)(kind);
-      if (state === ownState || (isRollback && !service.isReady)) return undefined;
+      const skipsWait =
+        isRollback && state !== rollbackRejectedState && (service.isFailing || isChangingRelease(service));
+      if (state === ownState || skipsWait) return undefined;
       const current = progress.find((other) =>
         state === pointOfNoReturnState
           ? other.kind === irreversibleKind
@@ -151,7 +156,10 @@ function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: Upgrad
   const release = specRelease(live);
   if (live === undefined || release === undefined) return undefined;
   const target = inputs.targetRelease(scope);
-  const isReady = !isResourceNotReady(live);
+  const { name } = live.metadata;
+  const notReady = dependencyNotReady({ kind: live.kind, name, object: live });
+  const isReady = notReady === undefined;
+  const isFailing = !isReady && notReady.isPlanned !== true;
   const { apiRelease = release, schema = release, state } = isReady ? {} : readUpgradeStatus(live, kind);
   const isAtTarget = release === target;
   const rejectsRollback = isAtTarget && state === releaseRejectedState && schema > target;
@@ -160,8 +168,23 @@ function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: Upgrad
     : release > target;
   const isUpgrading = !isAtTarget || apiRelease < target || state !== undefined;
   const pending = isRollingBack ? 'rollback' : isUpgrading ? 'upgrade' : undefined;
-  const { name } = live.metadata;
-  return { kind: live.kind, name, release, apiRelease, state, isReady, isAtTarget, rejectsRollback, pending };
+  return {
+    kind: live.kind,
+    name,
+    release,
+    apiRelease,
+    state,
+    isReady,
+    isFailing,
+    isAtTarget,
+    rejectsRollback,
+    pending,
+  };
+}
+
+/** Returns true if the service has not finished applying the release in its spec. */
+function isChangingRelease({ release, apiRelease, state }: ServiceProgress): boolean {
+  return apiRelease !== release || state !== undefined;
 }
 
 /** Reads from a service's status how far it has applied the release in its spec. `schema` is the schema's release. */
@@ -257,13 +280,13 @@ function buildWorkflow(
       Idle: {
         description: 'All services that follow spec.release run that release.',
         transitions: [
-          { guard: 'a service rejects the rollback', target: 'RollbackRejected' },
+          { guard: 'a service rejects the rollback', target: rollbackRejectedState },
           { guard: 'older release requested', target: rollingBackState(kinds.at(-1) ?? '') },
           { guard: 'newer release requested', target: upgradingState(kinds[0] ?? '') },
         ],
       },
       ...states,
-      RollbackRejected: {
+      [rollbackRejectedState]: {
         description: 'A service cannot return to the older release. Set spec.release back to the newer release.',
         category: 'fault',
       },
