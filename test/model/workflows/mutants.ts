@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Workflow } from '../../../src/machines/engine/workflow.ts';
 import { transitionName } from '../graph.ts';
 import { runReplay, type Replay, type WorkflowReport, type WorkflowUnderTest } from './replay.ts';
-import type { WorkflowRun } from './workflow-run.ts';
 
 /** A workflow in which one declared transition, or the guard of that transition, is removed. */
 export interface WorkflowMutant {
@@ -40,17 +39,24 @@ export async function findSurvivingMutants(
   { stops, replays }: WorkflowReport,
   mutants: readonly WorkflowMutant[],
 ): Promise<string[]> {
-  const originals = new Map<Replay, WorkflowRun>();
+  // Each write takes time, so the times show the order of the writes. A mutant that writes in a loop also diverges.
+  const timed = (replay: Replay, kinds = replay.options.kinds): Replay => ({
+    ...replay,
+    options: { ...replay.options, kinds, effectLatencyMs: 1 },
+  });
+  const originals = new Map<Replay, { readonly expected: ReadonlySet<string>; readonly endsAt: number }>();
   async function changesBehavior({ workflow }: WorkflowMutant, replay: Replay): Promise<boolean> {
-    const original = originals.get(replay) ?? (await runReplay(replay));
-    originals.set(replay, original);
-    const expected = new Set(original.effects);
+    if (!originals.has(replay)) {
+      const original = await runReplay(timed(replay));
+      originals.set(replay, { expected: new Set(original.effects), endsAt: original.now() });
+    }
+    const { expected, endsAt } = originals.get(replay)!;
     const workflows = (kind.plan.workflows ?? []).map((each) => (each.name === workflow.name ? workflow : each));
     const mutatedKind = { ...kind, plan: { ...kind.plan, workflows } };
     const kinds = replay.options.kinds.map((each) => (each === kind ? mutatedKind : each));
-    const { effects } = await runReplay({ ...replay, options: { ...replay.options, kinds } }, (run) => {
+    const { effects } = await runReplay(timed(replay, kinds), (run) => {
       const hasDiverged = () => run.effects.length > 0 && !expected.has(run.effects.at(-1)!);
-      return run.finish(undefined, () => hasDiverged() || run.now() > original.now());
+      return run.finish(undefined, () => hasDiverged() || run.now() > endsAt);
     });
     return !isDeepStrictEqual(new Set(effects), expected);
   }

@@ -6,7 +6,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { coveragePagePath, readCoverageRows, renderCoveragePage } from './coverage-page.ts';
+import { coveragePagePath, readCoverageRows, renderCoveragePage, type CoverageRow } from './coverage-page.ts';
 import { checkSurvivors, findSurvivingMutants, generateWorkflowMutants } from './mutants.ts';
 import { listPairs, replayPair } from './overlaps.ts';
 import { replayWorkflow } from './replay.ts';
@@ -36,6 +36,15 @@ function print(summary: string, problems: readonly string[]): void {
   problemCount += problems.length;
 }
 
+/** Updates the given counts on the coverage page, if `--write` is set. */
+async function record(counts: CoverageRow): Promise<void> {
+  if (!values.write) return;
+  const rows = readCoverageRows(registeredWorkflows).map((row) =>
+    row.subject === counts.subject ? { ...row, ...counts } : row,
+  );
+  writeFileSync(coveragePagePath, await renderCoveragePage(rows));
+}
+
 for (const subject of selected) {
   if ('first' in subject) {
     print(subject.title, await replayPair(subject).catch((error: unknown) => [String(error)]));
@@ -43,11 +52,8 @@ for (const subject of selected) {
   }
   const report = await replayWorkflow(subject, values.exhaustive);
   const { transitions, stoppedStates } = report;
-  if (values.write && report.problems.length === 0) {
-    const row = { subject, covered: transitions.covered, stopped: stoppedStates.size };
-    const rows = registeredWorkflows.flatMap((each) => (each === subject ? [row] : readCoverageRows([each])));
-    writeFileSync(coveragePagePath, await renderCoveragePage(rows));
-  }
+  if (report.problems.length === 0)
+    await record({ subject, covered: transitions.covered, stopped: stoppedStates.size });
   print(
     `${subject.title}: ${transitions.covered} of ${transitions.total} transitions, ${stoppedStates.size} states`,
     report.problems,
@@ -55,9 +61,8 @@ for (const subject of selected) {
   if (!values.mutants) continue;
   const mutants = generateWorkflowMutants(subject.workflow);
   const survivors = await findSurvivingMutants(subject, report, mutants);
-  print(
-    `  ${mutants.length - survivors.length} of ${mutants.length} mutants detected`,
-    checkSurvivors(subject, survivors),
-  );
+  const [detected, problems] = [mutants.length - survivors.length, checkSurvivors(subject, survivors)];
+  if (problems.length === 0) await record({ subject, detected });
+  print(`  ${detected} of ${mutants.length} mutants detected`, problems);
 }
 process.exit(problemCount === 0 ? 0 : 1);

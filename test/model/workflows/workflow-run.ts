@@ -30,6 +30,8 @@ import type { ScenarioAction, ScenarioCluster, ScenarioSetup, WorkflowScenario }
 export interface RunOptions extends ScenarioSetup, Pick<WorkflowScenario, 'workflow' | 'timeoutMs' | 'setUp'> {
   /** The kinds that the operator manages. */
   readonly kinds: readonly KindDefinition[];
+  /** The virtual time that each entry of `WorkflowRun.effects` takes. Other requests take no time. Defaults to 0. */
+  readonly effectLatencyMs?: number;
 }
 
 /** Everything that is needed to continue a run in a new cluster, with a new operator process. */
@@ -84,7 +86,7 @@ export class WorkflowRun implements ScenarioCluster {
   readonly transitions = new Set<string>();
   /** The states that the operator has evaluated, for all workflows, such as `Keystone Upgrade.Stopping`. */
   readonly states = new Set<string>();
-  /** The operator's writes with their times, except for statuses and Events. */
+  /** The operator's writes with their times and the resulting generations, except for statuses and Events. */
   readonly effects: string[] = [];
   readonly #options: RunOptions;
   readonly #clock: VirtualClock;
@@ -320,24 +322,30 @@ export class WorkflowRun implements ScenarioCluster {
 
   #createNetwork(): SimulatedNetwork {
     const { checkers } = this.#monitor;
+    let latencyMs = 0;
     const network = new SimulatedNetwork(this.#clock, this.#world.api.store, {
-      onRequestSent: (request) => checkers.forEach((checker) => checker.onRequestSent?.(request)),
+      onRequestSent: (request) => {
+        latencyMs = isEffect(request) ? (this.#options.effectLatencyMs ?? 0) : 0;
+        checkers.forEach((checker) => checker.onRequestSent?.(request));
+      },
       onRequestSettled: (request) => checkers.forEach((checker) => checker.onRequestSettled?.(request)),
       onRequestProcessed: (request, changed, error) => {
-        if (changed && isEffect(request))
-          this.effects.push(`${this.now()} ${request.verb} ${request.type.kind}/${request.name}`);
+        if (changed && isEffect(request)) this.#recordEffect(request);
         checkers.forEach((checker) => checker.onRequestProcessed?.(request, changed, error));
       },
     });
-    // Only effects take time. Their times then show their order, and do not depend on the status writes.
-    let latencyMs = 0;
     network.faultProfile = {
-      request: (request) => void (latencyMs = isEffect(request) ? 1 : 0),
+      request: () => undefined,
       event: () => undefined,
       latencyMs: () => latencyMs,
       lagMs: () => 0,
     };
     return network;
+  }
+
+  #recordEffect({ verb, type, namespace, name }: SimulatedRequest): void {
+    const generation = this.#world.api.find(type, { namespace, name })?.metadata.generation ?? 0;
+    this.effects.push(`${this.now()} ${verb} ${type.kind}/${name} (generation ${generation})`);
   }
 
   #injectPodFault(fault: PodFault): void {

@@ -1,5 +1,7 @@
+import { Builtin } from '../../../../src/kube/object.ts';
 import { clusteredSpecByKind } from '../../../support/clustered-specs.ts';
 import type { ScenarioAction, ScenarioCluster, WorkflowScenario } from '../scenario.ts';
+import { whilePaused } from './rotation.ts';
 
 const clusters = [
   { kind: 'MariaDB', workflow: 'Membership', statefulSet: 'mariadb' },
@@ -50,6 +52,15 @@ export const membershipScenarios: readonly WorkflowScenario[] = clusters.flatMap
       specs: {},
       start: scaleTo(3),
     },
-    { ...common, title: 'first start of a cluster', specs: { [kind]: specWith(0) }, start: scaleTo(3) },
+    {
+      ...common,
+      title: 'first start of a cluster without a StatefulSet',
+      specs: { [kind]: specWith(0) },
+      start: whilePaused(kind, async (cluster) => {
+        const live = cluster.list(Builtin.StatefulSet).find(({ metadata }) => metadata.name.endsWith(statefulSet))!;
+        await cluster.admin.delete(Builtin.StatefulSet, live.metadata);
+        await scaleTo(3)(cluster);
+      }),
+    },
   ];
 });

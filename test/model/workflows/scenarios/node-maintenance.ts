@@ -19,6 +19,8 @@ async function evictGuard(cluster: ScenarioCluster): Promise<void> {
   if (guard !== undefined) await cluster.admin.delete(Builtin.Pod, guard.metadata);
 }
 
+const onlyReports = 'The Job retries the migration in both states. Blocked only adds a condition and an Event.';
+
 export const nodeMaintenanceScenarios: readonly WorkflowScenario[] = [
   {
     kind: 'Nova',
@@ -39,6 +41,10 @@ export const nodeMaintenanceScenarios: readonly WorkflowScenario[] = [
       'an instance cannot move': (cluster) =>
         patchNode(cluster, { metadata: { annotations: { 'sim/stuck-instances': '1' } } }),
       'the Job fails': (cluster) => cluster.failPods(/node-maintenance/, { exitCode: 1 }),
+    },
+    statusOnlyMutants: {
+      'Migrating → Blocked removed': onlyReports,
+      'Migrating → Blocked without its guard': onlyReports,
     },
   },
 ];

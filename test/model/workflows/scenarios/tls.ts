@@ -1,4 +1,5 @@
 import { Builtin } from '../../../../src/kube/object.ts';
+import { getPath } from '../../../simulation/invariant-context.ts';
 import { createTestCa } from '../../../support/certificates.ts';
 import { namespace } from '../../../support/test-cluster.ts';
 import type { ScenarioAction, ScenarioCluster, WorkflowScenario } from '../scenario.ts';
@@ -11,6 +12,10 @@ const setTls =
   (cluster) =>
     cluster.patch(kind, { spec: { tls } });
 const [enable, disable] = [setTls({ enabled: true }), setTls({ enabled: false })];
+
+/** Enables TLS, or disables it if the scenario overlaps with a workflow that needs TLS from the start. */
+const toggle: ScenarioAction = (cluster) =>
+  (getPath(cluster.cr(kind), 'spec', 'tls', 'enabled') === true ? disable : enable)(cluster);
 
 async function switchToUserCA(cluster: ScenarioCluster): Promise<void> {
   const { certificate, key } = await createTestCa();
@@ -44,7 +49,15 @@ function dedicatedCAScenario(
 }
 
 export const tlsScenarios: readonly WorkflowScenario[] = [
-  { kind, workflow: 'TLSMigration', title: 'enabling TLS', start: enable, actions: { disable } },
+  {
+    kind,
+    workflow: 'TLSMigration',
+    title: 'enabling TLS',
+    specs: { [kind]: { tls: { enabled: false } } },
+    start: toggle,
+    actions: { disable },
+    statusOnlyMutants: { 'Idle → Pending without its guard': 'Each API keeps its TLS mode in both states.' },
+  },
   { kind, workflow: 'TLSMigration', title: 'disabling TLS', specs: withTls, start: disable, actions: { enable } },
   {
     kind,
@@ -78,6 +91,7 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
     MariaDB: { galeraEnabled: true, replicas: 3 },
   }),
   dedicatedCAScenario('RabbitMQ', 'CARollover', 'tls-ca'),
+  { ...dedicatedCAScenario('RabbitMQ', 'CARollover', 'tls-ca', { Neutron: {} }), title: 'rotation with a client' },
   dedicatedCAScenario('RabbitMQ', 'ClusterCARollover', 'transport-ca', {
     RabbitMQ: { clusterEnabled: true, replicas: 3 },
   }),

@@ -75,6 +75,11 @@ function contractScenario(kind: string, repository: string): WorkflowScenario {
   };
 }
 
+const allowPrivilegedPods: ScenarioAction = ({ admin }) => {
+  const metadata = { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } };
+  return admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata });
+};
+
 /** Runs the node agents, which need privileged Pods and labeled nodes, before the scenario starts. */
 function withNetworkNodes(scenario: WorkflowScenario): WorkflowScenario {
   const labels = { 'openstack.k8s.io/network': `${namespace}.ovn` };
@@ -82,10 +87,7 @@ function withNetworkNodes(scenario: WorkflowScenario): WorkflowScenario {
     ...scenario,
     nodes: ['a', 'b', 'c'].map((name) => ({ name, labels })),
     settings: { allowPrivileged: true },
-    start: inSequence(({ admin }) => {
-      const metadata = { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } };
-      return admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata });
-    }, scenario.start),
+    start: inSequence(allowPrivilegedPods, scenario.start),
   };
 }
 
@@ -102,6 +104,38 @@ const withSlowAgents = (scenario: WorkflowScenario): WorkflowScenario => ({
 const stopsFirst = 'The old Glance Pod terminates before its replacement starts.';
 const controlPlane = 'OpenStackControlPlane';
 
+/** Makes libvirt finish its upgrade after nova-compute. */
+const slowLibvirtScenario: WorkflowScenario = {
+  kind: 'Nova',
+  workflow,
+  title: 'upgrade with a slow libvirt',
+  specs: { Nova: { release: oldRelease, virtType: 'kvm' } },
+  nodes: [{ name: 'control' }, { name: 'compute', labels: { 'openstack.k8s.io/compute': `${namespace}.nova` } }],
+  settings: { allowPrivileged: true },
+  start: inSequence(allowPrivilegedPods, (cluster) => {
+    cluster.failPods(/libvirt/, { readyAfterMs: 2 * minuteMs });
+    return setRelease('Nova', newRelease)(cluster);
+  }),
+  statusOnlyMutants: {
+    'Idle → RollingBack removed': 'No Pod has changed yet, and the operator cancels the db-sync Job in any state.',
+  },
+};
+
+const failureAfterRejectionScenario: WorkflowScenario = {
+  kind: controlPlane,
+  workflow,
+  title: 'failure of a service after a rejected rollback',
+  specs: { [controlPlane]: { release: newRelease } },
+  start: (cluster) => {
+    cluster.later((later) => later.failPods(/-glance-api-/, { neverReady: true }), minuteMs);
+    cluster.later(setRelease(controlPlane, newRelease), 2 * minuteMs);
+    return setRelease(controlPlane, oldRelease)(cluster);
+  },
+  statusOnlyMutants: {
+    'Idle → UpgradingKeystone without its guard': 'The workflow changes only services that have another release.',
+  },
+};
+
 export const upgradeScenarios: readonly WorkflowScenario[] = [
   ...['Keystone', 'Glance', 'Placement', 'Nova', 'Barbican'].map(serviceScenario),
   withNetworkNodes(serviceScenario('Neutron')),
@@ -114,7 +148,9 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
   contractScenario('Neutron', 'neutron-server'),
   withNetworkNodes(withSlowAgents(contractScenario('Neutron', 'neutron-server'))),
   rollbackDuringNovaMigration('Nova'),
+  slowLibvirtScenario,
   { ...withNetworkNodes(upgradeAndRollback('OVNNetwork')), statusOnlyMutants: alwaysActive('UpgradingOVS') },
   { ...upgradeAndRollback(controlPlane), specs: { [controlPlane]: { release: oldRelease, barbican: {} } } },
   rollbackDuringNovaMigration(controlPlane),
+  failureAfterRejectionScenario,
 ];
