@@ -296,6 +296,14 @@ describe('Instances on two compute nodes', () => {
         expect(await getObject(namespace, 'oscp', cloudName)).toMatchObject({ status: { release } });
         await liveMigrate(first);
       });
+    },
+    1_800_000,
+  );
+
+  it.each(additionalTestedReleases.slice(-1))(
+    'keep running during an upgrade of OVN to the images of %s, which follows the order that OVN requires',
+    async (release) => {
+      await expectNoReboot([first, second], () => rollOut('northd', () => patchSpec({ ovnNetwork: { release } })));
       // OVN supports only this upgrade order: ovn-controller, the databases, and then ovn-northd.
       const stages = ['controller', 'nb-db, sb-db', 'northd'];
       const creationTimes = await Promise.all(stages.map(listPodCreationTimes));
