@@ -1,6 +1,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
+import { createServer, type ListenOptions, type Server } from 'node:net';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -23,9 +24,7 @@ export class MariaDBTestServer {
 
   static async start(password: string, extraStatements: InitStatements = noStatements) {
     const server = new MariaDBTestServer();
-    const { port, close } = await freePort();
-    server.#port = port;
-    await close();
+    server.#port = await reservePort();
     for (const folder of ['etc', 'lib', 'run', 'tmp']) mkdirSync(join(server.folder, folder));
     server.writeConfigFile('database.crt', serverCertificate['ca.crt']);
     await server.restart(password, extraStatements);
@@ -117,13 +116,13 @@ export class MariaDBTestServer {
     rmSync(this.folder, { recursive: true, force: true });
   }
 
+  /** Waits until the server responds. Throws if it exits first. The timeout of the test ends a start that hangs. */
   async #waitUntilReady(): Promise<void> {
-    const deadline = Date.now() + 60_000;
     for (;;) {
       const { code, stderr } = await runSubprocess([...this.clientCommand('local.cnf'), '-e', 'SELECT 1']);
       if (code === 0) return;
-      if (this.#child?.exitCode !== null || Date.now() > deadline) {
-        const message = `MariaDB is not responding: ${stderr}\n${this.log.slice(-4000)}`;
+      if (this.#child?.exitCode !== null || this.#child.signalCode !== null) {
+        const message = `MariaDB exited before it responded: ${this.log.slice(-4000)}\n${stderr}`;
         await this.stop();
         throw new Error(message);
       }
@@ -151,9 +150,27 @@ export function mariadbFixture(name: string, password: string): ResourceFixture 
 
 const serverCertificate = await issueTestTlsSecretData(await createTestCa(), []);
 
-async function freePort(): Promise<{ port: number; close: () => Promise<void> }> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
-  return { port, close: () => new Promise((resolve) => server.close(() => resolve())) };
+/**
+ * Selects a free port, and reserves it against other test processes until this process exits. The reservation is an
+ * abstract Unix socket. The port is below the ephemeral range, so the kernel cannot assign it to another socket while
+ * the server initializes or restarts.
+ */
+async function reservePort(): Promise<number> {
+  for (let port = 15_000; port < 16_000; port++) {
+    const reservation = await tryListen({ path: `\0mariadb-test-port-${port}` });
+    const probe = reservation && (await tryListen({ host: '127.0.0.1', port }));
+    if (probe === undefined) continue;
+    await once(probe.close(), 'close');
+    return port;
+  }
+  throw new Error('no port from 15000 to 15999 is free');
+}
+
+/** Returns a listening server that does not keep the process alive, or undefined if the address is in use. */
+function tryListen(address: ListenOptions): Promise<Server | undefined> {
+  const server = createServer().unref().listen(address);
+  return once(server, 'listening').then(
+    () => server,
+    () => undefined,
+  );
 }

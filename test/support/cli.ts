@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { CliEnvironment } from '../../src/cli/environment.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { Clock } from '../../src/kube/clock.ts';
+import { Builtin } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { loadDiagrams } from '../../src/web/diagrams.ts';
 
@@ -32,4 +33,18 @@ export function createTestCli(
     printError: print,
     ...overrides,
   };
+}
+
+/**
+ * Renews the leader Lease, as a running operator does. Without it, the CLI warns that the operator is down as soon as a
+ * resource is older than `reconcileGracePeriodMs`.
+ */
+export async function renewOperatorLease(client: KubeClient, clock: Clock): Promise<void> {
+  const renewTime = new Date(clock.now()).toISOString().replace('Z', '000Z');
+  await client.apply(Builtin.Lease, {
+    apiVersion: 'coordination.k8s.io/v1',
+    kind: 'Lease',
+    metadata: { namespace: 'operator', name: 'openstack-operator' },
+    spec: { holderIdentity: 'test', leaseDurationSeconds: 15, renewTime },
+  });
 }

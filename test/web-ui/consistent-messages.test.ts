@@ -5,7 +5,7 @@ import { Builtin } from '../../src/kube/object.ts';
 import type { CustomResourceStatus } from '../../src/machines/engine/status/stored-status.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 import { createTestCa, issueTestTlsSecretData } from '../support/certificates.ts';
-import { createTestCli } from '../support/cli.ts';
+import { createTestCli, renewOperatorLease } from '../support/cli.ts';
 import { openBrowser, openMonitoredPage, WebUiHarness, waitUntil } from './harness.ts';
 
 let browser: Browser;
@@ -183,6 +183,7 @@ it.each(causes)(
       const collectMessages = async (): Promise<string[]> => {
         let printed = '';
         const cliContext = { client: harness.world.client(), clock: systemClock, namespace: 'openstack' };
+        await renewOperatorLease(harness.world.client({ manager: 'test' }), systemClock);
         await runCli(
           ['why', kind, name],
           createTestCli(cliContext, (text) => void (printed += text)),

@@ -2,7 +2,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { runCli } from '../../src/cli/run.ts';
 import type { Clock } from '../../src/kube/clock.ts';
-import { Builtin } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { KubeCredentials } from '../../src/runtime/client/credentials.ts';
@@ -12,7 +11,7 @@ import type { FaultName } from '../../src/sandbox/faults/fault-spec.ts';
 import { startSandboxHttpServer } from '../../src/sandbox/http/server.ts';
 import { loopbackAuthenticator } from '../../src/web/access/access.ts';
 import { healthGlyphs, type ResourceHealth } from '../../src/web/health.ts';
-import { createTestCli } from '../support/cli.ts';
+import { createTestCli, renewOperatorLease } from '../support/cli.ts';
 import { visibleText } from '../support/messages.ts';
 import { createReadyCluster, type TestCluster } from '../support/test-cluster.ts';
 import { startTestWebServer } from '../support/web-server.ts';
@@ -112,17 +111,6 @@ it.each(Object.entries(apiFaults))('all views agree during the fault %s', async 
   await expect.poll(isKeystoneReady, retry).toBe(!isCrashDetected);
 });
 
-/** Renews the leader Lease, as a running operator does. Without it, the CLI reports every status as unknown. */
-async function renewOperatorLease({ admin }: TestCluster, clock: Clock): Promise<void> {
-  const renewTime = new Date(clock.now()).toISOString().replace('Z', '000Z');
-  await admin.apply(Builtin.Lease, {
-    apiVersion: 'coordination.k8s.io/v1',
-    kind: 'Lease',
-    metadata: { namespace: 'operator', name: 'openstack-operator' },
-    spec: { holderIdentity: 'test', leaseDurationSeconds: 15, renewTime },
-  });
-}
-
 async function serveApi({ world }: TestCluster): Promise<string> {
   const server = await startSandboxHttpServer({ world });
   onTestFinished(() => server.close());
@@ -136,7 +124,7 @@ async function expectAgreement(
   api: string,
   ui: string,
 ): Promise<Map<string, string>> {
-  await renewOperatorLease(cloud, clock);
+  await renewOperatorLease(cloud.admin, clock);
   const overview = await (await fetch(ui)).text();
   let cliOutput = '';
   await runCli(
