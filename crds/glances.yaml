@@ -453,14 +453,6 @@ spec:
                   enum:
                     - Retain
                     - Delete
-                storageType:
-                  default: pvc
-                  description: Storage backend for images. The only supported value is pvc, which stores the images on one PersistentVolumeClaim and limits Glance to one replica. Defaults to pvc.
-                  type: string
-                  enum:
-                    - pvc
-                    - ceph
-                    - swift
                 storage:
                   description: Size and StorageClass of the persistent volume that stores the data.
                   default: {}
@@ -482,14 +474,6 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                cephPoolName:
-                  description: Name of the Ceph pool for images. Not supported yet, and must not be set.
-                  type: string
-                  maxLength: 64
-                  pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
-                  x-kubernetes-validations:
-                    - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
-                      message: cephPoolName must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as images
                 extraConfig:
                   default: []
                   description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
@@ -573,7 +557,6 @@ spec:
                 keystoneRef: keystone
                 database: {}
                 deletionPolicy: Retain
-                storageType: pvc
                 storage:
                   size: 10Gi
                 extraConfig: []
@@ -583,10 +566,6 @@ spec:
                   message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                 - rule: self.mariadbRef == oldSelf.mariadbRef
                   message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
-                - rule: self.storageType == 'pvc'
-                  message: storageType must be pvc, because ceph and swift are not supported yet
-                - rule: "!has(self.cephPoolName)"
-                  message: cephPoolName must not be set, because Ceph storage is not supported yet
                 - rule: "!has(self.replicas) || self.replicas <= 1"
                   message: replicas must be 0 or 1, because only one Glance Pod can write to the image volume
                 - rule: "[string(oldSelf.storage.size)].all(a, [string(self.storage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"

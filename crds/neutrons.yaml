@@ -490,7 +490,6 @@ spec:
                   type: string
                   enum:
                     - ovn
-                    - ovs
                 providerNetworks:
                   default:
                     - name: physnet1
@@ -572,8 +571,6 @@ spec:
                   type: string
                   enum:
                     - geneve
-                    - vxlan
-                    - gre
                 novaMetadataHost:
                   default: nova-metadata
                   description: Hostname of the Nova metadata API. The Neutron metadata agent forwards requests from instances to this host. Defaults to nova-metadata.
@@ -711,10 +708,6 @@ spec:
                   message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                 - rule: self.mariadbRef == oldSelf.mariadbRef
                   message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
-                - rule: self.mechanism == 'ovn'
-                  message: mechanism must be ovn, because ovs is not supported yet
-                - rule: self.tunnelType == 'geneve'
-                  message: tunnelType must be geneve, because vxlan and gre are not supported yet
                 - rule: "!has(self.novaMetadataProtocol) || self.novaMetadataProtocol == 'http' || has(self.tls)"
                   message: novaMetadataProtocol must not be https unless spec.tls is set, because the metadata agent verifies the Nova metadata API with the CA from spec.tls
                 - rule: "!has(self.image) || !self.image.matches('(^|/)neutron-server(:[^/@]*)?@')"

@@ -528,13 +528,6 @@ spec:
                   type: integer
                   minimum: 0
                   maximum: 32
-                ephemeralStorage:
-                  default: local
-                  description: Storage backend for the ephemeral disks of instances. The only supported value is local (the default), which stores the disks on the compute node.
-                  type: string
-                  enum:
-                    - local
-                    - ceph
                 nodeGroups:
                   description: Settings for groups of compute nodes. Must not be set if virtType is fake.
                   maxItems: 16
@@ -837,7 +830,6 @@ spec:
                 neutronRef: neutron
                 virtType: kvm
                 cellName: cell1
-                ephemeralStorage: local
                 extraConfig: []
               description: Desired state of the Nova resource.
               x-kubernetes-validations:
@@ -857,8 +849,6 @@ spec:
                   message: nodeGroups must not be set when virtType is fake, because simulated compute hosts are not nodes
                 - rule: self.virtType != 'fake' || !has(self.nodePriorityClassName)
                   message: nodePriorityClassName must not be set when virtType is fake, because simulated compute hosts are not nodes
-                - rule: self.ephemeralStorage == 'local'
-                  message: ephemeralStorage must be local, because ceph is not supported yet
                 - rule: "!has(self.image) || !self.image.matches('(^|/)nova-api(:[^/@]*)?@')"
                   message: image must use a tag instead of a digest, because the operator reuses the tag of the nova-api image to pull the other images of this service
             status:

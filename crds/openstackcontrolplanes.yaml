@@ -104,21 +104,12 @@ spec:
                   enum:
                     - Single
                     - HA
-                storageBackend:
-                  default: pvc
-                  description: Storage backend for images and disks. Only pvc (PersistentVolumeClaims) is supported. Defaults to pvc.
-                  type: string
-                  enum:
-                    - pvc
-                    - ceph
-                    - lvm
                 networkBackend:
                   default: ovn
                   description: Network backend of Neutron. Only ovn is supported. Defaults to ovn.
                   type: string
                   enum:
                     - ovn
-                    - ovs
                 endpoints:
                   description: Settings that expose the OpenStack APIs outside the cluster.
                   type: object
@@ -2359,8 +2350,6 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                       message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
-                    - rule: self.tunnelType == 'geneve'
-                      message: tunnelType must be geneve, because vxlan and gre are not supported yet
                     - rule: "!has(self.image) || !self.image.matches('(^|/)neutron-server(:[^/@]*)?@')"
                       message: image must use a tag instead of a digest, because the operator reuses the tag of the neutron-server image to pull the other images of this service
                   description: Settings for the Neutron custom resource that the control plane creates. Neutron deploys the OpenStack Networking service, which manages networks, subnets, ports and routers with OVN.
@@ -2623,8 +2612,6 @@ spec:
                       type: string
                       enum:
                         - geneve
-                        - vxlan
-                        - gre
                     nodeRollout:
                       description: Rolling update settings for the DaemonSets that run on compute and network nodes.
                       type: object
@@ -3314,13 +3301,9 @@ spec:
                   message: mariadb.replicas and rabbitmq.replicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
                 - rule: (has(self.availability) && self.availability == 'HA') || !(has(oldSelf.availability) && oldSelf.availability == 'HA')
                   message: availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas
-                - rule: self.storageBackend == 'pvc'
-                  message: storageBackend must be pvc, because ceph and lvm are not supported yet
-                - rule: self.networkBackend == 'ovn'
-                  message: networkBackend must be ovn, because ovs is not supported yet
                 - rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'"
                   message: networkPolicy.nodeCIDRs must be set unless nova.virtType is fake, because the NetworkPolicies must allow traffic from the IP addresses of the compute nodes. Specify the node address ranges, such as ["10.0.0.0/24"]
-                - rule: self.networkBackend != 'ovn' || has(self.ovnNetwork) || has(self.neutron.ovnRef)
+                - rule: has(self.ovnNetwork) || has(self.neutron.ovnRef)
                   message: ovnNetwork or neutron.ovnRef must be set. Set ovnNetwork to {} to deploy OVN, or set neutron.ovnRef to the name of an existing OVNNetwork
                 - rule: "!has(self.ovnNetwork) || !has(self.neutron.ovnRef)"
                   message: ovnNetwork and neutron.ovnRef must not both be set, because Neutron uses only one OVN deployment. Remove one of them

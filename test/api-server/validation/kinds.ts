@@ -81,15 +81,6 @@ const invalidTokenLifetime = (section: string, key: string, value: string): Inva
   expectedError: celRuleMatching("'allow_expired_window'"),
 });
 
-/** Returns the test cases for an enum field. This operator version supports only the first of `values`. */
-function onlyFirstValueSupported(name: string, values: readonly string[]): FieldValidationCases {
-  const expectedError = celRuleMatching(`self.${name} == '${values[0]}'`);
-  return withInvalidCases(
-    enumFieldCases(name, values),
-    ...values.slice(1).map((value) => unsupportedValueCase(name, value, expectedError)),
-  );
-}
-
 /**
  * Returns the test cases for the spec fields of a server. `clusterFlag` names the field that turns the server into a
  * cluster.
@@ -201,20 +192,14 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
   Glance: {
     fields: {
       replicas: oneReplica,
-      storageType: onlyFirstValueSupported('storageType', ['pvc', 'ceph', 'swift']),
-      cephPoolName: unsupportedFieldCases(
-        stringFieldCases('cephPoolName', 64, ['', 'a b', '-a', 'a/b'], {}),
-        'cephPoolName',
-        'images',
-      ),
     },
   },
   Neutron: {
     fields: {
       image: multiImageFieldCases('neutron-server'),
-      mechanism: onlyFirstValueSupported('mechanism', ['ovn', 'ovs']),
+      mechanism: enumFieldCases('mechanism', ['ovn']),
       ...neutronNetworkCases,
-      tunnelType: onlyFirstValueSupported('tunnelType', ['geneve', 'vxlan', 'gre']),
+      tunnelType: enumFieldCases('tunnelType', ['geneve']),
       novaMetadataProtocol: {
         ...withInvalidCases(
           enumFieldCases('novaMetadataProtocol', ['http', 'https']),
@@ -275,7 +260,6 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
         field: 'spec',
         expectedError: celRuleMatching('!has(self.nodePriorityClassName)'),
       }),
-      ephemeralStorage: onlyFirstValueSupported('ephemeralStorage', ['local', 'ceph']),
     },
   },
   OpenStackControlPlane: {
@@ -295,8 +279,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
           },
         ],
       },
-      storageBackend: onlyFirstValueSupported('storageBackend', ['pvc', 'ceph', 'lvm']),
-      networkBackend: onlyFirstValueSupported('networkBackend', ['ovn', 'ovs']),
+      networkBackend: enumFieldCases('networkBackend', ['ovn']),
       endpoints: publicEndpointCases,
       nodeGroups: controlPlaneNodeGroupCases,
       networkPolicy: withInvalidCases(networkPolicyCases, {
@@ -352,7 +335,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
         description: `${JSON.stringify(spec)}: no OVN at all`,
         spec,
         field: 'spec',
-        expectedError: celRuleMatching("self.networkBackend != 'ovn'"),
+        expectedError: celRuleMatching(/^has\(self\.ovnNetwork\) \|\| has\(self\.neutron\.ovnRef\)/),
       })),
       invalidValueCase(
         'neutron.ovnRef',

@@ -67,12 +67,8 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
     .describe(
       `Whether the control plane is highly available. The value Single runs 1 replica of each component. ${describeHaReplicas(services)} To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.`,
     ),
-  storageBackend: z
-    .enum(['pvc', 'ceph', 'lvm'])
-    .default('pvc')
-    .describe('Storage backend for images and disks. Only pvc (PersistentVolumeClaims) is supported. Defaults to pvc.'),
   networkBackend: z
-    .enum(['ovn', 'ovs'])
+    .enum(['ovn'])
     .default('ovn')
     .describe('Network backend of Neutron. Only ovn is supported. Defaults to ovn.'),
   endpoints: z

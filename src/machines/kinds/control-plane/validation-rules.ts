@@ -26,20 +26,12 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
       'availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas',
   },
   {
-    rule: "self.storageBackend == 'pvc'",
-    message: 'storageBackend must be pvc, because ceph and lvm are not supported yet',
-  },
-  {
-    rule: "self.networkBackend == 'ovn'",
-    message: 'networkBackend must be ovn, because ovs is not supported yet',
-  },
-  {
     rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'",
     message:
       'networkPolicy.nodeCIDRs must be set unless nova.virtType is fake, because the NetworkPolicies must allow traffic from the IP addresses of the compute nodes. Specify the node address ranges, such as ["10.0.0.0/24"]',
   },
   {
-    rule: "self.networkBackend != 'ovn' || has(self.ovnNetwork) || has(self.neutron.ovnRef)",
+    rule: "has(self.ovnNetwork) || has(self.neutron.ovnRef)",
     message:
       'ovnNetwork or neutron.ovnRef must be set. Set ovnNetwork to {} to deploy OVN, or set neutron.ovnRef to the name of an existing OVNNetwork',
   },

@@ -1,6 +1,5 @@
 /** Glance, the Image service, with its image volume. */
 
-import { z } from 'zod';
 import { asset } from '../../engine/asset.ts';
 import { getServiceDatabase } from '../../openstack/database.ts';
 import { defineOpenStackService } from '../../openstack/define-service.ts';
@@ -9,25 +8,7 @@ import { cacheConfigSection, databaseConfigSection } from '../../openstack/oslo-
 import { desiredRelease } from '../../openstack/releases.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../openstack/service-container.ts';
 import { storageField, storageRules } from '../../openstack/spec-fields.ts';
-import { patternStringField } from '../../resources/field-validation.ts';
 import { glanceRestrictedOptions } from './restricted-options.ts';
-
-const fields = {
-  storageType: z
-    .enum(['pvc', 'ceph', 'swift'])
-    .default('pvc')
-    .describe(
-      'Storage backend for images. The only supported value is pvc, which stores the images on one PersistentVolumeClaim and limits Glance to one replica. Defaults to pvc.',
-    ),
-  storage: storageField,
-  cephPoolName: patternStringField(
-    64,
-    /^[A-Za-z0-9][A-Za-z0-9._-]*$/,
-    'cephPoolName must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as images',
-  )
-    .optional()
-    .describe('Name of the Ceph pool for images. Not supported yet, and must not be set.'),
-};
 
 const glanceStatusScript = asset(import.meta.url, 'scripts/glance_status.py');
 
@@ -57,20 +38,10 @@ export const glance = defineOpenStackService({
   image: 'glance-api',
   uid: 42415,
   catalog: { type: 'image' },
-  fields,
+  fields: { storage: storageField },
   crd: {
     rules: [
       {
-        rule: "self.storageType == 'pvc'",
-        message: 'storageType must be pvc, because ceph and swift are not supported yet',
-      },
-      {
-        rule: '!has(self.cephPoolName)',
-        message: 'cephPoolName must not be set, because Ceph storage is not supported yet',
-      },
-      {
-        // Allow at most one replica, because the only storage type (`pvc`) requires it. The rule must not mention
-        // `storageType`. The control plane sets that field, so its schema would drop the rule.
         rule: '!has(self.replicas) || self.replicas <= 1',
         message: 'replicas must be 0 or 1, because only one Glance Pod can write to the image volume',
       },
@@ -117,6 +88,5 @@ export const glance = defineOpenStackService({
     isRequired: true,
     haReplicas: 1,
     calls: ['key-manager'],
-    managedFields: { storageType: () => 'pvc', cephPoolName: () => undefined },
   },
 });

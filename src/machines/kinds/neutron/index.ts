@@ -36,12 +36,12 @@ const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 const fields = {
   ovnRef: dependencyRefField('OVNNetwork', 'ovn'),
   mechanism: z
-    .enum(['ovn', 'ovs'])
+    .enum(['ovn'])
     .default('ovn')
     .describe('Neutron ML2 mechanism driver. Only ovn is supported. Defaults to ovn.'),
   ...networkFields,
   tunnelType: z
-    .enum(['geneve', 'vxlan', 'gre'])
+    .enum(['geneve'])
     .default('geneve')
     .describe(
       'Encapsulation protocol for tenant network traffic between nodes. Only geneve is supported. Defaults to geneve.',
@@ -83,14 +83,6 @@ export const neutron = defineOpenStackService({
   crd: {
     status: { nodes: nodesStatusSchema.optional() },
     rules: [
-      {
-        rule: "self.mechanism == 'ovn'",
-        message: 'mechanism must be ovn, because ovs is not supported yet',
-      },
-      {
-        rule: "self.tunnelType == 'geneve'",
-        message: 'tunnelType must be geneve, because vxlan and gre are not supported yet',
-      },
       {
         rule: "!has(self.novaMetadataProtocol) || self.novaMetadataProtocol == 'http' || has(self.tls)",
         message:

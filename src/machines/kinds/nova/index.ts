@@ -283,7 +283,6 @@ export const nova = defineServiceKind({
     // The catalog types of the services that Nova calls. Neutron is omitted, because Nova uses a fixed URL for it
     // instead of the catalog.
     calls: ['placement', 'image', 'key-manager'],
-    managedFields: { ephemeralStorage: () => undefined },
   },
 });
 

@@ -36,12 +36,6 @@ export const novaFields = {
     .describe(
       'Number of simulated compute nodes. You can set this field only if virtType is fake. If virtType is kvm or qemu, nova-compute runs on every node that you label with openstack.k8s.io/compute=NAMESPACE.NOVA_NAME. Defaults to 1.',
     ),
-  ephemeralStorage: z
-    .enum(['local', 'ceph'])
-    .default('local')
-    .describe(
-      'Storage backend for the ephemeral disks of instances. The only supported value is local (the default), which stores the disks on the compute node.',
-    ),
   nodeGroups: novaNodeGroupsField,
   nodeRollout: nodeRolloutField,
   nodePriorityClassName: nodePriorityClassField,
@@ -84,9 +78,5 @@ export const novaValidationRules: readonly CelValidationRule[] = [
     rule: `self.virtType != 'fake' || !has(self.${field})`,
     message: `${field} must not be set when virtType is fake, because simulated compute hosts are not nodes`,
   })),
-  {
-    rule: "self.ephemeralStorage == 'local'",
-    message: 'ephemeralStorage must be local, because ceph is not supported yet',
-  },
   ...imageTagRequiredRules('nova-api'),
 ];
