@@ -101,7 +101,7 @@ function installUnwatchedCrds({ cluster }: BenchHarness): void {
     void execFileSync(cluster.kubectl, ['--kubeconfig', cluster.kubeconfig, ...args], { input });
   for (const plural of ['keystones', 'memcacheds']) {
     const crd = readFileSync(join(folder, 'crds', `${plural}.yaml`), 'utf8');
-    kubectl(['apply', '-f', '-'], crd.replaceAll('openstack.k8s.io', unwatchedApiGroup));
+    kubectl(['apply', '--server-side', '-f', '-'], crd.replaceAll('openstack.k8s.io', unwatchedApiGroup));
     kubectl(['wait', '--for=condition=Established', `crd/${plural}.${unwatchedApiGroup}`, '--timeout=60s']);
   }
 }

@@ -5,6 +5,7 @@ metadata:
   name: keystones.openstack.k8s.io
   annotations:
     api-approved.kubernetes.io: unapproved, an operator outside the Kubernetes project
+    argocd.argoproj.io/sync-options: ServerSideApply=true
   labels:
     app.kubernetes.io/part-of: openstack-operator
 spec:

@@ -161,11 +161,14 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
     expect(crd.spec.names).toMatchObject({ kind: name, categories: ['openstack'] });
   });
 
-  it('fits into the 256 KiB annotation that client-side `kubectl apply` writes', () => {
-    // Reproduce kubectl's JSON encoding, which escapes each <, > and & as six characters. The limit below leaves 1 KiB
-    // for other annotations.
-    const applied = JSON.stringify(crd).replaceAll(/[<>&]/g, '\\u0000');
-    expect(Buffer.byteLength(applied)).toBeLessThan(255 * 1024);
+  it('makes Argo CD use server-side apply', () => {
+    expect(crd.metadata.annotations['argocd.argoproj.io/sync-options']).toBe('ServerSideApply=true');
+  });
+
+  it('fits into one etcd request', () => {
+    // Go's JSON encoding escapes each <, > and & as six characters. The default request limit of etcd is 1.5 MiB.
+    const stored = JSON.stringify(crd).replaceAll(/[<>&]/g, '\\u0000');
+    expect(Buffer.byteLength(stored)).toBeLessThan(1024 * 1024);
   });
 
   it('has printer columns for readiness, state, blocker, kind-specific fields and age', () => {

@@ -50,7 +50,7 @@ export class UpgradeTestCluster {
     await this.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
   }
 
-  /** Applies the CRDs of a version, like `kubectl apply -k crds/`. */
+  /** Applies the CRDs of a version, like `kubectl apply --server-side -k crds/`. */
   async installCrds({ folder }: OperatorVersion): Promise<void> {
     for (const file of readdirSync(join(folder, 'crds'))) {
       const crd = parse(readFileSync(join(folder, 'crds', file), 'utf8')) as KubeObject;

@@ -34,7 +34,7 @@ export async function deleteOperatorCrds(ctx: ScenarioContext): Promise<void> {
   );
 }
 
-/** Applies the operator's CRDs, like `kubectl apply -k crds/`, and waits until they are established. */
+/** Applies the operator's CRDs, like `kubectl apply --server-side -k crds/`, and waits until they are established. */
 export async function applyOperatorCrds(ctx: ScenarioContext): Promise<void> {
   for (const kind of kinds) await ctx.harness.client.apply(Builtin.CustomResourceDefinition, buildCrd(kind));
   await ctx.waitFor('the CRDs are established', async () => {

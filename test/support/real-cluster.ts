@@ -55,7 +55,7 @@ export function startRealCluster(
   const cluster = startBareCluster(name, options);
   const { runKubectl } = cluster;
   runKubectl('apply', '-f', 'config/namespace.yaml');
-  runKubectl('apply', '-k', join(sourceTree, 'crds'));
+  runKubectl('apply', '--server-side', '-k', join(sourceTree, 'crds'));
   runKubectl('apply', '-k', join(sourceTree, 'config'));
   // Deletes the operator's Deployment, because the tests run the operator outside the cluster. They use only the
   // ServiceAccount from the manifests.

@@ -20,7 +20,7 @@ const managedSelector = ['-l', 'app.kubernetes.io/managed-by=openstack-operator'
  */
 export async function installOperator(checkout = '.'): Promise<void> {
   await kubectl(['apply', '-f', `${checkout}/config/namespace.yaml`]);
-  await kubectl(['apply', '-k', `${checkout}/crds/`]);
+  await kubectl(['apply', '--server-side', '-k', `${checkout}/crds/`]);
   await kubectl(['apply', '-k', `${checkout}/config/`]);
   await kubectl([
     'rollout',
