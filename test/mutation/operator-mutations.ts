@@ -242,7 +242,7 @@ export const operatorMutations: readonly Mutation[] = [
   {
     id: 'glance-rolling-update',
     description: 'Glance uses a rolling update, so the new Pod waits forever for the volume of the old Pod.',
-    edits: [{ before: ': {', code: "$STRATEGY: 'Recreate'", after: '})' }],
+    edits: [{ before: "$HAS_VOLUME($SPEC) ? '", code: 'Recreate', after: "' :", replacement: 'RollingUpdate' }],
   },
   {
     id: 'api-without-probes',

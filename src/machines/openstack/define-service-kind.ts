@@ -112,6 +112,8 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   /** Additions to the CRD. `rules` validate the spec, and `extraConfigRules` validate each `extraConfig` entry. */
   readonly crd?: Pick<CrdDefinition<z.ZodObject>, 'rules' | 'columns'> & {
     readonly status?: z.ZodRawShape;
+    /** The smallest valid spec. Set it if the service has required fields. */
+    readonly minimalSpec?: {};
     readonly extraConfigRules?: readonly ExtraConfigRule[];
   };
   /** Additional Secrets. They exist before the configuration is rendered. */
@@ -147,6 +149,7 @@ interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKin
   /** The files that `extraConfig` can change. */
   readonly configFileNames: readonly [string, ...string[]];
   readonly migration: SchemaMigrationOptions<Spec>;
+  readonly usesApiVolume?: ((spec: Spec) => boolean) | undefined;
   readonly upgrade: ServiceUpgradeOptions<Spec>;
   /** The workloads whose Pods must all be replaced before an old credential is revoked. */
   readonly credentialUsers: readonly ManagedResource<Spec>[];
@@ -214,6 +217,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
       plural: options.plural ?? defaultPlural(kind),
       description: options.description,
       spec,
+      ...omitUndefined({ minimalSpec: crd.minimalSpec }),
       status: z.object({ ...apiStatusFields, ...crd.status }),
       columns: [...(crd.columns ?? []), apiEndpointColumn],
       rules: [...databaseServiceRules, ...(crd.rules ?? [])],
@@ -244,6 +248,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     catalogType: catalog.type,
     ...(wsgi === undefined ? {} : { wsgiModule: wsgi.replace(/:.*/, '') }),
     usesMessaging: options.messaging !== undefined,
+    usesApiVolume: (section) => options.usesApiVolume?.(section as BaseServiceSpec) === true,
     rollback: migration.rollback,
     restrictedOptions,
     controlPlane: options.controlPlane ?? {},

@@ -1,9 +1,11 @@
 import type { z } from 'zod';
 import type { ApiEndpoint } from '../engine/kind.ts';
-import type { FileTemplates, ManagedResource } from '../engine/managed-resource.ts';
+import { type FileTemplates, type ManagedResource, unneeded } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import type { IniSections } from '../engine/secret-template.ts';
+import { drainTimeoutSeconds } from '../resources/connection-draining.ts';
 import { withMigrationBudget } from '../resources/migration-job.ts';
+import { optionalResource, optionalWorkload } from '../resources/optional-resource.ts';
 import { podDisruptionBudget } from '../resources/pdb.ts';
 import { restrictedPodSpec, type ContainerOptions } from '../resources/pod-spec.ts';
 import { deploymentVolume, type VolumeOptions } from '../resources/volume.ts';
@@ -23,7 +25,7 @@ import {
   type TypedService,
 } from './define-service-kind.ts';
 import { identityCatalogType, keystoneAuthtokenSection } from './identity.ts';
-import { imageFor } from './images.ts';
+import { imageFor, relatedServiceImage } from './images.ts';
 import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from './messaging.ts';
 import { commonOsloSections, databaseConfigSection, renderOsloConfig } from './oslo-config.ts';
 import type { RollbackSupport } from './releases.ts';
@@ -44,7 +46,17 @@ interface ServiceContext<Spec> extends ServiceKindContext<Spec> {
   readonly container: (scope: RenderContext<Spec>, name: string, command: ServiceCommand) => ContainerOptions;
 }
 
-interface ApiOptions<Spec> extends ApiEndpoint, Pick<ReadinessOptions, 'preload'> {
+/** Returns files to mount. Each entry maps a mount path to a key of the `-config` Secret. */
+type MountedFiles<Spec> = (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
+
+/** The options that the API and the workers share. */
+interface WorkloadContainerOptions<Spec> {
+  /** Files that only this workload mounts. A change to one of them restarts only the workloads that mount it. */
+  readonly mountedFiles?: MountedFiles<Spec>;
+  readonly container?: ContainerOverrides<Spec>;
+}
+
+interface ApiOptions<Spec> extends ApiEndpoint, WorkloadContainerOptions<Spec>, Pick<ReadinessOptions, 'preload'> {
   /** The WSGI application, such as `placement.wsgi.api:application`. */
   readonly wsgi: string;
   /** A path that responds without authentication, for the startup and liveness probes. */
@@ -61,10 +73,12 @@ interface ApiOptions<Spec> extends ApiEndpoint, Pick<ReadinessOptions, 'preload'
   readonly haCpuRequest?: string;
   /**
    * A PVC that the API mounts at `path`. With a volume, the API runs as a single Pod, which stops before its
-   * replacement starts.
+   * replacement starts. While `isEnabled` returns false, the API runs without the PVC, and an existing PVC is kept.
    */
-  readonly volume?: Omit<VolumeOptions<Spec>, 'component'> & { readonly path: string };
-  readonly container?: ContainerOverrides<Spec>;
+  readonly volume?: Omit<VolumeOptions<Spec>, 'component'> & {
+    readonly path: string;
+    readonly isEnabled: (spec: Spec) => boolean;
+  };
 }
 
 interface DatabaseOptions<Spec> {
@@ -80,12 +94,23 @@ interface DatabaseOptions<Spec> {
   readonly container?: ContainerOverrides<Spec>;
 }
 
-/** A background process. It runs at most one replica, because a second replica would duplicate its work. */
-interface WorkerOptions<Spec> {
+/** A background process. */
+interface WorkerOptions<Spec> extends WorkloadContainerOptions<Spec> {
   readonly command: ServiceCommand;
-  /** The worker is ready while it has a connection to one of these ports. */
-  readonly connectsTo: readonly number[];
-  readonly container?: ContainerOverrides<Spec>;
+  /** The name of the Kolla image. Defaults to the image of the API. Also add `imageTagRequiredRules` to the CRD. */
+  readonly image?: string;
+  /**
+   * How many Pods run while `spec.replicas` is not zero.
+   *
+   * - `single` (default): one Pod. It overlaps briefly with its replacement.
+   * - `exclusive`: one Pod, which stops before its replacement starts.
+   * - `replicated`: as many Pods as the API, with a PodDisruptionBudget.
+   */
+  readonly scaling?: 'single' | 'exclusive' | 'replicated';
+  /** Returns false if the spec does not need the worker. By default, the worker always runs. */
+  readonly isEnabled?: (spec: Spec) => boolean;
+  /** The worker is ready while it has a connection to one of these ports. If omitted, `container` must set probes. */
+  readonly connectsTo?: readonly number[];
 }
 
 interface ServiceOptions<Spec> extends CommonServiceOptions<Spec, ServiceContext<Spec>> {
@@ -96,11 +121,8 @@ interface ServiceOptions<Spec> extends CommonServiceOptions<Spec, ServiceContext
    * database, `[keystone_authtoken]`, messaging and other shared settings to the first file.
    */
   readonly config: Readonly<Record<string, (scope: RenderContext<Spec>) => IniSections>>;
-  /**
-   * Returns additional files to mount in every container. Each entry maps a mount path to a key of the `-config`
-   * Secret.
-   */
-  readonly mountedFiles?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
+  /** Additional files to mount in every container. */
+  readonly mountedFiles?: MountedFiles<Spec>;
   /** The background processes, keyed by the name suffix of their Deployment. */
   readonly workers?: Readonly<Record<string, WorkerOptions<Spec>>>;
   /** The workloads that the `steps` hook adds. They are upgraded in this order, after the API and the workers. */
@@ -128,7 +150,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
     );
   const migration = schemaMigration(options);
   const files = (scope: Scope) => renderConfigFiles(scope, options);
-  const workloads = [...apiResources(options, files), ...workerDeployments(options, files)];
+  const workloads = [...apiResources(options, files), ...workerResources(options, files)];
   const contractMigration = options.database.phases ? withMigrationBudget(dbContractJob(migration)) : [];
   const databaseClients = [options.api.workload ?? 'api', ...Object.keys(options.workers ?? {})];
   const service = defineServiceKind({
@@ -136,6 +158,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
     configFileNames: [mainFile, ...otherFiles],
     files,
     migration,
+    usesApiVolume: options.api.volume?.isEnabled,
     upgrade: {
       groups: [{ name: 'API', label: 'API Pods', workloads: databaseClients }, ...(options.workloadGroups ?? [])],
       finalStages: options.database.phases ? contractStages(databaseClients) : [],
@@ -198,7 +221,13 @@ function withStandardSections(scope: Scope, options: Options, { DEFAULT, ...own 
   };
 }
 
-function serviceContainer(options: Options, scope: Scope, name: string, command: ServiceCommand): ContainerOptions {
+function serviceContainer(
+  options: Options,
+  scope: Scope,
+  name: string,
+  command: ServiceCommand,
+  ownFiles?: MountedFiles<BaseServiceSpec>,
+): ContainerOptions {
   const [executable, ...args] = command;
   const configFiles = Object.fromEntries(Object.keys(options.config).map((path) => [path, fileNameOf(path)]));
   return {
@@ -206,7 +235,7 @@ function serviceContainer(options: Options, scope: Scope, name: string, command:
     image: imageFor(scope, options.image),
     user: options.uid,
     command: [kollaVenvBinary(executable), ...configArguments(options), ...args],
-    mounts: configFileMounts(scope, { ...configFiles, ...options.mountedFiles?.(scope) }),
+    mounts: configFileMounts(scope, { ...configFiles, ...options.mountedFiles?.(scope), ...ownFiles?.(scope) }),
   };
 }
 
@@ -229,47 +258,77 @@ function schemaMigration(options: Options): SchemaMigrationOptions<BaseServiceSp
 }
 
 function apiResources(options: Options, files: (scope: Scope) => FileTemplates): ManagedResource<BaseServiceSpec>[] {
-  const { workload: id = 'api', port, healthPath, livenessPath = healthPath, haCpuRequest, volume } = options.api;
-  const service = apiService<BaseServiceSpec>(id, port);
+  const { api } = options;
+  const { workload: id = 'api', port, healthPath, livenessPath = healthPath, haCpuRequest, volume } = api;
+  const hasVolume = (spec: BaseServiceSpec): boolean => volume?.isEnabled(spec) === true;
   const deployment = deploymentResource<BaseServiceSpec>({
     id,
-    ...(volume === undefined ? { drainsConnections: true } : { strategy: 'Recreate' }),
+    strategy: volume && ((spec) => (hasVolume(spec) ? 'Recreate' : 'RollingUpdate')),
+    drainSeconds: drainTimeoutSeconds[api.hasLongTransfers ? 'transfers' : 'requests'],
     replicas: (cr) => cr.replicas,
     image: (scope) => imageFor(scope, options.image),
-    config: (scope) => configSourceDigest(scope, files, ...Object.keys(options.config).map(fileNameOf), 'uwsgi.ini'),
+    config: (scope) => configSourceDigest(scope, files, ...restartFiles(scope, options, api), 'uwsgi.ini'),
     pod: (scope) => {
-      const base = serviceContainer(options, scope, options.kind.toLowerCase(), ['uwsgi']);
+      const base = serviceContainer(options, scope, options.kind.toLowerCase(), ['uwsgi'], api.mountedFiles);
       const server = uwsgiContainerOptions(scope, {
         directory: mainConfigPath(options).replace(/\/[^/]*$/, ''),
         port,
         healthPaths: { startupPath: healthPath, livenessPath },
         haCpuRequest,
       });
-      const claims = volume === undefined ? [] : [{ path: volume.path, claim: managedResourceName(scope, volume.id) }];
+      const claims = volume?.isEnabled(scope.cr.spec)
+        ? [{ path: volume.path, claim: managedResourceName(scope, volume.id) }]
+        : [];
       const defaults = { ...base, ...server, mounts: [...base.mounts, ...server.mounts, ...claims] };
-      return buildPodSpec(scope, defaults, options.api.container);
+      return buildPodSpec(scope, defaults, api.container);
     },
   });
-  return volume === undefined
-    ? [service, podDisruptionBudget({ workloadId: id, replicas: (cr) => cr.replicas }), deployment]
-    : [deploymentVolume({ ...volume, component: id }), service, deployment];
+  const claim =
+    volume &&
+    optionalResource(deploymentVolume({ ...volume, component: id }), ({ cr }) =>
+      hasVolume(cr.spec) ? undefined : { ...unneeded, message: 'The API does not store data on a volume' },
+    );
+  return [
+    ...(claim ? [claim] : []),
+    apiService<BaseServiceSpec>(id, port),
+    podDisruptionBudget({ workloadId: id, replicas: (cr) => cr.replicas }),
+    deployment,
+  ];
 }
 
-function workerDeployments(options: Options, files: (scope: Scope) => FileTemplates) {
-  return Object.entries(options.workers ?? {}).map(([id, { command, connectsTo, container }]) =>
-    deploymentResource<BaseServiceSpec>({
+function workerResources(options: Options, files: (scope: Scope) => FileTemplates): ManagedResource<BaseServiceSpec>[] {
+  return Object.entries(options.workers ?? {}).flatMap(([id, worker]) => {
+    const { command, connectsTo, scaling = 'single', isEnabled } = worker;
+    const image = (scope: Scope) => relatedServiceImage(scope, options.image, worker.image ?? options.image);
+    const replicas = (cr: BaseServiceSpec) => (scaling === 'replicated' ? cr.replicas : Math.min(cr.replicas, 1));
+    const deployment = deploymentResource<BaseServiceSpec>({
       id,
-      replicas: (cr) => Math.min(cr.replicas, 1),
-      image: (scope) => imageFor(scope, options.image),
+      replicas,
+      image,
+      strategy: scaling === 'exclusive' ? 'Recreate' : undefined,
       isAuxiliary: true,
-      config: (scope) => configSourceDigest(scope, files, ...Object.keys(options.config).map(fileNameOf)),
+      config: (scope) => configSourceDigest(scope, files, ...restartFiles(scope, options, worker)),
       pod: (scope) => {
-        const base = serviceContainer(options, scope, 'worker', command);
-        const defaults = { ...base, requests: { memory: '256Mi' }, ...tcpConnectedProbes(...connectsTo) };
-        return buildPodSpec(scope, defaults, container);
+        const base = serviceContainer(options, scope, 'worker', command, worker.mountedFiles);
+        const probes = connectsTo && tcpConnectedProbes(...connectsTo);
+        const defaults = { ...base, image: image(scope), requests: { memory: '256Mi' }, ...probes };
+        return buildPodSpec(scope, defaults, worker.container);
       },
-    }),
-  );
+    });
+    return [
+      ...(scaling === 'replicated' ? [podDisruptionBudget({ workloadId: id, replicas })] : []),
+      isEnabled === undefined ? deployment : optionalWorkload(deployment, isEnabled),
+    ];
+  });
+}
+
+/** Returns the keys of the `-config` Secret whose change restarts a workload. */
+function restartFiles(
+  scope: Scope,
+  { config }: Options,
+  workload: WorkloadContainerOptions<BaseServiceSpec>,
+): string[] {
+  return [...Object.keys(config).map(fileNameOf), ...Object.values(workload.mountedFiles?.(scope) ?? {})];
 }
 
 function buildPodSpec(scope: Scope, defaults: ContainerOptions, overrides?: ContainerOverrides<BaseServiceSpec>) {

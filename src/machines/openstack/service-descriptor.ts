@@ -16,6 +16,8 @@ export interface ServiceDescriptor {
   /** The WSGI module of the API. Undefined if the kind builds its own workloads. */
   readonly wsgiModule?: string;
   readonly usesMessaging: boolean;
+  /** Returns true if the API mounts a PVC with this section of the control plane spec. It then runs only one Pod. */
+  readonly usesApiVolume: (section: object) => boolean;
   readonly rollback: RollbackSupport;
   readonly restrictedOptions: readonly RestrictedOptions[];
   readonly controlPlane: ControlPlaneIntegration;
@@ -29,7 +31,7 @@ export interface ControlPlaneIntegration {
    */
   readonly isRequired?: true;
   /** The default number of API Pods with `availability: HA`. Defaults to 2. */
-  readonly haReplicas?: 1 | 2 | 3;
+  readonly haReplicas?: 2 | 3;
   /** The kinds that must be upgraded before this service, in addition to its dependencies. */
   readonly upgradeAfter?: readonly string[];
   /** The other APIs that this service calls, listed by catalog type. The list omits `identity`. */

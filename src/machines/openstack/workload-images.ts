@@ -22,11 +22,12 @@ export function getLiveWorkload<Spec>(
 
 /**
  * Returns true if the workload has completed a rollout of its desired image. A later Pod restart does not change the
- * result. A missing DaemonSet or StatefulSet counts as rolled out, because it can be disabled.
+ * result. A missing DaemonSet or StatefulSet counts as rolled out, because it can be disabled. A missing Deployment
+ * counts only if it is disabled.
  */
 export function isRolledOut<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): boolean {
   const live = getLiveWorkload(scope, workload);
-  if (live === undefined) return workload.type !== Builtin.Deployment;
+  if (live === undefined) return workload.type !== Builtin.Deployment || workload.observe(scope).isUnneeded === true;
   const desired = workload.desiredImage?.(scope) ?? '';
   return scope.checkpoint.completed[workload.id] === desired && isSameImage(desired, workloadImage(live));
 }

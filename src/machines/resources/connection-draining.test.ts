@@ -54,7 +54,7 @@ it.each([
   ({ socket, seconds }) => {
     const { containers } = withConnectionDraining(
       { containers: [{ name: 'api', ports: [{ containerPort: 5000 }] }] },
-      true,
+      60,
     );
     const shell = new ShellScriptRunner({ sleep: '' });
     shell.write('tcp', `0: ${socket}`);

@@ -1,4 +1,4 @@
-import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import { type ManagedResource, type Observation, unneeded } from '../engine/managed-resource.ts';
 import { isOwnedOrAdoptable, buildManagedObject } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { buildDeleteAction } from './delete-action.ts';
@@ -42,6 +42,23 @@ function observeDisabledResource<Spec>(
   // Do not delete a disabled object that holds data (`retain`), or one that this custom resource does not own.
   if (!existsAndIsOwned || resource.retain) return observation;
   return { ...observation, action: buildDeleteAction(resource.type, live, 'Background', disabled.message) };
+}
+
+/**
+ * Makes a workload optional. A disabled workload also loses the record of its last rollout, so that enabling it again is
+ * neither an upgrade nor the repair of a deleted object.
+ */
+export function optionalWorkload<Spec>(
+  workload: ManagedResource<Spec>,
+  isEnabled: (spec: Spec) => boolean,
+): ManagedResource<Spec> {
+  const observe = (scope: RenderContext<Spec>): Observation => {
+    if (isEnabled(scope.cr.spec)) return workload.observe(scope);
+    const message = `${workload.type.kind}/${workload.name(scope)} is not needed for the current spec`;
+    const checkpointPatch = { completed: { [workload.id]: undefined } };
+    return { ...observeDisabledResource(scope, workload, { ...unneeded, message }), checkpointPatch };
+  };
+  return { ...workload, observe };
 }
 
 /** Marks a managed resource as non-blocking: the custom resource stays Ready while the object is absent. */

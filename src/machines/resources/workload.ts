@@ -63,9 +63,10 @@ export interface ReplicatedWorkloadOptions<Spec> extends WorkloadOptions<Spec> {
  */
 export function deploymentResource<Spec>(
   options: ReplicatedWorkloadOptions<Spec> & {
-    readonly strategy?: 'Recreate';
-    /** Whether a terminating Pod waits for its open connections. Do not set it for servers with pooled connections. */
-    readonly drainsConnections?: true;
+    /** `Recreate` stops the old Pods before it starts new ones. Use a function if the strategy depends on the spec. */
+    readonly strategy?: 'Recreate' | ((spec: Spec) => 'Recreate' | 'RollingUpdate') | undefined;
+    /** How long a terminating Pod waits for its open connections. Do not set it for servers with pooled connections. */
+    readonly drainSeconds?: number;
   },
 ): ManagedResource<Spec> {
   const podWithAntiAffinity = (scope: RenderContext<Spec>): V1PodSpec => ({
@@ -73,14 +74,15 @@ export function deploymentResource<Spec>(
     ...podAntiAffinityFor(scope, options.id, 'Preferred'),
     ...options.pod(scope),
   });
-  const pod =
-    options.strategy === 'Recreate'
-      ? podWithAntiAffinity
-      : (scope: RenderContext<Spec>) =>
-          withConnectionDraining(podWithAntiAffinity(scope), options.drainsConnections ?? false);
+  const strategyFor = (spec: Spec) =>
+    typeof options.strategy === 'function' ? options.strategy(spec) : options.strategy;
+  const pod = (scope: RenderContext<Spec>) =>
+    strategyFor(scope.cr.spec) === 'Recreate'
+      ? podWithAntiAffinity(scope)
+      : withConnectionDraining(podWithAntiAffinity(scope), options.drainSeconds);
   return workloadResource({ ...options, pod }, Builtin.Deployment, deploymentRolloutStatus, (scope) => ({
     replicas: options.replicas(scope.cr.spec),
-    ...strategyOf(options.strategy, options.replicas(scope.cr.spec)),
+    ...strategyOf(strategyFor(scope.cr.spec), options.replicas(scope.cr.spec)),
   }));
 }
 
@@ -88,8 +90,11 @@ export function deploymentResource<Spec>(
  * Returns a rollout strategy that keeps each Pod until its replacement is ready. With up to three replicas, the default
  * suffices, because a `maxUnavailable` of 25% rounds down to zero.
  */
-function strategyOf(type: 'Recreate' | undefined, replicas: number): object {
-  if (type !== undefined) return { strategy: { type } };
+function strategyOf(type: 'Recreate' | 'RollingUpdate' | undefined, replicas: number): object {
+  if (type === 'Recreate') return { strategy: { type } };
+  // Own both parameters, so that a later change to `Recreate` removes them. The API server would keep its defaults, and
+  // then reject the Deployment.
+  if (type === 'RollingUpdate') return { strategy: { type, rollingUpdate: { maxUnavailable: 0, maxSurge: '25%' } } };
   return replicas < 4 ? {} : { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } } };
 }
 

@@ -130,7 +130,7 @@ export function defineComponents(
     const { kind, id, section, isOptional } = component;
     const isOptionalService = isOptional === true && isOpenStackService(kind);
     const { shape } = kind.declaration.spec;
-    const referencedIds = sections.map((other) => other.id).filter((other) => `${other}Ref` in shape);
+    const referenced = sections.filter((other) => `${other.id}Ref` in shape);
     const getSection = (spec: ControlPlaneSpec) =>
       kind === rabbitmq && !needsRabbitMQ(spec, services) ? undefined : sectionOf(spec, section);
     return {
@@ -151,7 +151,7 @@ export function defineComponents(
           deletionPolicy: isOptionalService ? 'Retain' : deletionPolicy,
           ...(networkPolicy && { networkPolicy }),
           ...(leastPrivilege === true && 'leastPrivilege' in shape && { leastPrivilege }),
-          ...Object.fromEntries(referencedIds.map((other) => [`${other}Ref`, managedResourceName(scope, other)])),
+          ...referenceFields(scope, referenced),
           ...releaseFields(scope, services, upgrade, component),
           ...configured,
           ...nodeGroupSpecFields(scope.cr.spec.nodeGroups, section, configured),
@@ -161,6 +161,12 @@ export function defineComponents(
       },
     };
   });
+}
+
+/** Returns the `…Ref` fields that name the given components. A disabled component gets no reference. */
+function referenceFields(scope: Scope, referenced: readonly ComponentSection[]): Record<string, string> {
+  const enabled = referenced.filter(({ section }) => sectionOf(scope.cr.spec, section) !== undefined);
+  return Object.fromEntries(enabled.map(({ id }) => [`${id}Ref`, managedResourceName(scope, id)]));
 }
 
 /** Returns the existing custom resources of the services, keyed by component ID in the given order. */

@@ -50,11 +50,14 @@ const clusterStep = (flag: string): HaRolloutStep => ({
 });
 
 /**
- * Defines how an API service switches to high availability. If `haReplicas` is 1, `replicas` is left unset, so that the
- * control plane does not revert manual scaling.
+ * Defines how an API service switches to high availability. If the API mounts a PVC, `replicas` is left unset, so that
+ * the control plane does not revert manual scaling.
  */
-const apiStep = (haReplicas: number): HaRolloutStep => ({
-  haOverrides: ({ replicas = haReplicas }) => ({ availability: 'HA', ...(haReplicas > 1 && { replicas }) }),
+const apiStep = (kind: OpenStackServiceKind): HaRolloutStep => ({
+  haOverrides: (configured) => ({
+    availability: 'HA',
+    ...(!kind.service.usesApiVolume(configured) && { replicas: configured.replicas ?? haReplicasOf(kind) }),
+  }),
   pendingOverrides: () => ({ availability: 'Single' }),
   isApplied: ({ availability: mode }, isDatabaseClustered) =>
     mode === undefined ? isDatabaseClustered : mode === 'HA',
@@ -89,7 +92,7 @@ export const haRolloutOrder = (services: readonly OpenStackServiceKind[]): HaRol
     }),
     pendingOverrides: () => ({ northboundDBReplicas: 1, southboundDBReplicas: 1 }),
   },
-  ...Object.fromEntries(services.map((service) => [service.type.kind, apiStep(haReplicasOf(service))])),
+  ...Object.fromEntries(services.map((service) => [service.type.kind, apiStep(service)])),
   // Memcached switches to HA last, because a service in non-HA mode would ignore the replacement Memcached Pod for five
   // minutes.
   Memcached: {

@@ -164,7 +164,7 @@ const describeFieldsWithoutDefault = (services: readonly OpenStackServiceKind[])
 function describeReplicasField(services: readonly OpenStackServiceKind[]): string {
   const threePodComponents = joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)]);
   const twoPodComponents = joinWithAnd(kindsWithHaReplicas(services, 2));
-  return `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${threePodComponents}, and 2 for ${twoPodComponents}. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.`;
+  return `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${threePodComponents}, and 2 for ${twoPodComponents}, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.`;
 }
 
 function describeHaReplicas(services: readonly OpenStackServiceKind[]): string {
@@ -175,8 +175,7 @@ function describeHaReplicas(services: readonly OpenStackServiceKind[]): string {
     ...kindsWithHaReplicas(services, 3),
   ]);
   const twoPodComponents = joinWithAnd(kindsWithHaReplicas(services, 2));
-  const onePodComponents = joinWithAnd([...kindsWithHaReplicas(services, 1), 'Memcached']);
-  return `If spec.availability is HA, ${threePodComponents} run 3 replicas each. ${twoPodComponents} run 2 replicas each. ${onePodComponents} keep 1 replica.`;
+  return `If spec.availability is HA, ${threePodComponents} run 3 replicas each. ${twoPodComponents} run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim.`;
 }
 
 function kindsWithHaReplicas(services: readonly OpenStackServiceKind[], replicas: number): string[] {

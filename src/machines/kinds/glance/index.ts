@@ -53,7 +53,13 @@ export const glance = defineOpenStackService({
     wsgi: 'glance.wsgi.api:application',
     healthPath: '/healthcheck',
     hasLongTransfers: true,
-    volume: { id: 'images', path: '/var/lib/glance', storage: (cr) => cr.storage, contentDescription: 'images' },
+    volume: {
+      id: 'images',
+      path: '/var/lib/glance',
+      storage: (cr) => cr.storage,
+      contentDescription: 'images',
+      isEnabled: () => true,
+    },
   },
   database: {
     sync: ['glance-manage', 'db_sync'],
@@ -86,7 +92,6 @@ export const glance = defineOpenStackService({
   stepDescriptions: { Deployed: 'The Glance API is running and ready, and its image volume is bound.' },
   controlPlane: {
     isRequired: true,
-    haReplicas: 1,
     calls: ['key-manager'],
   },
 });

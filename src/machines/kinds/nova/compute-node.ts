@@ -6,7 +6,7 @@ import { qemuVncCertificate, type VncConsoleSpec } from './consoles.ts';
 import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '../../openstack/kolla-pod.ts';
 import type { ImageSpec } from '../../openstack/releases.ts';
 import { nodesWithReadyPods, listComponentPods } from '../../resources/pods.ts';
-import { opensslErrorWorkaround } from './openssl-workaround.ts';
+import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
 import { isPodNodeDown } from '../../resources/daemon-set.ts';
 import { privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';

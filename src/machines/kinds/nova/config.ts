@@ -26,7 +26,7 @@ import { deregisterComputeHostsScript } from './host-jobs.ts';
 import { libvirtConfigFiles, libvirtConfigSections } from './libvirt.ts';
 import { nodeMaintenanceScript } from './maintenance.ts';
 import { computeConfigKey } from './node-groups.ts';
-import { opensslErrorWorkaroundFiles } from './openssl-workaround.ts';
+import { opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
 
 /** The fields of the Nova spec that the configuration files depend on. */
 interface NovaConfigSpec extends MessagingSpec, ComputeNodeSpec, ApiEndpointSpec {

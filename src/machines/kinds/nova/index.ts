@@ -15,6 +15,7 @@ import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../..
 import { desiredRelease } from '../../openstack/releases.ts';
 import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from '../../openstack/service-container.ts';
 import { uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
+import { drainTimeoutSeconds } from '../../resources/connection-draining.ts';
 import { wrapWithInstances } from '../../resources/for-each.ts';
 import { jobResource } from '../../resources/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
@@ -42,7 +43,7 @@ import { libvirtDaemonSet, migrationKeysSecret } from './libvirt.ts';
 import { nodeMaintenance, nodeMaintenanceResources } from './maintenance.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
 import { availabilityZonesJob } from './node-groups.ts';
-import { opensslErrorWorkaround } from './openssl-workaround.ts';
+import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
 import { novaRestrictedOptions } from './restricted-options.ts';
 import { novaFields, novaStatusFields, novaValidationRules } from './spec.ts';
 import {
@@ -395,7 +396,7 @@ function controlServiceDeployment(
 ): ManagedResource<Spec> {
   return deploymentResource<Spec>({
     id,
-    drainsConnections: true,
+    drainSeconds: drainTimeoutSeconds.requests,
     replicas: (cr) => cr.replicas,
     image: (scope) => novaImage(scope, controlServiceImages[id]),
     ...(id === 'novncproxy' ? { isAuxiliary: true } : {}),

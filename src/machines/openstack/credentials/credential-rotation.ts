@@ -4,6 +4,7 @@ import { cachedPerContext, type RenderContext } from '../../engine/render-contex
 import { dependencyNotReady } from '../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { isPodNodeDown } from '../../resources/daemon-set.ts';
+import { findUnsettled, withHold } from '../../resources/hold.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods.ts';
 import { credentialJob, credentialSecret, type RotatableCredential } from './credential.ts';
 
@@ -112,13 +113,13 @@ export function defineCredentialRotation<Spec>(
     withHold(
       workload,
       (scope) => scope.workflowState(workflow) === 'Granting',
-      (scope) => observe(scope).pendingGrant,
+      (scope) => describeCause(observe(scope).pendingGrant),
     );
   const gateRevokeJob = (job: ManagedResource<Spec>) =>
     withHold(
       job,
       (scope) => scope.workflowState(workflow) !== 'Revoking',
-      (scope) => observe(scope).pendingGrant ?? observe(scope).outdated,
+      (scope) => describeCause(observe(scope).pendingGrant ?? observe(scope).outdated),
     );
   return {
     workflows: [workflow],
@@ -156,10 +157,8 @@ function findOutdated<Spec>(
   grants: readonly ManagedResource<Spec>[],
   workloads: readonly ManagedResource<Spec>[],
 ): ObjectName | undefined {
-  for (const resource of [...grants, ...workloads]) {
-    const { health, action, involvedObject } = resource.observe(scope);
-    if (health !== 'ready' || action !== undefined) return involvedObject;
-  }
+  const unsettled = findUnsettled(scope, [...grants, ...workloads]);
+  if (unsettled !== undefined) return unsettled;
   // Terminating Pods can still be finishing requests with the old credential. Ignore Pods on unreachable nodes, which
   // never finish terminating.
   const pods = workloads.flatMap(({ id }) => listComponentPods(scope, id));
@@ -167,25 +166,8 @@ function findOutdated<Spec>(
   return terminatingPod && { kind: 'Pod', name: terminatingPod.metadata.name };
 }
 
-/** Delays the creation and updates of `resource` while `isHeld` returns true. `getCause` names the cause in the status. */
-function withHold<Spec>(
-  resource: ManagedResource<Spec>,
-  isHeld: (scope: RenderContext<Spec>) => boolean,
-  getCause: (scope: RenderContext<Spec>) => ObjectName | undefined,
-): ManagedResource<Spec> {
-  return {
-    ...resource,
-    observe: (scope) => {
-      const observation = resource.observe(scope);
-      const verb = observation.action?.verb;
-      if ((verb !== 'create' && verb !== 'apply') || !isHeld(scope)) return observation;
-      const { action: _, ...rest } = observation;
-      const cause = getCause(scope);
-      const awaited = cause === undefined ? 'a new credential' : `${cause.kind}/${cause.name}`;
-      const message = `${resource.type.kind}/${resource.name(scope)} is waiting for ${awaited}`;
-      return { ...rest, health: 'absent', reason: 'Waiting', message };
-    },
-  };
+function describeCause(cause: ObjectName | undefined): string {
+  return cause === undefined ? 'a new credential' : `${cause.kind}/${cause.name}`;
 }
 
 function isWorkload<Spec>({ type }: ManagedResource<Spec>): boolean {

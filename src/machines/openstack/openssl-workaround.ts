@@ -1,8 +1,8 @@
-import type { FileTemplates } from '../../engine/managed-resource.ts';
-import { asset } from '../../engine/asset.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { KollaFile } from '../../openstack/kolla-pod.ts';
-import type { ContainerMount } from '../../resources/pod-spec.ts';
+import type { FileTemplates } from '../engine/managed-resource.ts';
+import { asset } from '../engine/asset.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import type { KollaFile } from './kolla-pod.ts';
+import type { ContainerMount } from '../resources/pod-spec.ts';
 
 const scriptFileName = 'sitecustomize.py';
 
