@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|capture|physical-network|go]...
+# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|ceph|capture|physical-network|go]...
 # Installs the missing Debian packages for the given targets. Defaults to cluster.
 . "$(dirname "$0")/env.sh"
 
@@ -9,6 +9,7 @@ list_packages() {
     cluster) echo openssl curl jq util-linux iproute2 ca-certificates;;
     node) echo openssl curl jq iproute2 runc containerd containernetworking-plugins iptables conntrack;;
     images) echo mmdebstrap debian-archive-keyring gcc libc6-dev python3 jq util-linux;;
+    ceph) echo ceph-mon ceph-mgr ceph-osd ceph-common python3-rados python3-rbd jq;;
     capture) echo tcpdump;;
     physical-network) echo ethtool iputils-ping;;
     go) echo golang-go;;

@@ -48,7 +48,7 @@ cat >/etc/sudoers.d/kolla <<'U'
 Defaults secure_path = /var/lib/kolla/venv/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 %kolla ALL=(root) NOPASSWD: SETENV: /usr/local/bin/kolla_set_configs, /usr/local/bin/kolla_copy_cacerts, /usr/local/bin/kolla_install_projects
 U
-for name in glance neutron nova; do   # allow sudo only for rootwrap
+for name in cinder glance neutron nova; do   # allow sudo only for rootwrap
   echo "$name ALL=(root) NOPASSWD: /var/lib/kolla/venv/bin/$name-rootwrap /etc/$name/rootwrap.conf *" >>/etc/sudoers.d/kolla
 done
 chmod 440 /etc/sudoers.d/*
@@ -60,7 +60,8 @@ test "$(id -u mysql):$(id -g memcached):$(id -u keystone):$(id -u nova):$(id -g 
 for name in keystone nova rabbitmq; do id -nG "$name" | grep -qw kolla; done
 for file in /usr/bin/memcached /usr/bin/mariadb /usr/bin/mariadb-install-db /usr/bin/mariadb-admin /usr/sbin/mariadbd /usr/bin/dumb-init \
   /usr/lib/rabbitmq/bin/rabbitmq-server /usr/sbin/rabbitmq-diagnostics /usr/sbin/ovsdb-server /usr/bin/ovsdb-tool /usr/bin/ovsdb-client /usr/bin/ovs-appctl \
-  /usr/bin/ovn-northd /usr/bin/ovn-appctl /usr/bin/ovn-nbctl /usr/bin/ovn-controller /usr/sbin/ovs-vswitchd /usr/bin/ovs-vsctl /usr/bin/ovs-dpctl /usr/sbin/modprobe /usr/sbin/haproxy /usr/bin/mariadb-backup /usr/bin/socat; do
+  /usr/bin/ovn-northd /usr/bin/ovn-appctl /usr/bin/ovn-nbctl /usr/bin/ovn-controller /usr/sbin/ovs-vswitchd /usr/bin/ovs-vsctl /usr/bin/ovs-dpctl /usr/sbin/modprobe /usr/sbin/haproxy /usr/bin/mariadb-backup /usr/bin/socat \
+  /usr/bin/ceph /usr/bin/rbd /usr/bin/qemu-img; do
   test -x "$file" || { echo "missing: $file" >&2; exit 1; }
 done
 test -e /usr/share/novnc/vnc_lite.html
