@@ -9,6 +9,7 @@ import { assertModelPasses } from './suite.ts';
  */
 const gateStride: Readonly<Record<string, number>> = {
   ...Object.fromEntries(kinds.filter(({ plan }) => plan.dependencies?.['identity']).map(({ type }) => [type.kind, 10])),
+  Keystone: 3,
   Neutron: 15,
   Nova: 20,
   OpenStackControlPlane: 10,
@@ -16,8 +17,10 @@ const gateStride: Readonly<Record<string, number>> = {
 
 describe('the operator follows the paths of the state machine', () => {
   for (const kind of kinds) {
-    const stride = gateStride[kind.declaration.kind];
-    const run = stride === undefined ? {} : { transitionsOnly: true, every: isNightly ? 1 : stride };
+    const stride = gateStride[kind.declaration.kind] ?? 1;
+    // Keystone represents all services in the paths with alternative faults.
+    const transitionsOnly = stride > 1 && kind.declaration.kind !== 'Keystone';
+    const run = { transitionsOnly, every: isNightly ? 1 : stride };
     it(kind.declaration.kind, () => assertModelPasses(kind, run));
   }
 });
