@@ -455,7 +455,7 @@ spec:
                     - Retain
                     - Delete
                 storage:
-                  description: Size and StorageClass of the persistent volume that stores the data.
+                  description: Size and StorageClass of the persistent volume that stores the images. If rbd is set, the volume is used only with rbd.keepFileStore.
                   default: {}
                   type: object
                   properties:
@@ -475,6 +475,68 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                ceph:
+                  type: object
+                  description: Existing Ceph cluster that stores the RBD images. The operator does not deploy Ceph.
+                  properties:
+                    fsid:
+                      type: string
+                      maxLength: 36
+                      pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$')
+                          message: "fsid must be a UUID in lowercase. To print it, run: ceph fsid"
+                      description: ID of the Ceph cluster, as printed by `ceph fsid`.
+                    monitors:
+                      minItems: 1
+                      maxItems: 7
+                      type: array
+                      description: Addresses of the Ceph monitors, such as 10.0.0.1 or mon1.example.org:3300. For a port other than 3300 or 6789, specify an IP address with the protocol, such as v2:10.0.0.1:13300.
+                      items:
+                        type: string
+                        maxLength: 253
+                        pattern: ^(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5})?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5})?$')
+                            message: each monitor must be a hostname or an IPv4 address with an optional port, such as 10.0.0.1 or v2:10.0.0.1:3300
+                  required:
+                    - fsid
+                    - monitors
+                rbd:
+                  description: If set, Glance stores images in Ceph and can run several replicas. Requires spec.ceph. If omitted, Glance stores images on one persistent volume.
+                  type: object
+                  properties:
+                    pool:
+                      default: images
+                      description: Name of the Ceph pool for images. Defaults to images.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                          message: pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes
+                    user:
+                      default: glance
+                      description: Name of the Ceph user, without the prefix "client.". Defaults to glance.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[A-Za-z0-9][A-Za-z0-9_-]*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9_-]*$')
+                          message: user must contain only letters, digits, underscores and hyphens. Omit the prefix client., as in cinder
+                    secretName:
+                      default: ceph-glance
+                      description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-glance.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    keepFileStore:
+                      default: false
+                      description: Whether Glance also serves the images on its persistent volume, so that you can copy them to Ceph. Glance is then limited to one replica. Defaults to false.
+                      type: boolean
                 extraConfig:
                   default: []
                   description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
@@ -502,7 +564,7 @@ spec:
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
                       - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
-                      - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username default_backend default_store enabled_backends filesystem_store_datadir filesystem_store_datadirs node_staging_uri stores bind_host bind_port '.contains(' ' + self.key + ' '))"
+                      - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username default_backend default_store enabled_backends filesystem_store_datadir filesystem_store_datadirs node_staging_uri stores bind_host bind_port rbd_store_pool rbd_store_user '.contains(' ' + self.key + ' '))"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
                       - rule: "!self.key.matches('[A-Z]')"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
@@ -567,8 +629,10 @@ spec:
                   message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                 - rule: self.mariadbRef == oldSelf.mariadbRef
                   message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
-                - rule: "!has(self.replicas) || self.replicas <= 1"
-                  message: replicas must be 0 or 1, because only one Glance Pod can write to the image volume
+                - rule: has(self.ceph) == has(self.rbd)
+                  message: ceph and rbd must be set together. ceph identifies the cluster, and rbd selects the pool and the user
+                - rule: "!has(self.replicas) || self.replicas <= 1 || (has(self.rbd) && !self.rbd.keepFileStore)"
+                  message: replicas must be 0 or 1, because only one Glance Pod can write to the image volume. To run more replicas, set rbd without keepFileStore
                 - rule: "[string(oldSelf.storage.size)].all(a, [string(self.storage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                   message: storage.size must not be decreased. Specify the current size or a larger one
                 - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)

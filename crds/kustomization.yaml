@@ -8,6 +8,7 @@ resources:
   - ovnnetworks.yaml
   - keystones.yaml
   - glances.yaml
+  - cinders.yaml
   - placements.yaml
   - neutrons.yaml
   - novas.yaml

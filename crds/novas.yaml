@@ -529,6 +529,72 @@ spec:
                   type: integer
                   minimum: 0
                   maximum: 32
+                cinderRef:
+                  description: Name of the Cinder resource to use, in the same namespace. If omitted, instances cannot use volumes.
+                  type: string
+                  maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                      message: the Cinder name must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as cinder
+                ceph:
+                  type: object
+                  description: Existing Ceph cluster that stores the RBD images. The operator does not deploy Ceph.
+                  properties:
+                    fsid:
+                      type: string
+                      maxLength: 36
+                      pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$')
+                          message: "fsid must be a UUID in lowercase. To print it, run: ceph fsid"
+                      description: ID of the Ceph cluster, as printed by `ceph fsid`.
+                    monitors:
+                      minItems: 1
+                      maxItems: 7
+                      type: array
+                      description: Addresses of the Ceph monitors, such as 10.0.0.1 or mon1.example.org:3300. For a port other than 3300 or 6789, specify an IP address with the protocol, such as v2:10.0.0.1:13300.
+                      items:
+                        type: string
+                        maxLength: 253
+                        pattern: ^(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5})?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5})?$')
+                            message: each monitor must be a hostname or an IPv4 address with an optional port, such as 10.0.0.1 or v2:10.0.0.1:3300
+                  required:
+                    - fsid
+                    - monitors
+                rbd:
+                  description: If set, Nova stores the disks of instances in Ceph, as copy-on-write clones of raw images. Requires spec.ceph. If omitted, the disks are stored on the compute nodes. Volumes do not need this field.
+                  type: object
+                  properties:
+                    pool:
+                      default: vms
+                      description: Name of the Ceph pool for instance disks. Defaults to vms.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                          message: pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes
+                    user:
+                      default: nova
+                      description: Name of the Ceph user, without the prefix "client.". Defaults to nova.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[A-Za-z0-9][A-Za-z0-9_-]*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9_-]*$')
+                          message: user must contain only letters, digits, underscores and hyphens. Omit the prefix client., as in cinder
+                    secretName:
+                      default: ceph-nova
+                      description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-nova.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 nodeGroups:
                   description: Settings for groups of compute nodes. Must not be set if virtType is fake.
                   maxItems: 16
@@ -661,7 +727,7 @@ spec:
                               messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes'"
                             - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                               messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
-                            - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path live_migration_scheme live_migration_tunnelled live_migration_with_native_tls '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
+                            - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path live_migration_scheme live_migration_tunnelled live_migration_with_native_tls images_rbd_pool rbd_secret_uuid '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host|libvirt/rbd_user)$'))"
                               messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
                             - rule: "!self.key.matches('[A-Z]')"
                               messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
@@ -768,7 +834,7 @@ spec:
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes'"
                       - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
-                      - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path live_migration_scheme live_migration_tunnelled live_migration_with_native_tls '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
+                      - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path live_migration_scheme live_migration_tunnelled live_migration_with_native_tls images_rbd_pool rbd_secret_uuid '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host|libvirt/rbd_user)$'))"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
                       - rule: "!self.key.matches('[A-Z]')"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
@@ -850,6 +916,10 @@ spec:
                   message: nodeGroups must not be set when virtType is fake, because simulated compute hosts are not nodes
                 - rule: self.virtType != 'fake' || !has(self.nodePriorityClassName)
                   message: nodePriorityClassName must not be set when virtType is fake, because simulated compute hosts are not nodes
+                - rule: has(self.ceph) == has(self.rbd)
+                  message: ceph and rbd must be set together. ceph identifies the cluster, and rbd selects the pool and the user
+                - rule: self.virtType != 'fake' || !has(self.rbd)
+                  message: rbd must not be set when virtType is fake, because simulated instances have no disks
                 - rule: "!has(self.image) || !self.image.matches('(^|/)nova-api(:[^/@]*)?@')"
                   message: image must use a tag instead of a digest, because the operator reuses the tag of the nova-api image to pull the other images of this service
             status:

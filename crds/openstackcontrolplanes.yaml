@@ -100,7 +100,7 @@ spec:
                     - "2026.1"
                     - "2026.2"
                 availability:
-                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Glance, Placement, Neutron, Nova and Barbican run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
+                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Glance, Cinder, Placement, Neutron, Nova and Barbican run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
                   type: string
                   enum:
                     - Single
@@ -111,6 +111,33 @@ spec:
                   type: string
                   enum:
                     - ovn
+                ceph:
+                  description: Existing Ceph cluster for images, volumes and instance disks. The field `rbd` of each service selects its user and pool. The operator does not deploy Ceph.
+                  type: object
+                  properties:
+                    fsid:
+                      type: string
+                      maxLength: 36
+                      pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$')
+                          message: "fsid must be a UUID in lowercase. To print it, run: ceph fsid"
+                      description: ID of the Ceph cluster, as printed by `ceph fsid`.
+                    monitors:
+                      minItems: 1
+                      maxItems: 7
+                      type: array
+                      description: Addresses of the Ceph monitors, such as 10.0.0.1 or mon1.example.org:3300. For a port other than 3300 or 6789, specify an IP address with the protocol, such as v2:10.0.0.1:13300.
+                      items:
+                        type: string
+                        maxLength: 253
+                        pattern: ^(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5})?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5})?$')
+                            message: each monitor must be a hostname or an IPv4 address with an optional port, such as 10.0.0.1 or v2:10.0.0.1:3300
+                  required:
+                    - fsid
+                    - monitors
                 endpoints:
                   description: Settings that expose the OpenStack APIs outside the cluster.
                   type: object
@@ -120,14 +147,14 @@ spec:
                       x-kubernetes-validations:
                         - rule: has(self.gateway) || has(self.ingress) || has(self.service)
                           message: endpoints.public must set at least one of gateway, ingress and service, to select how the APIs are exposed
-                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
+                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
                           message: endpoints.public.hosts must give each API a different hostname when endpoints.public sets gateway, ingress or port, because all APIs then share one port
                         - rule: "!has(self.port) || (has(self.gateway) || has(self.ingress)) || (has(self.service) && self.service.type == 'LoadBalancer')"
                           message: endpoints.public.port must not be set when endpoints.public.service.type is NodePort, because Kubernetes allocates the node ports
-                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican', 'novnc'])"
-                          message: endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are keystone, glance, placement, neutron, nova, barbican, novnc
-                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican'] || name == 'novnc')"
-                          message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, glance, placement, neutron, nova, barbican, novnc
+                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'novnc'])"
+                          message: endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are keystone, glance, cinder, placement, neutron, nova, barbican, novnc
+                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican'] || name == 'novnc')"
+                          message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, glance, cinder, placement, neutron, nova, barbican, novnc
                         - rule: has(self.domains) || ((has(self.service) && self.service.type == 'LoadBalancer') && !(has(self.gateway) || has(self.ingress))) || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
                           message: each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts
                         - rule: "!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains"
@@ -149,7 +176,7 @@ spec:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                 message: each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
                         hosts:
-                          maxProperties: 7
+                          maxProperties: 8
                           description: Custom hostnames for individual APIs. Each map key is an API name, such as keystone, and each value is a list of hostnames. For that API, the list replaces the hostnames derived from spec.endpoints.public.domains.
                           type: object
                           additionalProperties:
@@ -537,7 +564,7 @@ spec:
                               messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes'"
                             - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                               messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
-                            - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path live_migration_scheme live_migration_tunnelled live_migration_with_native_tls '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
+                            - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path live_migration_scheme live_migration_tunnelled live_migration_with_native_tls images_rbd_pool rbd_secret_uuid '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host|libvirt/rbd_user)$'))"
                               messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
                             - rule: "!self.key.matches('[A-Z]')"
                               messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
@@ -755,7 +782,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -957,7 +984,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -1148,7 +1175,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1557,7 +1584,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1820,8 +1847,8 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                       message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
-                    - rule: "!has(self.replicas) || self.replicas <= 1"
-                      message: replicas must be 0 or 1, because only one Glance Pod can write to the image volume
+                    - rule: "!has(self.replicas) || self.replicas <= 1 || (has(self.rbd) && !self.rbd.keepFileStore)"
+                      message: replicas must be 0 or 1, because only one Glance Pod can write to the image volume. To run more replicas, set rbd without keepFileStore
                     - rule: "[string(oldSelf.storage.size)].all(a, [string(self.storage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                       message: storage.size must not be decreased. Specify the current size or a larger one
                     - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
@@ -1830,7 +1857,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1993,7 +2020,7 @@ spec:
                         - Retain
                         - Delete
                     storage:
-                      description: Size and StorageClass of the persistent volume that stores the data.
+                      description: Size and StorageClass of the persistent volume that stores the images. If rbd is set, the volume is used only with rbd.keepFileStore.
                       default: {}
                       type: object
                       properties:
@@ -2013,6 +2040,41 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    rbd:
+                      description: If set, Glance stores images in Ceph and can run several replicas. Requires spec.ceph. If omitted, Glance stores images on one persistent volume.
+                      type: object
+                      properties:
+                        pool:
+                          default: images
+                          description: Name of the Ceph pool for images. Defaults to images.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                              message: pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes
+                        user:
+                          default: glance
+                          description: Name of the Ceph user, without the prefix "client.". Defaults to glance.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_-]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9_-]*$')
+                              message: user must contain only letters, digits, underscores and hyphens. Omit the prefix client., as in cinder
+                        secretName:
+                          default: ceph-glance
+                          description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-glance.
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                        keepFileStore:
+                          default: false
+                          description: Whether Glance also serves the images on its persistent volume, so that you can copy them to Ceph. Glance is then limited to one replica. Defaults to false.
+                          type: boolean
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
@@ -2040,7 +2102,7 @@ spec:
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
-                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username default_backend default_store enabled_backends filesystem_store_datadir filesystem_store_datadirs node_staging_uri stores bind_host bind_port '.contains(' ' + self.key + ' '))"
+                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username default_backend default_store enabled_backends filesystem_store_datadir filesystem_store_datadirs node_staging_uri stores bind_host bind_port rbd_store_pool rbd_store_user '.contains(' ' + self.key + ' '))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
                           - rule: "!self.key.matches('[A-Z]')"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
@@ -2049,6 +2111,356 @@ spec:
                             type: string
                             enum:
                               - glance-api.conf
+                            description: Name of the configuration file in which to set the option.
+                          section:
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][\w.:-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
+                                message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
+                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                          key:
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][\w.]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][\w.]*$')
+                                message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
+                            description: Name of the configuration option, such as debug.
+                          value:
+                            description: Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.
+                            type: string
+                            maxLength: 1024
+                            pattern: ^[^\r\n\x00]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[^\r\n\x00]*$')
+                                message: each value must be a single line without NUL characters
+                          values:
+                            description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
+                            maxItems: 16
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 1024
+                              pattern: ^[^\r\n\x00]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                  message: each value must be a single line without NUL characters
+                        required:
+                          - file
+                          - section
+                          - key
+                cinder:
+                  x-kubernetes-validations:
+                    - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                    - rule: "!has(self.backup) || self.backup.user != self.rbd.user || self.backup.secretName == self.rbd.secretName"
+                      message: backup.secretName must equal rbd.secretName if both fields name the same user, because a user has one key
+                    - rule: "!has(self.image) || !self.image.matches('(^|/)cinder-api(:[^/@]*)?@')"
+                      message: image must use a tag instead of a digest, because the operator reuses the tag of the cinder-api image to pull the other images of this service
+                  description: Settings for the Cinder custom resource that the control plane creates. Cinder deploys the OpenStack Block Storage service, which stores volumes and their backups in Ceph.
+                  type: object
+                  properties:
+                    replicas:
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      type: integer
+                      minimum: 0
+                      maximum: 32
+                    image:
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      type: string
+                      maxLength: 255
+                      pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
+                          message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
+                    release:
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      type: string
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
+                    resources:
+                      x-kubernetes-validations:
+                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
+                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
+                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                      type: object
+                      properties:
+                        requests:
+                          description: CPU and memory that Kubernetes reserves for each container.
+                          type: object
+                          properties:
+                            cpu:
+                              description: Amount of CPU in cores, such as "500m" or 2.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                            memory:
+                              description: Amount of memory, such as 512Mi or 2Gi.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                        limits:
+                          description: Maximum CPU and memory that each container can use.
+                          type: object
+                          properties:
+                            cpu:
+                              description: Amount of CPU in cores, such as "500m" or 2.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                            memory:
+                              description: Amount of memory, such as 512Mi or 2Gi.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                    nodeSelector:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                            message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                    tolerations:
+                      description: Tolerations that allow the Pods to run on nodes with matching taints.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
+                            message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
+                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                            message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
+                          - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
+                            message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
+                        properties:
+                          key:
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
+                            type: string
+                            maxLength: 253
+                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                                message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                          operator:
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
+                            type: string
+                            enum:
+                              - Exists
+                              - Equal
+                          value:
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
+                            type: string
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                                message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                          effect:
+                            description: Taint effect that the toleration matches. If omitted, the toleration matches all effects.
+                            type: string
+                            enum:
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                          tolerationSeconds:
+                            description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
+                            type: integer
+                            minimum: 0
+                            maximum: 86400
+                    priorityClassName:
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    topologyKey:
+                      description: Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across failure domains as well as across nodes.
+                      type: string
+                      maxLength: 253
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    database:
+                      description: Credentials that the service uses to connect to its MariaDB database.
+                      default: {}
+                      type: object
+                      properties:
+                        secretName:
+                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    deletionPolicy:
+                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
+                      type: string
+                      enum:
+                        - Retain
+                        - Delete
+                    messageQueue:
+                      description: Connection to an external RabbitMQ that the operator does not manage.
+                      default: {}
+                      type: object
+                      properties:
+                        secretName:
+                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (rabbit://user:password@host:5672/vhost). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    rbd:
+                      description: Ceph user with which Cinder and the instances access the pools of all backends.
+                      default: {}
+                      type: object
+                      properties:
+                        user:
+                          default: cinder
+                          description: Name of the Ceph user, without the prefix "client.". Defaults to cinder.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_-]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9_-]*$')
+                              message: user must contain only letters, digits, underscores and hyphens. Omit the prefix client., as in cinder
+                        secretName:
+                          default: ceph-cinder
+                          description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-cinder.
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    backends:
+                      default:
+                        - name: ceph
+                          pool: volumes
+                      description: Ceph pools for volumes. The operator creates one volume type for each backend, and the first one is the default. Defaults to one backend named ceph with the pool volumes.
+                      minItems: 1
+                      maxItems: 8
+                      type: array
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - name
+                      items:
+                        type: object
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 32
+                            pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                                message: the backend name must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as ssd
+                            description: Name of the backend and of its volume type. Its section in cinder.conf is rbd-NAME.
+                          pool:
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                                message: pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes
+                            description: Name of the Ceph pool for the volumes of this backend.
+                        required:
+                          - name
+                          - pool
+                    backup:
+                      description: If set, the operator runs cinder-backup, which stores volume backups in a Ceph pool.
+                      type: object
+                      properties:
+                        pool:
+                          default: backups
+                          description: Name of the Ceph pool for backups. Defaults to backups.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                              message: pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes
+                        user:
+                          default: cinder-backup
+                          description: Name of the Ceph user, without the prefix "client.". Defaults to cinder-backup.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_-]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9_-]*$')
+                              message: user must contain only letters, digits, underscores and hyphens. Omit the prefix client., as in cinder
+                        secretName:
+                          default: ceph-cinder-backup
+                          description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-cinder-backup.
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    extraConfig:
+                      default: []
+                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      maxItems: 64
+                      type: array
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - file
+                        - section
+                        - key
+                      items:
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: has(self.value) != has(self.values)
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set either the value field or the values field (a list), but not both'"
+                          - rule: "!has(self.values) || ' excluded_domain_ip netapp_replication_aggregate_map vmware_cluster_name vmware_storage_profile '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                          - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url backend_url backup_gcs_proxy_url backup_s3_sse_customer_key backup_s3_store_access_key backup_s3_store_secret_key backup_swift_key chap_password cisco_fc_fabric_password fc_fabric_password gpfs_user_password hitachi_mirror_auth_password hitachi_mirror_rest_password hpe3par_password lightos_jwt macrosan_replication_password macrosan_sdas_password metro_san_password nas_password nec_ismcli_password netapp_ca_certificate_file netapp_certificate_file netapp_password netapp_private_key_file nexenta_password nexenta_rest_password podm_password rbd_iscsi_api_password replication_device san_password secondary_san_password spdk_rpc_password synology_one_time_pass synology_password vast_api_token vmstore_password vmware_host_password zadara_access_key approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it is a credential that every reader of this resource could see. Remove the option, and use a spec field that references a Secret'"
+                          - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri glance_api_insecure glance_api_servers glance_catalog_info public_endpoint token_auth_url auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' '))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                          - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required allowed_direct_url_schemes auth_strategy vmdk_allowed_types '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                          - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user backup_api_class backup_ceph_conf backup_driver backup_manager compute_api_class consistencygroup_api_class group_api_class monkey_patch monkey_patch_modules osapi_volume_extension quota_driver rbd_ceph_conf rootwrap_config scheduler_driver scheduler_host_manager scheduler_manager scheduler_weight_handler transfer_api_class volume_api_class volume_driver volume_manager zone_driver fc_san_lookup_service api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(key_manager/backend)$'))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                          - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username backend_host backup_ceph_pool backup_ceph_user cluster default_volume_type enabled_backends rbd_cluster_name rbd_pool rbd_secret_uuid rbd_user report_interval state_path volume_backend_name '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                          - rule: "!self.key.matches('[A-Z]')"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                        properties:
+                          file:
+                            type: string
+                            enum:
+                              - cinder.conf
                             description: Name of the configuration file in which to set the option.
                           section:
                             type: string
@@ -2100,7 +2512,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2357,7 +2769,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2739,13 +3151,15 @@ spec:
                       message: nodeRollout must not be set when virtType is fake, because nodeRollout applies to DaemonSets, and simulated compute hosts do not run as a DaemonSet
                     - rule: self.virtType != 'fake' || !has(self.nodePriorityClassName)
                       message: nodePriorityClassName must not be set when virtType is fake, because simulated compute hosts are not nodes
+                    - rule: self.virtType != 'fake' || !has(self.rbd)
+                      message: rbd must not be set when virtType is fake, because simulated instances have no disks
                     - rule: "!has(self.image) || !self.image.matches('(^|/)nova-api(:[^/@]*)?@')"
                       message: image must use a tag instead of a digest, because the operator reuses the tag of the nova-api image to pull the other images of this service
                   description: Settings for the Nova custom resource that the control plane creates. Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2942,6 +3356,37 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 32
+                    rbd:
+                      description: If set, Nova stores the disks of instances in Ceph, as copy-on-write clones of raw images. Requires spec.ceph. If omitted, the disks are stored on the compute nodes. Volumes do not need this field.
+                      type: object
+                      properties:
+                        pool:
+                          default: vms
+                          description: Name of the Ceph pool for instance disks. Defaults to vms.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                              message: pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes
+                        user:
+                          default: nova
+                          description: Name of the Ceph user, without the prefix "client.". Defaults to nova.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_-]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9_-]*$')
+                              message: user must contain only letters, digits, underscores and hyphens. Omit the prefix client., as in cinder
+                        secretName:
+                          default: ceph-nova
+                          description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-nova.
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     nodeRollout:
                       description: Rolling update settings for the DaemonSets that run on compute and network nodes.
                       type: object
@@ -2990,7 +3435,7 @@ spec:
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
-                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path live_migration_scheme live_migration_tunnelled live_migration_with_native_tls '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
+                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path live_migration_scheme live_migration_tunnelled live_migration_with_native_tls images_rbd_pool rbd_secret_uuid '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host|libvirt/rbd_user)$'))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
                           - rule: "!self.key.matches('[A-Z]')"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
@@ -3047,7 +3492,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3314,6 +3759,12 @@ spec:
                   message: nodeGroups must not have the role compute when nova.virtType is fake, because simulated compute hosts are not nodes. Set roles to [gateway]
                 - rule: "!has(self.nodeGroups) || has(self.ovnNetwork) || self.nodeGroups.all(group, !has(group.networkMappings) && !has(group.tunnelInterface) && !(has(group.resources) && has(group.resources.ovnController)))"
                   message: nodeGroups must not have network settings when neutron.ovnRef is set. Specify them in spec.nodeGroups of that OVNNetwork
+                - rule: has(self.ceph) || !((has(self.glance) && has(self.glance.rbd)) || (has(self.cinder) && has(self.cinder.rbd)) || (has(self.nova) && has(self.nova.rbd)))
+                  message: ceph must be set, because a service stores its data in RBD. Specify ceph.fsid and ceph.monitors
+                - rule: "!has(self.ceph) || ((has(self.glance) && has(self.glance.rbd)) || (has(self.cinder) && has(self.cinder.rbd)) || (has(self.nova) && has(self.nova.rbd)))"
+                  message: ceph must not be set unless a service uses it. Set the field rbd of a service, such as glance.rbd
+                - rule: "!has(self.cinder) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'cinder' in self.endpoints.public.hosts)"
+                  message: the cinder API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add cinder to endpoints.public.hosts
                 - rule: "!has(self.barbican) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'barbican' in self.endpoints.public.hosts)"
                   message: the barbican API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add barbican to endpoints.public.hosts
             status:

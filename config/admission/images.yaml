@@ -15,6 +15,7 @@ spec:
           - UPDATE
         resources:
           - barbicans
+          - cinders
           - glances
           - keystones
           - mariadbs
@@ -34,6 +35,7 @@ spec:
       expression: |-
         [dyn(object), dyn(oldObject)].map(it, it == null ? {} : {
           'spec.barbican.image': it.?spec.?barbican.?image.orValue(''),
+          'spec.cinder.image': it.?spec.?cinder.?image.orValue(''),
           'spec.glance.image': it.?spec.?glance.?image.orValue(''),
           'spec.image': it.?spec.?image.orValue(''),
           'spec.keystone.image': it.?spec.?keystone.?image.orValue(''),

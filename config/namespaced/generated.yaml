@@ -20,6 +20,7 @@ rules:
       - openstack.k8s.io
     resources:
       - barbicans
+      - cinders
       - glances
       - keystones
       - mariadbs
@@ -40,6 +41,7 @@ rules:
       - openstack.k8s.io
     resources:
       - barbicans/status
+      - cinders/status
       - glances/status
       - keystones/status
       - mariadbs/status
@@ -56,6 +58,7 @@ rules:
       - openstack.k8s.io
     resources:
       - barbicans/finalizers
+      - cinders/finalizers
       - glances/finalizers
       - keystones/finalizers
       - mariadbs/finalizers

@@ -34,6 +34,7 @@ rules:
       - customresourcedefinitions
     resourceNames:
       - barbicans.openstack.k8s.io
+      - cinders.openstack.k8s.io
       - glances.openstack.k8s.io
       - keystones.openstack.k8s.io
       - mariadbs.openstack.k8s.io

@@ -19,6 +19,7 @@ rules:
       - openstack.k8s.io
     resources:
       - barbicans
+      - cinders
       - glances
       - keystones
       - mariadbs
@@ -39,6 +40,7 @@ rules:
       - openstack.k8s.io
     resources:
       - barbicans/status
+      - cinders/status
       - glances/status
       - keystones/status
       - mariadbs/status
@@ -55,6 +57,7 @@ rules:
       - openstack.k8s.io
     resources:
       - barbicans/finalizers
+      - cinders/finalizers
       - glances/finalizers
       - keystones/finalizers
       - mariadbs/finalizers
@@ -265,6 +268,7 @@ rules:
       - customresourcedefinitions
     resourceNames:
       - barbicans.openstack.k8s.io
+      - cinders.openstack.k8s.io
       - glances.openstack.k8s.io
       - keystones.openstack.k8s.io
       - mariadbs.openstack.k8s.io

@@ -11,6 +11,7 @@ rules:
       - openstack.k8s.io
     resources:
       - barbicans
+      - cinders
       - glances
       - keystones
       - mariadbs

@@ -48,6 +48,12 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description:
       'Confirms that a volume contains [restored data](../operate/backup.md), or that you accept an empty volume. Take the ID from the condition message or from `status.dataID`. If you annotate a MariaDB resource, the operator then reruns the setup Jobs. To confirm the same ID again, add a suffix, as in `=restored:2`. A suffix that is an OpenStack release, as in `=restored:2025.1`, specifies the release from which the restored database dump was taken.',
   },
+  acceptStorageChange: {
+    on: 'A Glance, Cinder or Nova resource that reports `StorageChangeUnconfirmed`',
+    value: 'The `metadata.generation` of that resource',
+    description:
+      'Confirms that the service may [stop using a storage location](../operate/change-storage.md). Images, volumes or instance disks that remain there become unusable. The operator does not delete them. The value applies to one version of the spec, so it cannot confirm a later change.',
+  },
   discardClusterData: {
     on: 'MariaDB',
     value: 'UUID of a previous Galera cluster',

@@ -152,7 +152,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
       if (schema.enum !== undefined) expect(schema.enum, path).toContain(schema.default);
       for (const pattern of patternsIn(schema)) expect(String(schema.default), path).toMatch(new RegExp(pattern));
     }
-    expect(spec.required ?? []).toEqual([]);
+    expect(Object.keys(minimalSpec ?? {})).toEqual(expect.arrayContaining([...(spec.required ?? [])]));
   });
 
   it('has the api-approved annotation that kube-apiserver requires for its group', () => {

@@ -69,6 +69,18 @@ const requiredOptions: Readonly<Record<string, Readonly<Record<string, string>>>
   },
   'placement-config/placement.conf': { placement_database: 'connection', keystone_authtoken: authtoken, cache },
   'barbican-config/barbican.conf': { keystone_authtoken: authtoken },
+  'cinder-config/cinder.conf': {
+    DEFAULT: 'host transport_url state_path enabled_backends default_volume_type glance_catalog_info backup_driver',
+    database: 'connection',
+    keystone_authtoken: authtoken,
+    'rbd-ceph':
+      'volume_driver volume_backend_name rbd_pool rbd_user rbd_ceph_conf rbd_secret_uuid rados_connect_timeout',
+    glance: authOptions,
+    nova: `${authOptions} interface`,
+    cinder_sys_admin: 'helper_command',
+    privsep_osbrick: 'helper_command',
+    ...messagingOptions,
+  },
   'neutron-config/neutron.conf': {
     DEFAULT:
       'core_plugin service_plugins transport_url notify_nova_on_port_status_changes notify_nova_on_port_data_changes',
@@ -197,6 +209,7 @@ describe('every Pod of every kind', () => {
     expect(registered).toHaveLength(services.length - 1);
     expect(registered).toEqual(
       expect.arrayContaining([
+        ['block-storage', 'cinder', ['admin', 'service'], 'http://cinder-api.default.svc:8776/v3'],
         ['compute', 'nova', ['admin', 'service'], 'http://nova-api.default.svc:8774/v2.1'],
         ['image', 'glance', ['service'], 'http://glance-api.default.svc:9292'],
         ['key-manager', 'barbican', ['service'], 'http://barbican-api.default.svc:9311'],

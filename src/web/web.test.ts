@@ -269,7 +269,7 @@ describe('the HTTP API', () => {
 
   it.each([
     ['/api/v1/nothing', 404, '/api/v1/openapi.json'],
-    ['/api/v1/statemachines/cinder', 404, 'MariaDB, RabbitMQ, Memcached'],
+    ['/api/v1/statemachines/kettle', 404, 'MariaDB, RabbitMQ, Memcached'],
     ['/api/v1/resources?limit=0', 400, 'limit'],
     ['/api/v1/resources?nonsense=1', 400, 'nonsense'],
     ['/api/v1/resources/Keystone/default/absent', 404, 'default/absent'],
@@ -515,7 +515,7 @@ describe('the web UI', () => {
   it('returns 404 for an unknown resource, kind or page', async () => {
     const { status, text } = await requestPath('/resources/Keystone/default/absent');
     expect([status, text.includes('default/absent')]).toEqual([404, true]);
-    expect((await requestPath('/statemachines/cinder')).status).toBe(404);
+    expect((await requestPath('/statemachines/kettle')).status).toBe(404);
     expect((await requestPath('/elsewhere')).status).toBe(404);
     await cloud.apply('Keystone', 'keystone');
     await cloud.clock.advance(1_000);

@@ -2,6 +2,7 @@ import { ApiError } from '../../src/kube/errors.ts';
 import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts';
 import { getCrdForKind, getKindDefinition, buildCustomResource } from './validation-cases.ts';
 import { type OpenApiSchema, getCrdSchema } from './validation/schema-constraints.ts';
+import { withCephIfUsed } from '../support/ceph.ts';
 
 type Spec = Readonly<Record<string, unknown>>;
 
@@ -59,7 +60,7 @@ export function specsCoveringAllFields(kind: string): Spec[] {
     const assignAll = (candidates: readonly Assignment[]): void => {
       for (const assignment of candidates) {
         if (assignedFields.has(fieldOf(assignment))) continue;
-        const next = withValue(spec, schema, assignment) as Spec;
+        const next = withCephIfUsed(withValue(spec, schema, assignment) as Spec);
         if (!isValid(kind, next)) continue;
         spec = next;
         assignedFields.add(fieldOf(assignment));

@@ -18,6 +18,7 @@ import {
 import { startApiServerHarness } from './harness.ts';
 import { specsCoveringAllFields } from './field-values.ts';
 import { getKindDefinition } from './validation-cases.ts';
+import { createCephKeySecrets } from '../support/ceph.ts';
 
 let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 
@@ -67,6 +68,7 @@ async function reconcileInSandbox(kind: string, spec: object) {
   await admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels } });
   const status = { allocatable: { cpu: '1E', memory: '1e30', pods: '1k' } };
   for (const { name } of nodes) await admin.mergePatch(Builtin.Node, { name }, { status }, { subresource: 'status' });
+  await createCephKeySecrets(admin, namespace);
   const { key, certificate } = await createTestCa();
   const stringData = { 'tls.key': key, 'tls.crt': certificate };
   await admin.create(Builtin.Secret, {

@@ -5,6 +5,7 @@ import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { listComponentSections } from '../../src/machines/kinds/control-plane/components.ts';
 import { isOpenStackService } from '../../src/machines/openstack/service-descriptor.ts';
+import { withCephIfUsed } from '../support/ceph.ts';
 import { type CelRule, findCelRule, celMessagePattern } from '../support/cel-rules.ts';
 import {
   type FieldValidationCases,
@@ -195,7 +196,9 @@ const casesByKind = kinds.map(({ type: { kind } }) => {
   const completeCase = <T extends { readonly spec?: object | null }>({ spec, ...row }: T) => ({
     ...row,
     kind,
-    ...(spec === undefined ? {} : { spec: spec === null || Array.isArray(spec) ? spec : { ...minimal, ...spec } }),
+    ...(spec === undefined
+      ? {}
+      : { spec: spec === null || Array.isArray(spec) ? spec : withCephIfUsed({ ...minimal, ...spec }) }),
   });
   return { kind, longestName: maxNameLength, minimal, fieldCases, invalid, valid, completeCase };
 });
@@ -206,7 +209,7 @@ export const rejectedResourceCases: readonly RejectedResourceCase[] = casesByKin
 );
 
 export const rejectedUpdateCases: readonly RejectedUpdateCase[] = casesByKind.flatMap(({ kind, fieldCases, minimal }) =>
-  fieldCases.invalidUpdates.map((row) => ({ ...row, kind, spec: { ...minimal, ...row.spec } })),
+  fieldCases.invalidUpdates.map((row) => ({ ...row, kind, spec: withCephIfUsed({ ...minimal, ...row.spec }) })),
 );
 
 /** Valid custom resources. Together, the cases of a kind set every supported field. */
@@ -227,7 +230,7 @@ export const acceptedResourceCases: readonly AcceptedResourceCase[] = casesByKin
 );
 
 export const acceptedUpdateCases: readonly AcceptedUpdateCase[] = casesByKind.flatMap(({ kind, fieldCases, minimal }) =>
-  fieldCases.validUpdates.map((row) => ({ ...row, kind, spec: { ...minimal, ...row.spec } })),
+  fieldCases.validUpdates.map((row) => ({ ...row, kind, spec: withCephIfUsed({ ...minimal, ...row.spec }) })),
 );
 
 /** Fields that this version does not support. No accepted test case sets them. */

@@ -21,6 +21,7 @@ const packageByConfigFile: Readonly<Record<string, string>> = {
   'nova.conf': 'nova',
   'nova-compute.conf': 'nova',
   'barbican.conf': 'barbican',
+  'cinder.conf': 'cinder',
 };
 
 /** Files under /etc that the service images must contain, because the services read them. */
@@ -29,6 +30,8 @@ const requiredEtcFiles = [
   'neutron/api-paste.ini',
   'glance/glance-api-paste.ini',
   'barbican/barbican-api-paste.ini',
+  'cinder/api-paste.ini',
+  'cinder/resource_filters.json',
   ...['nova', 'neutron'].map((name) => `${name}/rootwrap.conf`),
 ];
 

@@ -12,6 +12,7 @@ import {
   createTestCluster,
   type TestCluster,
 } from '../support/test-cluster.ts';
+import { createCephKeySecrets } from '../support/ceph.ts';
 
 /** One stored version of a custom resource, with the lifecycle stage in which it was written. */
 export interface LifecycleSnapshot {
@@ -74,6 +75,7 @@ function lifecycleStages(cloud: TestCluster) {
   return {
     'it is created while the operator is down': async () => {
       await admin.mergePatch(Builtin.Namespace, { name: namespace }, slowStepsPatch);
+      await createCephKeySecrets(admin, namespace);
       for (const { type } of kinds) await admin.create(type, loadSample(type.kind));
     },
     'the operator starts': async () => {

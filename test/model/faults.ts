@@ -4,6 +4,8 @@ import { applyCheckpointPatches, type Checkpoint } from '../../src/machines/engi
 import type { StepProgress } from '../../src/machines/engine/machine/machine-input.ts';
 import { selectorLabels } from '../../src/machines/engine/ownership.ts';
 import { API_GROUP } from '../../src/machines/engine/custom-resource.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { cephCheckId } from '../../src/machines/openstack/ceph/check.ts';
 import type { PodFault } from './cluster.ts';
 import type { StepChange, FaultTiming } from './graph.ts';
 import type { FaultTarget, UndoFault } from './tampering.ts';
@@ -59,6 +61,11 @@ export function isWorkload(resource: ManagedResource<unknown>): boolean {
   return resource.verb === 'apply' && workloadKinds.includes(resource.type.kind);
 }
 
+/** Returns the first workload of a kind. It skips the Ceph check, which does not exist with most specs. */
+export function findFirstWorkload(kind: KindDefinition): ManagedResource<unknown> | undefined {
+  return kind.managedResources.find((resource) => isWorkload(resource) && resource.id !== cephCheckId);
+}
+
 /** Returns true if the managed resource is itself a custom resource of this operator. */
 export function isCustomResource(resource: ManagedResource<unknown>): boolean {
   return resource.type.group === API_GROUP;
@@ -88,7 +95,7 @@ export function injectResourcePodFault(
   const nestedKind = kindOfManagedResource(resource, cluster.kinds);
   if (nestedKind === undefined)
     return cluster.injectPodFault(selectorLabels({ kind: kind.declaration.kind, name }, resource.id), fault);
-  const workload = nestedKind.managedResources.find(isWorkload);
+  const workload = findFirstWorkload(nestedKind);
   if (workload === undefined) throw new Error(`${nestedKind.declaration.kind} has no Pods`);
   const nestedOwner = {
     kind: nestedKind.declaration.kind,

@@ -49,6 +49,7 @@ import {
   testResourceName,
   defaultDependenciesOf,
 } from './specs.ts';
+import { createCephKeySecrets } from '../support/ceph.ts';
 
 export interface ReplayResult {
   readonly path: ModelPath;
@@ -316,6 +317,7 @@ class PathReplayer {
 
   async #createDependencies(kind: KindDefinition): Promise<void> {
     const { cluster } = this.#target;
+    if ('ceph' in (kind.declaration.minimalSpec ?? {})) await createCephKeySecrets(cluster.client, cluster.namespace);
     for (const dependency of defaultDependenciesOf(kind, cluster.kinds)) {
       await this.#createDependencies(dependency.kind);
       await ignoreNotFound(

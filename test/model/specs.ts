@@ -50,13 +50,15 @@ export function defaultDependenciesOf(
   kinds: readonly KindDefinition[],
 ): { id: string; kind: KindDefinition; name: string }[] {
   const scope = emptyRenderContext(kind, buildCustomResource(kind, 'default', 'probe'));
-  return Object.keys(kind.plan.dependencies ?? {}).map((id) => {
-    const dependency = scope.dependency(id);
-    const found = kinds.find((candidate) => candidate.declaration.kind === dependency.kind);
-    if (found === undefined)
-      throw new Error(`${kind.declaration.kind} uses ${dependency.kind}, which is not registered`);
-    return { id, kind: found, name: dependency.name };
-  });
+  return Object.keys(kind.plan.dependencies ?? {})
+    .filter(scope.hasDependency)
+    .map((id) => {
+      const dependency = scope.dependency(id);
+      const found = kinds.find((candidate) => candidate.declaration.kind === dependency.kind);
+      if (found === undefined)
+        throw new Error(`${kind.declaration.kind} uses ${dependency.kind}, which is not registered`);
+      return { id, kind: found, name: dependency.name };
+    });
 }
 
 /**

@@ -10,6 +10,7 @@ import type { FaultTarget, UndoFault } from './tampering.ts';
 import {
   injectResourcePodFault,
   describeManagedResource,
+  findFirstWorkload,
   type ActiveFault,
   withStaleJobInputs,
   type StepBlocker,
@@ -67,7 +68,7 @@ export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindD
 
 /** Returns an outage that makes the Pods of a dependency unready, or undefined if the dependency has no workload. */
 function outageOf(dependency: { readonly kind: KindDefinition; readonly name: string }): DependencyOutage | undefined {
-  const server = dependency.kind.managedResources.find(isWorkload);
+  const server = findFirstWorkload(dependency.kind);
   if (server === undefined) return undefined;
   const description = `${dependency.kind.declaration.kind}/${dependency.name} is not Ready`;
   return {

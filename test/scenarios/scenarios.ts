@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import { createCephKeySecrets } from '../support/ceph.ts';
 import { conditionOf, keystoneStack } from '../support/test-cluster.ts';
 import {
   valueAtPath,
@@ -18,7 +19,7 @@ import { testRegistrarsFor, type ScenarioSelection } from './selection.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'samples');
 const isControlPlaneSample = (file: string): boolean => file.startsWith('controlplane-');
-const files = readdirSync(folder).filter((file) => file !== 'kustomization.yaml');
+const files = readdirSync(folder).filter((file) => file.endsWith('.yaml') && file !== 'kustomization.yaml');
 /** Each control plane sample is tested separately. The samples of the standalone kinds are tested together. */
 const samples = [
   ...files.filter(isControlPlaneSample).map((file) => ({ name: file, files: [file] })),
@@ -127,6 +128,7 @@ export function registerCoreScenarios(
         'brings $name to Ready with restricted Pods that have no dangling references',
         async ({ files }) => {
           const ctx = await newScenario();
+          await createCephKeySecrets(harness.client, ctx.namespace);
           const objects = files.map((file) => parse(readFileSync(join(folder, file), 'utf8')) as KubeObject);
           for (const { kind, metadata, ...rest } of objects) await ctx.create(kind, metadata.name, rest);
           for (const { kind, metadata } of objects) await ctx.waitForReady(kind, metadata.name, 300);

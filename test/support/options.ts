@@ -125,7 +125,7 @@ function validateOptions(file: string, options: readonly ServiceOption[]): strin
     admitCustomResource(
       getCrdForKind(kind),
       getKindDefinition({ kind }).type,
-      buildCustomResource({ kind, spec: { extraConfig } }),
+      buildCustomResource({ kind, spec: { ...getKindDefinition({ kind }).declaration.minimalSpec, extraConfig } }),
       undefined,
     );
   } catch (error) {

@@ -4,6 +4,7 @@ import type { V1Container, V1PodSpec } from '@kubernetes/client-node';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
+import { createCephKeySecrets } from './ceph.ts';
 import { isReady, namespace, createTestCluster } from './test-cluster.ts';
 
 interface Sample {
@@ -27,7 +28,8 @@ export interface RenderedSamples {
 export async function renderSamples(): Promise<RenderedSamples> {
   const cluster = await createTestCluster();
   const operator = await cluster.start();
-  const files = (await readdir('samples')).filter((file) => !/^(controlplane-.*|kustomization)\.yaml$/.test(file));
+  await createCephKeySecrets(cluster.admin, namespace);
+  const files = (await readdir('samples')).filter((file) => /^(?!controlplane-|kustomization).*\.yaml$/.test(file));
   const resources = await Promise.all(
     files.map(async (file) => parse(await readFile(join('samples', file), 'utf8')) as Sample),
   );

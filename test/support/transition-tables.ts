@@ -413,6 +413,15 @@ const baseTables: Readonly<Record<string, readonly TransitionTableRow[]>> = {
     'Bootstrapped',
     'NodesReady',
   ),
+  'SecretsReady DBCreated DBSynced BackendsReady Deployed Bootstrapped DBCleanedUp': sequentialStepRows(
+    'SecretsReady',
+    'DBCreated',
+    'DBSynced',
+    'BackendsReady',
+    'Deployed',
+    'Bootstrapped',
+    'DBCleanedUp',
+  ),
   'SecretsReady DBCreated DBSynced CellReady Deployed Bootstrapped ComputesReady': novaRows,
   'InfrastructureReady IdentityReady CoreServicesReady PublicEndpointsReady': controlPlaneRows,
 };

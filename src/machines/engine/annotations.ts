@@ -11,6 +11,8 @@ export const Annotation = {
   retry: `${API_GROUP}/retry`,
   rotate: `${API_GROUP}/rotate`,
   acceptData: `${API_GROUP}/accept-data`,
+  /** On a Glance, Cinder or Nova: the generation of the spec that may stop using a storage location. */
+  acceptStorageChange: `${API_GROUP}/accept-storage-change`,
   /**
    * On a MariaDB: the UUID of a Galera cluster whose data may be discarded. A Pod with that data may then drop it and
    * join the running cluster.

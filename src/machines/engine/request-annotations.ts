@@ -17,6 +17,11 @@ const annotationFormats: readonly (readonly [name: keyof typeof Annotation, patt
     `Set ${Annotation.acceptData} to "<volume ID>=restored" if you restored the data of the replaced volume. To continue without that data, use "<volume ID>=empty". Copy the volume ID from the status condition whose reason is DataReplaced or VolumeReplaced`,
   ],
   [
+    'acceptStorageChange',
+    /^[1-9][0-9]*$/,
+    `Set ${Annotation.acceptStorageChange} to the number in the status condition whose reason is StorageChangeUnconfirmed`,
+  ],
+  [
     'discardClusterData',
     /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
     `Set ${Annotation.discardClusterData} to the UUID of the Galera cluster whose data you want to discard. The MariaDB Pod that holds this data reports the UUID`,

@@ -27,8 +27,9 @@ export interface SecretValueRef {
    * - `json`: the content of a JSON string.
    * - `broker`: a complete oslo.messaging URL as an oslo.config value.
    * - `pem`: a complete key or certificate file.
+   * - `cephx`: the base64-encoded key of a Ceph user.
    */
-  readonly encoding: 'url' | 'ini' | 'sql' | 'option' | 'json' | 'broker' | 'pem';
+  readonly encoding: 'url' | 'ini' | 'sql' | 'option' | 'json' | 'broker' | 'pem' | 'cephx';
 }
 
 export function listSecretRefs(template: SecretTemplate): readonly SecretValueRef[] {
@@ -61,6 +62,7 @@ function encode(value: string, { secret, key, encoding }: SecretValueRef): strin
     case 'json':
       return JSON.stringify(value).slice(1, -1);
     case 'pem':
+    case 'cephx':
       return value;
   }
 }
@@ -99,6 +101,10 @@ function validateValue(value: string, encoding: SecretValueRef['encoding']): str
     return isPem(value)
       ? undefined
       : 'the value is not a PEM-encoded key or certificate. Restore the previous value. If the operator or cert-manager generated the Secret, you can instead delete the Secret to have it regenerated';
+  if (encoding === 'cephx')
+    return /^A[A-Za-z0-9+/]{36,}={0,2}$/.test(value)
+      ? undefined
+      : "the value is not a Ceph key. Store only the output of 'ceph auth get-key client.USER', not a whole keyring";
   if (/[\r\n\0]/.test(value))
     return 'the value contains a line break or a NUL character, which is not valid in a configuration file. Store the value on one line, for example with printf or echo -n';
   if (encoding === 'ini') return undefined;

@@ -16,6 +16,7 @@ import { ingressNetworkPolicy } from '../resources/network-policy.ts';
 import { apiCertificateResources, certificateExpiryConditions } from '../tls/api-certificate.ts';
 import { apiEndpointColumn, apiStatusFields, buildApiStatus, ownServiceUrl } from './api.ts';
 import { catalogJobFiles, catalogRegistrationJob, catalogRemovalJob, onKeystoneDataReplaced } from './catalog.ts';
+import type { CephClient } from './ceph/client.ts';
 import { configSecret } from './config-secret.ts';
 import { applicationCredential } from './credentials/application-credential.ts';
 import { defineCredentialRotation, type CredentialRotation } from './credentials/credential-rotation.ts';
@@ -109,6 +110,11 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   readonly controlPlane?: ControlPlaneIntegration;
   /** Set if the service uses RabbitMQ. It adds the spec fields, the dependency and the dedicated RabbitMQ users. */
   readonly messaging?: BrokerAccess;
+  /**
+   * Set if the service can use Ceph. It adds the key Secrets and the check to the standard steps, and the workloads wait
+   * for that check. The service needs the spec fields `ceph` and `rbd`, and must add and mount the client's files.
+   */
+  readonly ceph?: CephClient<Spec>;
   /** Additions to the CRD. `rules` validate the spec, and `extraConfigRules` validate each `extraConfig` entry. */
   readonly crd?: Pick<CrdDefinition<z.ZodObject>, 'rules' | 'columns'> & {
     readonly status?: z.ZodRawShape;
@@ -203,7 +209,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   const credentialRotation = defineCredentialRotation<BaseServiceSpec>(credentials, options.credentialUsers);
   const context = { url, credentialRotation };
   const steps = buildStandardSteps(options, context, { entry, isKeystoneClient, messaging, standardDependencies });
-  const upgrade = withServiceUpgrade(migration, options.upgrade, options.steps?.(steps, context) ?? steps);
+  const upgrade = withCephCheckAndUpgrade(options, options.steps?.(steps, context) ?? steps);
 
   const spec = z.strictObject({
     ...(isKeystoneClient ? commonServiceFields : identityServiceFields),
@@ -257,6 +263,24 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   return untyped as TypedService<Fields, Status>;
 }
 
+/** Returns the `Upgrade` workflow, and a copy of `steps` whose workloads obey it and wait for the Ceph check. */
+function withCephCheckAndUpgrade(
+  { ceph, migration, upgrade, credentialUsers }: ServiceKindOptions<BaseServiceSpec>,
+  steps: ReconcilePlan<BaseServiceSpec>['steps'],
+) {
+  if (ceph === undefined) return withServiceUpgrade(migration, upgrade, steps);
+  const hold = (resource: ManagedResource<BaseServiceSpec>) =>
+    resource.desiredImage !== undefined && credentialUsers.some(({ id }) => id === resource.id)
+      ? ceph.holdUntilChecked(resource)
+      : resource;
+  const held = Object.entries(steps).map(([name, step]) => [name, { ...step, resources: step.resources.map(hold) }]);
+  // The check is upgraded first, because any workload can be waiting for it.
+  const groups = upgrade.groups.map((group, index) =>
+    index === 0 ? { ...group, workloads: [ceph.check.id, ...group.workloads] } : group,
+  );
+  return withServiceUpgrade(migration, { ...upgrade, groups }, Object.fromEntries(held));
+}
+
 /** Inputs for building a service's standard reconcile steps, such as its catalog entry and its dependencies. */
 interface DerivedServiceParts {
   readonly entry: Parameters<typeof catalogRegistrationJob<BaseServiceSpec>>[0];
@@ -271,7 +295,7 @@ function buildStandardSteps(
   context: ServiceKindContext<BaseServiceSpec>,
   { entry, isKeystoneClient, messaging, standardDependencies }: DerivedServiceParts,
 ): Record<StandardStepName, ReconcileStep<BaseServiceSpec>> {
-  const { kind, migration } = options;
+  const { kind, migration, ceph } = options;
   const { workload = 'api' } = options.api;
   const criticalDependencies = Object.entries(options.dependencies ?? {}).filter(([, { critical }]) => critical);
   return {
@@ -284,6 +308,7 @@ function buildStandardSteps(
         ingressNetworkPolicy(),
         ...databasePasswordSecrets<BaseServiceSpec>(),
         ...messaging.secrets,
+        ...(ceph?.secrets ?? []),
         ...(isKeystoneClient ? [servicePasswordSecret<BaseServiceSpec>()] : []),
         ...context.credentialRotation.secrets,
         ...(options.secrets ?? []),
@@ -296,7 +321,9 @@ function buildStandardSteps(
             ...databaseSqlFiles(getServiceDatabase(scope, migration.baseNames)),
           }),
           blocker: (scope) =>
-            (isKeystoneClient ? checkKeystoneExists(scope) : undefined) ?? options.configBlocker?.(scope),
+            (isKeystoneClient ? checkKeystoneExists(scope) : undefined) ??
+            ceph?.configBlocker(scope) ??
+            options.configBlocker?.(scope),
         }),
       ],
     },
@@ -316,7 +343,7 @@ function buildStandardSteps(
       description: options.stepDescriptions?.Deployed ?? `The ${kind} API is running and ready.`,
       completeWhen: 'Pods ready',
       dependsOn: [...Object.keys(standardDependencies), ...criticalDependencies.map(([id]) => id)],
-      resources: options.workloads(context),
+      resources: [...(ceph ? [ceph.check] : []), ...options.workloads(context)],
     },
     Bootstrapped: {
       description: 'The user account and the catalog endpoints of this service exist in Keystone.',

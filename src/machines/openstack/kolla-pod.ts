@@ -57,8 +57,8 @@ export type HostMount =
       /** Enables bidirectional mount propagation. */ readonly shared?: true;
     }
   | { readonly path: string; readonly empty: true }
-  /** Changes to the Secret appear without a restart. Only root can read its files. */
-  | { readonly path: string; readonly secret: string };
+  /** Changes to the Secret appear without a restart. Only root can read its files. An optional Secret may be missing. */
+  | { readonly path: string; readonly secret: string; readonly isOptional?: true };
 
 /** An init container that runs a shell script as root. */
 export interface KollaInitContainer {
@@ -239,7 +239,11 @@ function volumeName({ path }: HostMount): string {
 function volumeFor(mount: HostMount): V1Volume {
   const name = volumeName(mount);
   if ('empty' in mount) return { name, emptyDir: {} };
-  if ('secret' in mount) return { name, secret: { secretName: mount.secret, defaultMode: 0o400 } };
+  if ('secret' in mount)
+    return {
+      name,
+      secret: { secretName: mount.secret, defaultMode: 0o400, ...(mount.isOptional && { optional: true }) },
+    };
   // Create a missing host directory even for a read-only mount. For example, a host whose kernel has no modules lacks
   // /lib/modules.
   return { name, hostPath: { path: mount.path, type: 'DirectoryOrCreate' } };

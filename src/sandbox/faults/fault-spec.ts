@@ -12,11 +12,22 @@ export type FaultName = keyof typeof faultDefinitions;
 
 interface FaultDefinition {
   /** The type of the fault's required argument. Undefined if the fault requires no argument. */
-  readonly target?: 'COMPONENT' | 'NODE' | 'PVC';
+  readonly target?: 'COMPONENT' | 'NODE' | 'PVC' | 'CAUSE';
   /** The syntax of the optional arguments, for the help text. */
   readonly options?: string;
   readonly description: string;
 }
+
+/** The exit code with which the operator's Ceph check reports each cause for its first pool. */
+export const cephExitCodes: Readonly<Record<string, number>> = {
+  unreachable: 10,
+  'wrong-key': 30,
+  'wrong-fsid': 40,
+  'no-pool': 50,
+  'no-permission': 60,
+  'pool-full': 70,
+  'osds-down': 80,
+};
 
 const faultDefinitions = {
   'image-missing': { target: 'COMPONENT', description: 'Image pulls fail for the component' },
@@ -33,6 +44,10 @@ const faultDefinitions = {
     description: 'The component’s Job fails on every attempt, or for its first N Pods',
   },
   'job-hang': { target: 'COMPONENT', description: 'The component’s Job never completes' },
+  'ceph-fail': {
+    target: 'CAUSE',
+    description: `The Ceph checks of all services fail. The causes are ${Object.keys(cephExitCodes).join(', ')}`,
+  },
   'node-lost': {
     target: 'NODE',
     description: 'The node becomes unreachable. Its Pods become not ready and are evicted after 30 seconds',

@@ -7,7 +7,13 @@ import type { Kubelet } from '../nodes/kubelet.ts';
 import { markNodeUnreachable, applyMemoryPressure } from '../nodes/node-faults.ts';
 import { badRequestError, internalServerError, forbiddenError } from '../status-errors.ts';
 import { listComponentNames, componentNamesFromLabels } from './components.ts';
-import { type FaultName, type SandboxFaultSpec, parseFaultSpec, faultTargetPlaceholder } from './fault-spec.ts';
+import {
+  type FaultName,
+  type SandboxFaultSpec,
+  cephExitCodes,
+  parseFaultSpec,
+  faultTargetPlaceholder,
+} from './fault-spec.ts';
 
 /** Injects faults into a simulated cluster and clears them. */
 export class SandboxFaultInjector {
@@ -84,6 +90,8 @@ export class SandboxFaultInjector {
         return this.#overridePods(target, { hang: true });
       case 'job-fail':
         return this.#overridePods(target, { exitCode: 1, log: 'Simulated failure (sandbox fault job-fail)' }, times);
+      case 'ceph-fail':
+        return this.#failCephChecks(target);
       case 'slow':
         this.#delayFactor = Number(target === '' ? 10 : target);
         return () => (this.#delayFactor = 1);
@@ -124,6 +132,18 @@ export class SandboxFaultInjector {
       if (affected.size < times && !isPodFinished(pod)) affected.add(uid);
       return affected.has(uid);
     }, behavior);
+  }
+
+  #failCephChecks(cause: string): () => void {
+    const [, exitCode] = Object.entries(cephExitCodes).find(([name]) => name === cause) ?? [];
+    if (exitCode === undefined)
+      throw badRequestError(`Unknown cause '${cause}'. Valid causes: ${formatNames(Object.keys(cephExitCodes))}`);
+    return this.#overridePods('ceph-check', {
+      crash: true,
+      neverReady: true,
+      exitCode,
+      log: 'Simulated failure (sandbox fault ceph-fail)',
+    });
   }
 
   /** Evicts the component's Pods. A node that has evicted a Pod accepts no new Pods until the fault is cleared. */

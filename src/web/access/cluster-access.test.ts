@@ -70,7 +70,7 @@ describe('createClusterAuthenticator', () => {
   it('allows all namespaces for a user with a cluster-wide list permission', async () => {
     const authorizer = await authenticate(bearer('admin'));
     expect(authorizer.canView('Keystone', 'anywhere')).toBe(true);
-    expect(authorizer.canView('Cinder', 'anywhere')).toBe(false);
+    expect(authorizer.canView('Kettle', 'anywhere')).toBe(false);
   });
 
   it('allows only the permitted kind and namespace', async () => {

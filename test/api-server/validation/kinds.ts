@@ -1,4 +1,5 @@
 import * as services from '../../../src/machines/kinds/services.ts';
+import { testCeph } from '../../support/ceph.ts';
 import {
   withInvalidCases,
   enumFieldCases,
@@ -34,6 +35,7 @@ import {
   secretNameCases,
   storageFieldCases,
 } from './shared-fields.ts';
+import { cinderStorageCases, controlPlaneCephCases, glanceStorageCases, novaStorageCases } from './storage.ts';
 
 /** The test cases that are specific to one kind. They add to or override `sharedFieldCases`. */
 export interface KindValidationCases {
@@ -189,11 +191,8 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       ),
     },
   },
-  Glance: {
-    fields: {
-      replicas: oneReplica,
-    },
-  },
+  Glance: { fields: { replicas: oneReplica, ...glanceStorageCases } },
+  Cinder: { minimal: { ceph: testCeph }, fields: { image: multiImageFieldCases('cinder-api'), ...cinderStorageCases } },
   Neutron: {
     fields: {
       image: multiImageFieldCases('neutron-server'),
@@ -254,6 +253,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
         expectedError: celRuleMatching('!has(self.nodeRollout)'),
       }),
       nodeGroups: novaNodeGroupCases,
+      ...novaStorageCases,
       nodePriorityClassName: withInvalidCases(nodePriorityClassCases, {
         description: 'nodePriorityClassName with the fake driver',
         spec: { virtType: 'fake', nodePriorityClassName: 'high' },
@@ -280,6 +280,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
         ],
       },
       networkBackend: enumFieldCases('networkBackend', ['ovn']),
+      ceph: controlPlaneCephCases,
       endpoints: publicEndpointCases,
       nodeGroups: controlPlaneNodeGroupCases,
       networkPolicy: withInvalidCases(networkPolicyCases, {

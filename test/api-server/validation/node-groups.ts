@@ -15,7 +15,7 @@ import { resourceRequirementsCases } from './scheduling.ts';
 type Cases = readonly InvalidSpecCase[];
 
 /** Moves cases into an object at `path`. `wrap` turns the spec of a case into the complete spec. */
-function nest(path: string, wrap: (fields: object) => object, cases: Cases): InvalidSpecCase[] {
+export function nest(path: string, wrap: (fields: object) => object, cases: Cases): InvalidSpecCase[] {
   return cases.map(({ description, spec, field, expectedError }) => ({
     description: `${path}: ${description}`,
     spec: wrap(spec ?? {}),
@@ -24,20 +24,26 @@ function nest(path: string, wrap: (fields: object) => object, cases: Cases): Inv
   }));
 }
 
-const strings = (path: string, max: number, invalid: readonly string[]): Cases =>
+export const strings = (path: string, max: number, invalid: readonly string[]): Cases =>
   stringFieldCases(path, max, invalid, {}).invalid;
-const required = (...paths: string[]): Cases => paths.map((path) => invalidValueCase(path, null, 'Required value'));
-const notABoolean = (path: string) => invalidValueCase(path, 'yes', 'must be of type boolean: "string"');
-const itemOf = (path: string) => ({ path: `${path}[0]`, toSpec: (value: unknown) => ({ [path]: [value] }) });
+export const required = (...paths: string[]): Cases =>
+  paths.map((path) => invalidValueCase(path, null, 'Required value'));
+export const notABoolean = (path: string) => invalidValueCase(path, 'yes', 'must be of type boolean: "string"');
+export const itemOf = (path: string) => ({ path: `${path}[0]`, toSpec: (value: unknown) => ({ [path]: [value] }) });
 
 /** Returns the cases for the type and the length of a list. `item` returns a valid item for each index. */
-const listCases = (path: string, max: number, item: (index: number) => unknown): Cases => [
+export const listCases = (path: string, max: number, item: (index: number) => unknown): Cases => [
   invalidValueCase(path, {}, 'must be of type array: "object"'),
   invalidValueCase(path, [...Array(max + 1).keys()].map(item), `at most ${max} items`),
 ];
 
 /** Returns the cases for a list of objects. The `fieldCases` have paths that are relative to one item. */
-const objectListCases = (path: string, max: number, item: (index: number) => object, fieldCases: Cases): Cases => [
+export const objectListCases = (
+  path: string,
+  max: number,
+  item: (index: number) => object,
+  fieldCases: Cases,
+): Cases => [
   ...listCases(path, max, item),
   invalidValueCase(itemOf(path), 'text', 'must be of type object: "string"'),
   unknownFieldCase(itemOf(path)),
@@ -45,7 +51,7 @@ const objectListCases = (path: string, max: number, item: (index: number) => obj
 ];
 
 /** Returns a case in which a CEL rule on the enclosing object rejects the given fields. */
-const rejectedByRule = (spec: object, rule: string): InvalidSpecCase => ({
+export const rejectedByRule = (spec: object, rule: string): InvalidSpecCase => ({
   description: JSON.stringify(spec),
   spec,
   field: 'spec',

@@ -333,6 +333,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
   placementRef: referenceCases('placementRef', 'placement'),
   glanceRef: referenceCases('glanceRef', 'glance'),
   neutronRef: referenceCases('neutronRef', 'neutron'),
+  cinderRef: referenceCases('cinderRef', 'cinder'),
   ovnRef: referenceCases('ovnRef', 'ovn'),
   database: objectFieldCases('database', { secretName: secretNameCases('database.secretName') }, [
     {

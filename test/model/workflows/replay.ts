@@ -8,6 +8,7 @@ import { defaultDependenciesOf, kindOfManagedResource, mergeSpecs, testResourceN
 import { generatePaths } from './graph.ts';
 import type { ScenarioAction, WorkflowScenario } from './scenario.ts';
 import { interruptions, WorkflowRun, type Interruption, type RunOptions, type RunSnapshot } from './workflow-run.ts';
+import { testCeph } from '../../support/ceph.ts';
 
 /** A workflow of a kind, with its scenarios. */
 export interface WorkflowUnderTest {
@@ -63,6 +64,7 @@ export async function runReplay(
 
 /** The spec fields that apply unless a scenario overrides them. The fake driver needs no compute nodes. */
 const baseSpecs: Readonly<Record<string, object>> = {
+  Cinder: { ceph: testCeph },
   Nova: { virtType: 'fake' },
   OpenStackControlPlane: { ovnNetwork: {}, nova: { virtType: 'fake' } },
 };

@@ -25,6 +25,7 @@ import { isReady, namespace, silentLogger } from '../../support/test-cluster.ts'
 import { shortTransitionName } from './graph.ts';
 import { InvariantMonitor, type RecordedChange } from './invariants.ts';
 import type { ScenarioAction, ScenarioCluster, ScenarioSetup, WorkflowScenario } from './scenario.ts';
+import { createCephKeySecrets } from '../../support/ceph.ts';
 
 /** The workflow that a run observes, and the cluster in which it runs. */
 export interface RunOptions extends ScenarioSetup, Pick<WorkflowScenario, 'workflow' | 'timeoutMs' | 'setUp'> {
@@ -132,6 +133,7 @@ export class WorkflowRun implements ScenarioCluster {
   async deploy(resources: readonly KubeObject[]): Promise<void> {
     await this.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'operator' } });
     for (const kind of this.#options.kinds) await this.admin.create(Builtin.CustomResourceDefinition, buildCrd(kind));
+    if (resources.some(({ spec }) => 'ceph' in (spec as object))) await createCephKeySecrets(this.admin, namespace);
     this.#startOperator();
     for (const resource of resources) await this.admin.create(this.#typeOf(resource.kind), resource);
   }

@@ -118,8 +118,10 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
     const step = Object.values(kind.plan.steps).find(({ resources }) =>
       resources.some(({ id }) => id === componentOf(object)),
     );
+    // The Ceph check connects only to Ceph.
+    const required = componentOf(object) === 'ceph-check' ? [] : requiredDependencies[category];
     const declared = (step?.dependsOn ?? []).map((dependency) => kind.plan.dependencies?.[dependency]?.kind ?? '');
-    return [...new Set([...requiredDependencies[category], ...declared])].flatMap((dependency) =>
+    return [...new Set([...required, ...declared])].flatMap((dependency) =>
       dependencyNamesOf(ctx, cr, dependency).map((name) => `${dependency}/${name}`),
     );
   }

@@ -56,6 +56,11 @@ const requiredObjectsByKind: Readonly<Record<string, RequiredObjects>> = {
     [Builtin.Secret, ...serviceSecretSuffixes],
     [Builtin.PersistentVolumeClaim, '-images'],
   ],
+  Cinder: [
+    [Builtin.Deployment, '-api', '-scheduler'],
+    [Builtin.Service, '-api'],
+    [Builtin.Secret, ...serviceSecretSuffixes],
+  ],
   Placement: [
     [Builtin.Deployment, '-api'],
     [Builtin.Service, '-api'],

@@ -30,7 +30,7 @@ export const verifyCommand: CommandDefinition<Flags> = {
   summary: 'Run an end-to-end smoke test of the cloud',
   description:
     'Run a Job that authenticates as the admin user, uploads an image, creates a network and boots an instance. If ' +
-    'an external network exists, it also checks that a router gets a gateway. The Job then deletes everything that it created, even if you interrupt this command.\n\n' +
+    'an external network exists, it also checks that a router gets a gateway. If the cloud has Cinder, it attaches a volume to the instance. The Job then deletes everything that it created, even if you interrupt this command.\n\n' +
     'Requires permission to list the custom resources, to get Deployments, to create and list Jobs and to read Pods and their logs.',
   arguments: [
     new Argument(
@@ -70,6 +70,7 @@ const catalogTypeByStep: Readonly<Record<string, string>> = {
   network: 'network',
   gateway: 'network',
   server: 'compute',
+  volume: 'block-storage',
 };
 
 async function verify(context: CommandContext, { output: format, timeout: timeoutMs }: Flags): Promise<number> {

@@ -8,6 +8,7 @@ import {
   retryJobCommand,
   type RunbookEntry,
 } from './runbook-entry.ts';
+import { storageRunbook } from './storage-runbook.ts';
 
 const certificateRenewal: RunbookEntry = {
   requiresUserAction: true,
@@ -124,6 +125,9 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     description: 'The new Pods did not become ready before the rollout deadline. Check the Events for the cause.',
     commands: [describeObjectCommand],
   },
+
+  // Problems with Ceph and storage locations
+  ...storageRunbook,
 
   // Problems with access from outside the cluster
   CRDNotInstalled: {

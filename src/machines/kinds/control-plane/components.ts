@@ -144,13 +144,14 @@ export function defineComponents(
       spec: (scope) => {
         const configured = getSection(scope.cr.spec);
         if (configured === undefined) return undefined;
-        const { deletionPolicy, networkPolicy, leastPrivilege } = scope.cr.spec;
+        const { deletionPolicy, networkPolicy, leastPrivilege, ceph } = scope.cr.spec;
         return {
           // An optional service defaults to `Retain`, because removing its section from the spec deletes the service.
           // The control plane's policy applies to it only when the whole control plane is deleted.
           deletionPolicy: isOptionalService ? 'Retain' : deletionPolicy,
           ...(networkPolicy && { networkPolicy }),
           ...(leastPrivilege === true && 'leastPrivilege' in shape && { leastPrivilege }),
+          ...(configured.rbd && ceph && { ceph }),
           ...referenceFields(scope, referenced),
           ...releaseFields(scope, services, upgrade, component),
           ...configured,

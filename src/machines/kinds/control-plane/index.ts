@@ -33,7 +33,7 @@ import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec
 import { publicEndpointResources } from './public-endpoints.ts';
 import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './spec.ts';
 import { controlPlaneCASecret } from './service-tls.ts';
-import { controlPlaneValidationRules } from './validation-rules.ts';
+import { cephValidationRules, controlPlaneValidationRules } from './validation-rules.ts';
 
 type Spec = ControlPlaneSpec;
 
@@ -139,7 +139,12 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         { name: 'Services', jsonPath: '.status.progress' },
         { name: 'Compute-Nodes', jsonPath: '.status.computes' },
       ],
-      rules: [immutableRegionRule, ...controlPlaneValidationRules, ...optionalNames.map(optionalApiHostnameRule)],
+      rules: [
+        immutableRegionRule,
+        ...controlPlaneValidationRules,
+        ...cephValidationRules(services),
+        ...optionalNames.map(optionalApiHostnameRule),
+      ],
     },
     {
       version: 1,

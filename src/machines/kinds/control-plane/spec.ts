@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { KindDefinition } from '../../engine/kind.ts';
 import { clusterEnabledFields } from '../../openstack/availability.ts';
+import { cephClusterField } from '../../openstack/ceph/spec.ts';
 import { leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
 import type { MessagingSpec } from '../../openstack/messaging.ts';
 import { defaultRelease, type ImageSpec } from '../../openstack/releases.ts';
@@ -33,7 +34,8 @@ export type ControlPlaneSpec = z.output<z.ZodObject<ReturnType<typeof cloudField
 };
 
 /** The fields that the control plane itself reads from a component's section of its spec. */
-type SectionSpec = ImageSpec & Partial<Pick<MessagingSpec, 'messageQueue'>> & { readonly deletionPolicy?: string };
+type SectionSpec = ImageSpec &
+  Partial<Pick<MessagingSpec, 'messageQueue'>> & { readonly deletionPolicy?: string; readonly rbd?: object };
 
 /** Returns a component's section of the spec, or undefined if an optional section is omitted. */
 export function sectionOf(spec: ControlPlaneSpec, section: string): SectionSpec | undefined {
@@ -71,6 +73,11 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
     .enum(['ovn'])
     .default('ovn')
     .describe('Network backend of Neutron. Only ovn is supported. Defaults to ovn.'),
+  ceph: cephClusterField
+    .optional()
+    .describe(
+      'Existing Ceph cluster for images, volumes and instance disks. The field `rbd` of each service selects its user and pool. The operator does not deploy Ceph.',
+    ),
   endpoints: z
     .strictObject({ public: publicEndpointsSchema(services).optional() })
     .optional()
@@ -95,6 +102,7 @@ const inheritedFields = [
   'availability',
   'tls',
   'nodeGroups',
+  'ceph',
 ];
 
 /**

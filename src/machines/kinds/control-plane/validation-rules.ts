@@ -1,4 +1,5 @@
 import type { CelValidationRule } from '../../engine/kind.ts';
+import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 import { nodeGroupValidationRules } from './node-groups.ts';
 
 /** Returns a CEL expression that is true if the field is absent or meets the condition. */
@@ -31,7 +32,7 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
       'networkPolicy.nodeCIDRs must be set unless nova.virtType is fake, because the NetworkPolicies must allow traffic from the IP addresses of the compute nodes. Specify the node address ranges, such as ["10.0.0.0/24"]',
   },
   {
-    rule: "has(self.ovnNetwork) || has(self.neutron.ovnRef)",
+    rule: 'has(self.ovnNetwork) || has(self.neutron.ovnRef)',
     message:
       'ovnNetwork or neutron.ovnRef must be set. Set ovnNetwork to {} to deploy OVN, or set neutron.ovnRef to the name of an existing OVNNetwork',
   },
@@ -42,3 +43,21 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
   },
   ...nodeGroupValidationRules,
 ];
+
+/** Returns the rules that require `spec.ceph` if and only if a service uses it. */
+export function cephValidationRules(services: readonly OpenStackServiceKind[]): CelValidationRule[] {
+  const names = services
+    .filter(({ declaration }) => 'ceph' in declaration.spec.shape)
+    .map(({ service }) => service.name);
+  const isUsed = `(${names.map((name) => `(has(self.${name}) && has(self.${name}.rbd))`).join(' || ') || 'false'})`;
+  return [
+    {
+      rule: `has(self.ceph) || !${isUsed}`,
+      message: 'ceph must be set, because a service stores its data in RBD. Specify ceph.fsid and ceph.monitors',
+    },
+    {
+      rule: `!has(self.ceph) || ${isUsed}`,
+      message: 'ceph must not be set unless a service uses it. Set the field rbd of a service, such as glance.rbd',
+    },
+  ];
+}

@@ -1,4 +1,4 @@
-/** Glance, the Image service, with its image volume. */
+/** Glance, the Image service, which stores images on a volume or in Ceph. */
 
 import { asset } from '../../engine/asset.ts';
 import { getServiceDatabase } from '../../openstack/database.ts';
@@ -7,8 +7,16 @@ import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts
 import { cacheConfigSection, databaseConfigSection } from '../../openstack/oslo-config.ts';
 import { desiredRelease } from '../../openstack/releases.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../openstack/service-container.ts';
-import { storageField, storageRules } from '../../openstack/spec-fields.ts';
 import { glanceRestrictedOptions } from './restricted-options.ts';
+import {
+  glanceCeph,
+  glanceUid,
+  imageVolumePath,
+  storeFields,
+  storeRules,
+  storeSections,
+  usesFileStore,
+} from './stores.ts';
 
 const glanceStatusScript = asset(import.meta.url, 'scripts/glance_status.py');
 
@@ -36,29 +44,24 @@ export const glance = defineOpenStackService({
   kind: 'Glance',
   description: 'Glance deploys the OpenStack Image service, which stores the disk images that instances boot from.',
   image: 'glance-api',
-  uid: 42415,
+  uid: glanceUid,
   catalog: { type: 'image' },
-  fields: { storage: storageField },
-  crd: {
-    rules: [
-      {
-        rule: '!has(self.replicas) || self.replicas <= 1',
-        message: 'replicas must be 0 or 1, because only one Glance Pod can write to the image volume',
-      },
-      ...storageRules,
-    ],
-  },
+  fields: storeFields,
+  crd: { rules: storeRules },
+  ceph: glanceCeph,
+  files: glanceCeph.files,
   api: {
     port: 9292,
     wsgi: 'glance.wsgi.api:application',
     healthPath: '/healthcheck',
     hasLongTransfers: true,
+    mountedFiles: ({ cr }) => glanceCeph.mountedFiles(cr.spec),
     volume: {
       id: 'images',
-      path: '/var/lib/glance',
+      path: imageVolumePath,
       storage: (cr) => cr.storage,
       contentDescription: 'images',
-      isEnabled: () => true,
+      isEnabled: usesFileStore,
     },
   },
   database: {
@@ -70,16 +73,7 @@ export const glance = defineOpenStackService({
   },
   config: {
     '/etc/glance/glance-api.conf': (scope) => ({
-      DEFAULT: {
-        enabled_backends: 'file:file',
-        // Allow only direct uploads. The default import methods would let users make Glance fetch any URL from inside
-        // the cluster (server-side request forgery).
-        enabled_import_methods: '[glance-direct]',
-      },
-      glance_store: { default_backend: 'file' },
-      file: { filesystem_store_datadir: '/var/lib/glance/images' },
-      os_glance_tasks_store: { filesystem_store_datadir: '/var/lib/glance/tasks_work_dir' },
-      os_glance_staging_store: { filesystem_store_datadir: '/var/lib/glance/staging' },
+      ...storeSections(scope.cr.spec),
       paste_deploy: { flavor: 'keystone' },
       // Set the Python path for the subprocesses of Glance tasks. Glance cannot detect the path when it runs under
       // uWSGI.
@@ -89,7 +83,7 @@ export const glance = defineOpenStackService({
     }),
   },
   restrictedOptions: [glanceRestrictedOptions, castellanRestrictedOptions],
-  stepDescriptions: { Deployed: 'The Glance API is running and ready, and its image volume is bound.' },
+  stepDescriptions: { Deployed: 'The Glance API is running and ready, and its image store is usable.' },
   controlPlane: {
     isRequired: true,
     calls: ['key-manager'],

@@ -4,20 +4,18 @@ import { configSourceDigest } from '../../openstack/config-secret.ts';
 import { caFilesByMountPath } from '../../tls/server-tls.ts';
 import { qemuVncCertificate, type VncConsoleSpec } from './consoles.ts';
 import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '../../openstack/kolla-pod.ts';
-import type { ImageSpec } from '../../openstack/releases.ts';
 import { nodesWithReadyPods, listComponentPods } from '../../resources/pods.ts';
-import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
 import { isPodNodeDown } from '../../resources/daemon-set.ts';
 import { privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
 import { getNodeGroup, defaultGroupName, nodeGroupDaemonSets } from '../../openstack/node-groups.ts';
+import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
 import { computeNodeSelector, hypervisorInitContainers, hypervisorMounts, sshClientConfig } from './libvirt.ts';
 import { computeConfigKey, computeNodeId, type ComputeGroupsSpec } from './node-groups.ts';
+import { novaCeph, type StorageSpec } from './storage.ts';
 
 /** The fields of the Nova spec that the compute nodes depend on. */
-export interface ComputeNodeSpec extends ImageSpec, VncConsoleSpec, ComputeGroupsSpec {
-  readonly tolerations?: readonly object[] | undefined;
-}
+export interface ComputeNodeSpec extends StorageSpec, VncConsoleSpec, ComputeGroupsSpec {}
 
 /** Returns the files, apart from `nova.conf`, that the nova-compute Pods read from the `-config` Secret. */
 export function computeNodeConfigFiles<Spec extends ComputeNodeSpec>(scope: RenderContext<Spec>): FileTemplates {
@@ -25,6 +23,7 @@ export function computeNodeConfigFiles<Spec extends ComputeNodeSpec>(scope: Rend
     ...renderKollaConfigJsonFiles([novaComputeContainer(scope, [], defaultGroupName)]),
     [sshClientConfig.file.key]: [sshClientConfig.text],
     ...qemuVncCertificate(scope).files,
+    ...novaCeph.files(scope),
   };
 }
 
@@ -78,7 +77,7 @@ function novaComputeContainer(
   [port]: readonly number[],
   group: string,
 ): KollaContainer {
-  const caPaths = caFilesByMountPath(scope, 'messaging', 'apis');
+  const keysByPath = { ...caFilesByMountPath(scope, 'messaging', 'apis'), ...novaCeph.mountedFiles(scope.cr.spec) };
   const sslWorkaround = opensslErrorWorkaround(scope, 'nova');
   return {
     name: 'nova-compute',
@@ -86,7 +85,7 @@ function novaComputeContainer(
     command: ['nova-compute', '--config-file', '/etc/nova/nova.conf'],
     files: [
       { key: 'nova-compute.conf', substituteKey: computeConfigKey(group), dest: '/etc/nova/nova.conf', owner: 'nova' },
-      ...Object.entries(caPaths).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
+      ...Object.entries(keysByPath).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
       ...sslWorkaround.files,
       sshClientConfig.file,
       ...qemuVncCertificate(scope).kollaFileMappings,

@@ -16,6 +16,7 @@ import {
 } from '../../openstack/oslo-config.ts';
 import { apiCallTimeoutOptions } from '../../openstack/timeouts.ts';
 import { uwsgiConfigFiles } from '../../openstack/uwsgi.ts';
+import { opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { metadataProxySecret, neutronApiUrl } from '../neutron/client.ts';
 import { novaBrokerAccess } from './broker-access.ts';
@@ -26,7 +27,7 @@ import { deregisterComputeHostsScript } from './host-jobs.ts';
 import { libvirtConfigFiles, libvirtConfigSections } from './libvirt.ts';
 import { nodeMaintenanceScript } from './maintenance.ts';
 import { computeConfigKey } from './node-groups.ts';
-import { opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
+import { cinderSection } from './storage.ts';
 
 /** The fields of the Nova spec that the configuration files depend on. */
 interface NovaConfigSpec extends MessagingSpec, ComputeNodeSpec, ApiEndpointSpec {
@@ -75,14 +76,14 @@ function pinnedNeutronEndpoint<Spec extends NovaConfigSpec>(scope: RenderContext
 }
 
 /**
- * Returns options that give Nova an unreachable URL for Cinder, Cyborg and Manila. The operator does not deploy these
- * services. They control which host devices an instance gets, so Nova must ignore their catalog entries. The Cinder URL
- * needs an API version, which Nova parses. Its path explains the error that users see when they request a volume.
+ * Returns the sections for Cinder, Cyborg and Manila. These services control which host devices an instance gets, so
+ * Nova must ignore their catalog entries. A service that is not deployed gets an unreachable URL. The Cinder URL needs
+ * an API version, which Nova parses. Its path explains the error that users see when they request a volume.
  */
-function disabledServiceSections(): IniSections {
+function optionalServiceSections<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): IniSections {
   const unreachableUrl = 'http://127.0.0.1:9';
   return {
-    cinder: { endpoint_template: `${unreachableUrl}/cinder-is-not-deployed/v3` },
+    cinder: cinderSection(scope) ?? { endpoint_template: `${unreachableUrl}/cinder-is-not-deployed/v3` },
     cyborg: { endpoint_override: unreachableUrl },
     manila: { endpoint_override: unreachableUrl },
   };
@@ -128,7 +129,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
       ...apiCallTimeoutOptions(scope, 15),
     },
     upgrade_levels: { compute: 'auto' },
-    ...disabledServiceSections(),
+    ...optionalServiceSections(scope),
     ...messagingConfigSections(scope),
     ...commonOsloSections,
   };
@@ -160,7 +161,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
         compute_driver: virtType === 'fake' ? 'fake.FakeDriverWithoutFakeNodes' : 'libvirt.LibvirtDriver',
         ...(virtType === 'fake' ? {} : { resume_guests_state_on_host_boot: true }),
       },
-      ...(virtType === 'fake' ? {} : libvirtConfigSections(virtType)),
+      ...(virtType === 'fake' ? {} : libvirtConfigSections(scope.cr.spec)),
       // Give nova-compute a longer timeout for calls to Neutron. Creating and binding ports can be slow, and the wait
       // does not block other requests.
       neutron: { ...neutronOptions, ...apiCallTimeoutOptions(scope, 120) },

@@ -15,6 +15,7 @@ import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../..
 import { desiredRelease } from '../../openstack/releases.ts';
 import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from '../../openstack/service-container.ts';
 import { uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
+import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
 import { drainTimeoutSeconds } from '../../resources/connection-draining.ts';
 import { wrapWithInstances } from '../../resources/for-each.ts';
 import { jobResource } from '../../resources/job.ts';
@@ -43,9 +44,9 @@ import { libvirtDaemonSet, migrationKeysSecret } from './libvirt.ts';
 import { nodeMaintenance, nodeMaintenanceResources } from './maintenance.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
 import { availabilityZonesJob } from './node-groups.ts';
-import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
 import { novaRestrictedOptions } from './restricted-options.ts';
 import { novaFields, novaStatusFields, novaValidationRules } from './spec.ts';
+import { libvirtSecrets, novaCeph, novaUid } from './storage.ts';
 import {
   checkPreviousUpgradeFinished,
   computeVersionCheckJob,
@@ -58,8 +59,6 @@ import {
 } from './upgrade.ts';
 
 type Spec = ServiceSpec<typeof novaFields>;
-
-const serviceUid = 42436;
 
 /** Maps each Nova control service (every service except nova-compute) to the name of its image. */
 const controlServiceImages = {
@@ -99,7 +98,7 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
   isAuxiliary: true,
   config: (scope) => configSourceDigest(scope, renderNovaConfigFiles, 'nova-compute.conf'),
   pod: (scope) => {
-    const baseContainer = { image: novaImage(scope, 'nova-compute'), user: serviceUid };
+    const baseContainer = { image: novaImage(scope, 'nova-compute'), user: novaUid };
     const pod = restrictedPodSpec(scope, {
       ...baseContainer,
       name: 'compute',
@@ -149,7 +148,7 @@ const controlServiceWorkloads = [...rpcServers, ...frontends].map(withReleaseRec
 
 const upgradeOptions = {
   computes: activeComputes,
-  container: (scope: RenderContext<Spec>) => ({ image: image(scope), user: serviceUid, mounts: serviceMounts(scope) }),
+  container: (scope: RenderContext<Spec>) => ({ image: image(scope), user: novaUid, mounts: serviceMounts(scope) }),
 };
 
 /** The Nova kind. Nova is the OpenStack Compute service, which schedules instances and runs them on compute nodes. */
@@ -157,7 +156,7 @@ export const nova = defineServiceKind({
   kind: 'Nova',
   description: 'Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.',
   image: 'nova-api',
-  uid: serviceUid,
+  uid: novaUid,
   catalog: { type: 'compute', roles: ['admin', 'service'], path: '/v2.1' },
   fields: novaFields,
   crd: {
@@ -169,14 +168,16 @@ export const nova = defineServiceKind({
     placement: { kind: 'Placement', ref: (cr) => cr.placementRef },
     images: { kind: 'Glance', ref: (cr) => cr.glanceRef },
     network: { kind: 'Neutron', ref: (cr) => cr.neutronRef },
+    volumes: { kind: 'Cinder', ref: (cr) => cr.cinderRef },
   },
   allowFrom: {
     publicPorts: [novaApiPorts.api, tlsPort(novaApiPorts.api), noVncProxyPort],
     nodes: [novaApiPorts.metadata, tlsPort(novaApiPorts.metadata)],
   },
   messaging: novaBrokerAccess,
+  ceph: novaCeph,
   api: { port: novaApiPorts.api, otherServices: ['metadata', 'novncproxy'] },
-  secrets: [...consoleCertificate.secrets, migrationKeysSecret],
+  secrets: [...consoleCertificate.secrets, migrationKeysSecret, libvirtSecrets],
   workflows: [consoleCertificate.caRollover, nodeMaintenance],
   files: renderNovaConfigFiles,
   configFileNames: ['nova.conf'],
@@ -229,7 +230,7 @@ export const nova = defineServiceKind({
       resources: [
         ...earlierSteps.SecretsReady.resources,
         ...nodeMaintenanceResources<Spec>({
-          user: serviceUid,
+          user: novaUid,
           container: (scope, name, env) =>
             novaApiClientContainer(scope, { buildContainer: novaManageContainer, apiUrl: url }, name, env),
         }),
@@ -281,8 +282,8 @@ export const nova = defineServiceKind({
   }),
   controlPlane: {
     isRequired: true,
-    // The catalog types of the services that Nova calls. Neutron is omitted, because Nova uses a fixed URL for it
-    // instead of the catalog.
+    // The catalog types of the services that Nova calls. Neutron and Cinder are omitted, because Nova uses fixed
+    // URLs for them instead of the catalog.
     calls: ['placement', 'image', 'key-manager'],
   },
 });
@@ -305,7 +306,7 @@ function hostJobs(apiUrl: (scope: RenderContext<Spec>) => string): ManagedResour
     presentHosts: presentComputeHosts,
     buildContainer: novaManageContainer,
   });
-  const container = (scope: RenderContext<Spec>) => ({ image: image(scope), user: serviceUid });
+  const container = (scope: RenderContext<Spec>) => ({ image: image(scope), user: novaUid });
   return [discovery, deregistration, availabilityZonesJob<Spec>({ ...shared, after: discovery, container })];
 }
 
@@ -382,7 +383,7 @@ function novaManageContainer(
   return {
     name,
     image: image(scope),
-    user: serviceUid,
+    user: novaUid,
     command: ['sh', `/etc/nova/${script}`],
     env,
     mounts: [...serviceMounts(scope), ...[script, 'manage_batch.py'].map(mountScript)],
@@ -406,7 +407,7 @@ function controlServiceDeployment(
       return restrictedPodSpec(scope, {
         name: id,
         image: novaImage(scope, controlServiceImages[id]),
-        user: serviceUid,
+        user: novaUid,
         scheduling: scope.cr.spec,
         ...container,
         env: { ...container.env, ...rpcPinEnv(scope) },

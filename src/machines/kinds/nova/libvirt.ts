@@ -24,6 +24,7 @@ import { minimalResourceRequests } from '../../resources/pod-spec.ts';
 import { generatedSecret } from '../../resources/secret.ts';
 import { openVSwitchRunMount } from '../ovn/node-agents.ts';
 import { qemuVncCertificateDirectory } from './consoles.ts';
+import { libvirtSecretsId, rbdDiskOptions, type StorageSpec } from './storage.ts';
 
 /** The fields of the Nova spec that the libvirt Pod depends on. */
 export interface LibvirtSpec extends ImageSpec {
@@ -106,16 +107,17 @@ export function libvirtConfigFiles(scope: RenderContext<LibvirtSpec>): FileTempl
 }
 
 /** Returns the `nova.conf` sections for a compute host that runs instances with libvirt. */
-export function libvirtConfigSections(virtType: string): IniSections {
+export function libvirtConfigSections(spec: StorageSpec): IniSections {
   return {
     libvirt: {
-      virt_type: virtType,
+      virt_type: spec.virtType,
       live_migration_scheme: 'tls',
       live_migration_with_native_tls: true,
       // The certificate of a node names this address. Node names are often not resolvable.
       live_migration_inbound_addr: ['$my_ip'],
       // Slow down an instance that changes its memory faster than it is copied. It would otherwise block a drain.
       live_migration_permit_auto_converge: true,
+      ...rbdDiskOptions(spec),
     },
     privsep_entrypoint: {
       helper_command: 'sudo nova-rootwrap /etc/nova/rootwrap.conf privsep-helper --config-file /etc/nova/nova.conf',
@@ -183,6 +185,7 @@ function libvirtContainer(scope: RenderContext<LibvirtSpec>): KollaContainer {
       { path: '/sys/fs/cgroup' },
       { path: '/etc/libvirt/qemu' },
       { path: '/var/log/libvirt' },
+      { path: '/etc/ceph-keys', secret: managedResourceName(scope, libvirtSecretsId), isOptional: true },
     ],
     readiness: { exec: { command: ['virsh', 'version', '--daemon'] }, periodSeconds: 10, timeoutSeconds: 10 },
   };

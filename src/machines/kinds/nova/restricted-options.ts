@@ -22,7 +22,8 @@ export const nodeGroupRestrictedOptions: RestrictedOptions = {
   wiring: `
     compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port
     osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type DEFAULT/host tempdir state_path
-    live_migration_scheme live_migration_tunnelled live_migration_with_native_tls`,
+    live_migration_scheme live_migration_tunnelled live_migration_with_native_tls
+    images_rbd_pool libvirt/rbd_user rbd_secret_uuid`,
   multiValued: `${multiValued} device_spec`,
 };
 

@@ -8,6 +8,7 @@ import { dependencyRefField } from '../../openstack/spec-fields.ts';
 import { patternStringField } from '../../resources/field-validation.ts';
 import { consoleEndpointField } from './consoles.ts';
 import { novaNodeGroupsField } from './node-groups.ts';
+import { storageFields, storageRules } from './storage.ts';
 
 /** The spec fields of Nova, apart from those that all services have. */
 export const novaFields = {
@@ -36,6 +37,7 @@ export const novaFields = {
     .describe(
       'Number of simulated compute nodes. You can set this field only if virtType is fake. If virtType is kvm or qemu, nova-compute runs on every node that you label with openstack.k8s.io/compute=NAMESPACE.NOVA_NAME. Defaults to 1.',
     ),
+  ...storageFields,
   nodeGroups: novaNodeGroupsField,
   nodeRollout: nodeRolloutField,
   nodePriorityClassName: nodePriorityClassField,
@@ -78,5 +80,6 @@ export const novaValidationRules: readonly CelValidationRule[] = [
     rule: `self.virtType != 'fake' || !has(self.${field})`,
     message: `${field} must not be set when virtType is fake, because simulated compute hosts are not nodes`,
   })),
+  ...storageRules,
   ...imageTagRequiredRules('nova-api'),
 ];

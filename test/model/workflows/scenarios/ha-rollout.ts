@@ -1,3 +1,4 @@
+import { testCeph } from '../../../support/ceph.ts';
 import type { WorkflowScenario } from '../scenario.ts';
 
 const kind = 'OpenStackControlPlane';
@@ -7,7 +8,7 @@ export const haRolloutScenarios: readonly WorkflowScenario[] = [
     kind,
     workflow: 'HARollout',
     title: 'conversion to high availability',
-    specs: { [kind]: { barbican: {} } },
+    specs: { [kind]: { barbican: {}, cinder: {}, ceph: testCeph } },
     start: (cluster) => cluster.patch(kind, { spec: { availability: 'HA' } }),
     // The CRD rejects a return to Single, so the workflow cannot be canceled.
     actions: {

@@ -1,4 +1,5 @@
 import { Builtin } from '../../../../src/kube/object.ts';
+import { testCeph } from '../../../support/ceph.ts';
 import { fakeReleaseName, registerFakeRelease } from '../../../support/fake-release.ts';
 import { namespace } from '../../../support/test-cluster.ts';
 import type { ScenarioAction, WorkflowScenario } from '../scenario.ts';
@@ -137,7 +138,7 @@ const failureAfterRejectionScenario: WorkflowScenario = {
 };
 
 export const upgradeScenarios: readonly WorkflowScenario[] = [
-  ...['Keystone', 'Glance', 'Placement', 'Nova', 'Barbican'].map(serviceScenario),
+  ...['Keystone', 'Glance', 'Cinder', 'Placement', 'Nova', 'Barbican'].map(serviceScenario),
   withNetworkNodes(serviceScenario('Neutron')),
   contractScenario('Keystone', 'keystone'),
   {
@@ -150,7 +151,10 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
   rollbackDuringNovaMigration('Nova'),
   slowLibvirtScenario,
   { ...withNetworkNodes(upgradeAndRollback('OVNNetwork')), statusOnlyMutants: alwaysActive('UpgradingOVS') },
-  { ...upgradeAndRollback(controlPlane), specs: { [controlPlane]: { release: oldRelease, barbican: {} } } },
+  {
+    ...upgradeAndRollback(controlPlane),
+    specs: { [controlPlane]: { release: oldRelease, barbican: {}, cinder: {}, ceph: testCeph } },
+  },
   rollbackDuringNovaMigration(controlPlane),
   failureAfterRejectionScenario,
 ];

@@ -8,6 +8,7 @@ $VERIFY_INPUT is a JSON object:
 Before the script exits, it deletes the OpenStack resources that it created, even after SIGTERM.
 """
 
+import contextlib
 import json
 import os
 import re
@@ -174,13 +175,36 @@ def check_server() -> str:
             raise CheckError(f"The instance is still in status {server.status} after {waited:.0f} s{cause}")
         time.sleep(1)
         server = cloud.compute.get_server(server.id)
+    created["server"] = server
     return f"The instance is ACTIVE on {server.hypervisor_hostname or server.compute_host}"
 
 
+def wait_for_volume(volume: Any, status: str) -> None:
+    """Waits for a status. The fault of a volume is only in Cinder's user messages."""
+    deadline = time.monotonic() + 120
+    while (current := cloud.block_storage.get_volume(volume.id).status) != status:
+        if current.startswith("error") or time.monotonic() > deadline:
+            query = f"/messages?resource_uuid={volume.id}"
+            messages = cloud.block_storage.get(query, microversion="3.5").json().get("messages", [])
+            causes = "".join(f": {message['user_message']}" for message in messages)
+            raise CheckError(f"The volume is in status {current} instead of {status}{causes}")
+        time.sleep(1)
+
+
 def check_volume() -> str:
-    volume = cloud.block_storage.create_volume(name=name, size=1)
-    cloud.block_storage.wait_for_status(volume, "available", ["error"], wait=120)
-    return "Created a 1 GiB volume"
+    source = {"image_id": created["image"].id} if passed["image"] else {}
+    volume = cloud.block_storage.create_volume(name=name, size=1, **source)
+    wait_for_volume(volume, "available")
+    result = "Created a 1 GiB volume" + (" from the image" if source else "")
+    if "server" not in created:
+        return result
+    cloud.compute.post(
+        f"/servers/{created['server'].id}/os-volume_attachments",
+        json={"volumeAttachment": {"volumeId": volume.id}},
+        raise_exc=True,
+    )
+    wait_for_volume(volume, "in-use")
+    return f"{result} and attached it to the instance"
 
 
 def is_test_resource(resource: Any) -> bool:
@@ -196,17 +220,26 @@ def delete_server(server: Any) -> None:
     cloud.compute.wait_for_delete(server, wait=120)
 
 
+def delete_volume(volume: Any) -> None:
+    """Waits for the deletion, because Ceph cannot delete an image while a volume is a clone of it."""
+    if volume.status in ("creating", "downloading", "reserved", "attaching", "in-use", "detaching"):
+        with contextlib.suppress(CheckError):
+            wait_for_volume(volume, "available")
+    cloud.block_storage.delete_volume(volume)
+    cloud.block_storage.wait_for_delete(volume, wait=120)
+
+
 def clean_up() -> str:
     registered = list_service_types()
     # Dependents come first. The lambdas defer the access to a service, which fails if it is not in the catalog.
     resource_types: list[tuple[str, Callable[[], Any], Callable[[Any], Any]]] = [
         ("compute", lambda: cloud.compute.servers(all_projects=True), delete_server),
         ("compute", lambda: cloud.compute.flavors(is_public=None), lambda flavor: cloud.compute.delete_flavor(flavor)),
+        ("block-storage", lambda: cloud.block_storage.volumes(), delete_volume),
         ("image", lambda: cloud.image.images(), lambda image: cloud.image.delete_image(image)),
         ("network", lambda: cloud.network.routers(), lambda router: cloud.network.delete_router(router)),
         ("network", lambda: cloud.network.ports(), lambda port: cloud.network.delete_port(port)),
         ("network", lambda: cloud.network.networks(), lambda network: cloud.network.delete_network(network)),
-        ("volumev3", lambda: cloud.block_storage.volumes(), lambda volume: cloud.block_storage.delete_volume(volume)),
     ]
     count = 0
     errors: dict[str, str] = {}
@@ -235,8 +268,8 @@ try:
             run_step("gateway", check_gateways, "network")
         if passed["image"]:
             run_step("server", check_server, "compute")
-        if list_service_types() & {"block-storage", "volumev3"}:
-            run_step("volume", check_volume, "volumev3")
+        if "block-storage" in list_service_types():
+            run_step("volume", check_volume, "block-storage")
 finally:
     if passed.get("token"):
         run_step("clean", clean_up)

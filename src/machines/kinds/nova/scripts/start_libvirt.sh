@@ -1,5 +1,6 @@
 #!/bin/bash
-# Runs libvirtd so that instances survive the deletion of the Pod, and reloads its certificate when that changes.
+# Runs libvirtd so that instances survive the deletion of the Pod, and reloads its certificate and Ceph keys when
+# they change.
 #
 # When a container stops, the runtime and the kubelet kill every process in its cgroups. libvirt moves QEMU out of only
 # some cgroup hierarchies, so libvirtd itself runs outside the Pod's cgroups. virtlogd also outlives the Pod, because it
@@ -36,6 +37,37 @@ grant_kvm_access() {
   usermod --append --groups "$gid" nova
 }
 
+print_secret_xml() { echo "<secret private='yes'><uuid>$1</uuid><usage type='ceph'><name>$1</name></usage></secret>"; }
+
+# Writes the Ceph keys to libvirt's own store. After a reboot, nova-compute starts the instances as soon as libvirtd responds.
+store_ceph_keys() (
+  umask 077
+  mkdir -p /etc/libvirt/secrets
+  for file in /etc/ceph-keys/*.key; do
+    [ -e "$file" ] || continue
+    uuid=$(basename "$file" .key)
+    print_secret_xml "$uuid" >"/etc/libvirt/secrets/$uuid.xml"
+    cat "$file" >"/etc/libvirt/secrets/$uuid.base64"
+  done
+)
+
+# Defines one libvirt secret for each file /etc/ceph-keys/UUID.key. A secret is kept if its file disappears, because
+# instances may still refer to it.
+declare -A loaded_keys
+load_ceph_keys() {
+  local file uuid version
+  for file in /etc/ceph-keys/*.key; do
+    # The kubelet writes each version of a Secret to a new directory.
+    version=$(readlink -e "$file") || continue
+    uuid=$(basename "$file" .key)
+    [ "${loaded_keys[$uuid]:-}" != "$version" ] || continue
+    print_secret_xml "$uuid" >/tmp/secret.xml
+    if virsh secret-define /tmp/secret.xml && virsh secret-set-value "$uuid" --file "$file"; then
+      loaded_keys[$uuid]=$version
+    fi
+  done
+}
+
 stop() {
   # Without instances, virtlogd is not needed. The next Pod then starts the version from its own image.
   if ! compgen -G "$run/qemu/*.xml" >/dev/null && is_running virtlogd; then kill "$(cat "$run/virtlogd.pid")"; fi
@@ -57,6 +89,7 @@ for role in server client; do
 done
 echo "listen_addr = \"$NODE_IP\"" >>/etc/libvirt/libvirtd.conf
 grant_kvm_access
+store_ceph_keys
 
 # If the previous container was killed, its libvirtd is still running.
 while is_running libvirtd; do
@@ -76,6 +109,7 @@ trap stop TERM
 while kill -0 "$libvirtd" 2>/dev/null; do
   current=$(readlink -f "$pki")
   if [ "$current" != "$loaded" ] && virt-admin server-update-tls libvirtd; then loaded=$current; fi
+  load_ceph_keys
   sleep 2 &
   wait $!
 done

@@ -1,0 +1,64 @@
+import { editSpecCommand, previousLogsCommand, type RunbookEntry } from './runbook-entry.ts';
+
+const docsPage = 'configure/ceph.md';
+
+/** Runbook entries for the Ceph check and for changes of a storage location, by condition reason. */
+export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
+  CephUnreachable: {
+    description:
+      'The Pods cannot connect to a Ceph monitor. Check that the monitors have a quorum, that every name in `spec.ceph.monitors` resolves, and that no firewall blocks the ports 3300 and 6789. The operator repeats the check every few seconds.',
+    commands: ['ceph mon stat', previousLogsCommand, editSpecCommand],
+    docsPage,
+  },
+  CephKeyRejected: {
+    requiresUserAction: true,
+    description:
+      'Ceph rejects the key of a user. The key is wrong or was replaced, the user does not exist, or the user lacks the monitor capability `profile rbd`. Store the current key in the Secret that the condition message names. The operator verifies the new key before it restarts any Pod.',
+    commands: ['ceph auth get client.USER', previousLogsCommand],
+    docsPage,
+  },
+  CephClusterMismatch: {
+    requiresUserAction: true,
+    description:
+      'The monitors belong to a Ceph cluster with a different FSID than `spec.ceph.fsid`. The log of the check shows the actual FSID. Correct the FSID, or the monitor addresses if they lead to the wrong cluster.',
+    commands: [previousLogsCommand, editSpecCommand],
+    docsPage,
+  },
+  CephPoolNotFound: {
+    requiresUserAction: true,
+    description:
+      'A pool that the spec names does not exist in Ceph. The operator does not create pools. Create and initialize the pool, or correct its name in the spec.',
+    commands: ['ceph osd pool ls', 'ceph osd pool create POOL && rbd pool init POOL', editSpecCommand],
+    docsPage,
+  },
+  CephPermissionDenied: {
+    requiresUserAction: true,
+    description:
+      'A Ceph user lacks the permission to write to its pool. Add `profile rbd pool=POOL` to the OSD capabilities of the user. `ceph auth caps` replaces all capabilities, so include the existing ones.',
+    commands: ['ceph auth get client.USER', previousLogsCommand],
+    docsPage,
+  },
+  CephPoolFull: {
+    requiresUserAction: true,
+    description:
+      'A Ceph pool has reached its quota, or the cluster is full. Writes to the pool block, and deleting images or volumes can also fail. Raise the quota or add capacity first, and then delete unneeded data.',
+    commands: ['ceph df detail', 'ceph osd pool get-quota POOL'],
+    docsPage,
+  },
+  CephPoolUnavailable: {
+    description:
+      'The Ceph monitors respond, but a write to a pool fails or times out. Check for OSDs that are down and for inactive placement groups. Also check that the Pods can reach the OSDs on the ports 6800 to 7568.',
+    commands: ['ceph health detail', previousLogsCommand],
+    docsPage,
+  },
+  StorageChangeUnconfirmed: {
+    requiresUserAction: true,
+    description:
+      'The spec no longer uses a storage location that can hold images, volumes or instance disks. The operator does not update the Pods of the service until you revert the spec or confirm the change. Move the data before you confirm. The condition message shows the value for the annotation.',
+    commands: [
+      editSpecCommand,
+      'kubectl -n $NS annotate $RESOURCE --overwrite openstack.k8s.io/accept-storage-change=GENERATION',
+    ],
+    docsPage: 'operate/change-storage.md',
+  },
+};

@@ -1,0 +1,71 @@
+import type { RenderContext } from '../../engine/render-context.ts';
+import type { IniSections } from '../../engine/secret-template.ts';
+import { cephConfigPath, radosTimeoutSeconds } from '../../openstack/ceph/client.ts';
+import { keystoneAuthOptions } from '../../openstack/identity.ts';
+import { kollaVenvBinary } from '../../openstack/service-container.ts';
+import { apiCallTimeoutOptions } from '../../openstack/timeouts.ts';
+import { apiCAFileOption } from '../../tls/api-tls.ts';
+import type { CinderSpec } from './spec.ts';
+
+export const cinderConfigPath = '/etc/cinder/cinder.conf';
+
+/**
+ * The host name of all Cinder services. Each volume and backup belongs to a host name, so it depends neither on a Pod
+ * nor on the name of the custom resource.
+ */
+export const cinderHost = 'cinder';
+
+/** Returns the configuration section of a backend. The prefix keeps it apart from Cinder's own sections. */
+export const backendSection = (name: string): string => `rbd-${name}`;
+
+/** Returns the sections of `cinder.conf` that are specific to Cinder. */
+export function cinderSections(scope: RenderContext<CinderSpec>): IniSections {
+  const { backends, backup } = scope.cr.spec;
+  const authOptions = { ...keystoneAuthOptions(scope, 'cinder'), ...apiCallTimeoutOptions(scope, 15) };
+  const { cafile } = apiCAFileOption(scope);
+  // RBD needs no privileges, so the privsep helper runs as the service user.
+  const privsep = {
+    helper_command: `${kollaVenvBinary('privsep-helper')} --config-file ${cinderConfigPath}`,
+    capabilities: '',
+  };
+  return {
+    DEFAULT: {
+      host: cinderHost,
+      state_path: '/tmp',
+      enabled_backends: backends.map(({ name }) => backendSection(name)).join(','),
+      default_volume_type: backends[0]?.name ?? '',
+      glance_catalog_info: 'image::internalURL',
+      glance_request_timeout: 600,
+      ...(cafile && { glance_ca_certificates_file: cafile }),
+      ...(backup && {
+        backup_driver: 'cinder.backup.drivers.ceph.CephBackupDriver',
+        backup_ceph_conf: cephConfigPath,
+        backup_ceph_user: backup.user,
+        backup_ceph_pool: backup.pool,
+      }),
+    },
+    ...backendSections(scope.cr.spec),
+    glance: authOptions,
+    nova: { ...authOptions, interface: 'internal' },
+    service_user: { ...authOptions, send_service_user_token: true },
+    cinder_sys_admin: privsep,
+    privsep_osbrick: privsep,
+  };
+}
+
+function backendSections({ ceph, rbd, backends }: CinderSpec): IniSections {
+  const sections = backends.map(({ name, pool }) => [
+    backendSection(name),
+    {
+      volume_driver: 'cinder.volume.drivers.rbd.RBDDriver',
+      volume_backend_name: name,
+      rbd_ceph_conf: cephConfigPath,
+      rbd_pool: pool,
+      rbd_user: rbd.user,
+      // Nova defines the libvirt secret with this UUID on each compute node.
+      rbd_secret_uuid: ceph.fsid,
+      rados_connect_timeout: radosTimeoutSeconds,
+    },
+  ]);
+  return Object.fromEntries(sections);
+}

@@ -1,0 +1,139 @@
+/** Cinder, the Block Storage service: its API, scheduler, volume service and backup service on Ceph RBD. */
+
+import { Builtin } from '../../../kube/object.ts';
+import { asset, shellCommand } from '../../engine/asset.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { defineCephClient } from '../../openstack/ceph/client.ts';
+import { rbdLocation } from '../../openstack/ceph/storage-change.ts';
+import { defineOpenStackService } from '../../openstack/define-service.ts';
+import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
+import { relatedServiceImage } from '../../openstack/images.ts';
+import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
+import { kollaVenvBinary } from '../../openstack/service-container.ts';
+import type { ContainerOptions } from '../../resources/pod-spec.ts';
+import { cinderApiPort } from './client.ts';
+import { cinderConfigPath, cinderSections } from './config.ts';
+import { cleanUpJob, volumeTypesJob } from './jobs.ts';
+import { cinderRestrictedOptions } from './restricted-options.ts';
+import { cinderFields, cinderValidationRules, type CinderSpec } from './spec.ts';
+
+const uid = 42407;
+
+const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const runServiceScript = asset(import.meta.url, 'scripts/run_service.py');
+const hasHeartbeatsScript = asset(import.meta.url, 'scripts/has_heartbeats.sh');
+
+const ceph = defineCephClient<CinderSpec>({
+  users: {
+    rbd: ({ rbd, backends }) => ({ ...rbd, pools: backends.map(({ pool }) => pool) }),
+    backup: ({ backup }) => backup && { ...backup, pools: [backup.pool] },
+  },
+  image: (scope) => relatedServiceImage(scope, 'cinder-api', 'cinder-volume'),
+  uid,
+  locations: {
+    contents: 'volumes',
+    // A volume refers to its backend by name, so renaming a backend also orphans it.
+    list: (spec) => spec.backends.map(({ name, pool }) => `${name}=${rbdLocation(spec.ceph.fsid, pool)}`),
+  },
+});
+
+/**
+ * Returns the container settings of a worker that is ready while `serviceCount` services send heartbeats. Cinder never
+ * retries a driver that failed to initialize, so the startup probe restarts the container after five minutes.
+ */
+function workerContainer(
+  scope: RenderContext<CinderSpec>,
+  { command, mounts }: ContainerOptions,
+  serviceCount = 1,
+): Partial<ContainerOptions> {
+  const sslWorkaround = opensslErrorWorkaround(scope, 'cinder');
+  const probe = { exec: { command: shellCommand(hasHeartbeatsScript, serviceCount) }, timeoutSeconds: 5 };
+  return {
+    command: [kollaVenvBinary('python3'), '-c', runServiceScript, ...command],
+    env: { HEARTBEAT_DIRECTORY: '/tmp/heartbeats', ...sslWorkaround.env },
+    mounts: [...mounts, ...sslWorkaround.mounts],
+    startup: { ...probe, periodSeconds: 3, failureThreshold: 100 },
+    readiness: { ...probe, periodSeconds: 10 },
+    // A service waits up to a minute for its running operations.
+    gracePeriodSeconds: 90,
+  };
+}
+
+/** The Cinder kind. Cinder is the OpenStack Block Storage service, which provides volumes for instances. */
+export const cinder = defineOpenStackService({
+  kind: 'Cinder',
+  description: 'Cinder deploys the OpenStack Block Storage service, which stores volumes and their backups in Ceph.',
+  image: 'cinder-api',
+  uid,
+  // With only the service role, Glance hides the location of a private image from Cinder.
+  catalog: { type: 'block-storage', roles: ['admin', 'service'], path: '/v3' },
+  fields: cinderFields,
+  crd: {
+    rules: cinderValidationRules,
+    minimalSpec: { ceph: { fsid: '11111111-2222-4333-8444-555555555555', monitors: ['192.0.2.1'] } },
+  },
+  messaging: {},
+  ceph,
+  api: {
+    port: cinderApiPort,
+    wsgi: 'cinder.wsgi.api:application',
+    healthPath: '/healthcheck',
+    preload: loadPolicyScript,
+  },
+  workers: {
+    scheduler: {
+      command: ['cinder-scheduler'],
+      image: 'cinder-scheduler',
+      scaling: 'replicated',
+      container: workerContainer,
+    },
+    // Two processes with the same host name would reset each other's running operations.
+    volume: {
+      command: ['cinder-volume'],
+      image: 'cinder-volume',
+      scaling: 'exclusive',
+      mountedFiles: ({ cr }) => ceph.mountedFiles(cr.spec, ['rbd']),
+      container: (scope, defaults) => {
+        const { length } = scope.cr.spec.backends;
+        return { ...workerContainer(scope, defaults, length), requests: { memory: `${192 * (1 + length)}Mi` } };
+      },
+    },
+    backup: {
+      command: ['cinder-backup'],
+      image: 'cinder-backup',
+      scaling: 'exclusive',
+      isEnabled: ({ backup }) => backup !== undefined,
+      // cinder-backup reads the volumes as their own Ceph user, so it needs both keyrings.
+      mountedFiles: ({ cr }) => ceph.mountedFiles(cr.spec),
+      container: workerContainer,
+    },
+  },
+  database: { sync: ['cinder-manage', 'db', 'sync'], rollback: 'supported' },
+  config: { [cinderConfigPath]: cinderSections },
+  files: (scope) => ({ ...ceph.files(scope), ...opensslErrorWorkaroundFiles }),
+  restrictedOptions: [cinderRestrictedOptions, castellanRestrictedOptions],
+  stepDescriptions: { Deployed: 'The Cinder API is ready, and the other Cinder services send heartbeats.' },
+  steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { container }) => {
+    const jobContainer = (scope: RenderContext<CinderSpec>, name: string) => container(scope, name, ['python3']);
+    const resources = Deployed.resources.filter((resource) => resource !== ceph.check);
+    const workloads = resources.filter(({ type }) => type === Builtin.Deployment);
+    return {
+      ...earlierSteps,
+      BackendsReady: {
+        description: 'The Ceph users can write to their pools, and each backend has a volume type.',
+        completeWhen: 'Ceph check passed',
+        dependsOn: ['database'],
+        resources: [ceph.check, volumeTypesJob(jobContainer)],
+      },
+      Deployed: { ...Deployed, resources },
+      Bootstrapped,
+      DBCleanedUp: {
+        description: 'The online data migrations have completed, and the records of removed services are deleted.',
+        completeWhen: 'db-clean-up Job succeeded',
+        dependsOn: ['database'],
+        resources: [cleanUpJob(jobContainer, workloads)],
+      },
+    };
+  },
+  controlPlane: { upgradeAfter: ['Glance'], calls: ['compute', 'image', 'key-manager'] },
+});

@@ -1,0 +1,144 @@
+/** Nova's use of Ceph and Cinder: instance disks in RBD, volumes, and the libvirt secrets for both. */
+
+import { z } from 'zod';
+import { Builtin } from '../../../kube/object.ts';
+import type { CelValidationRule } from '../../engine/kind.ts';
+import { type FileTemplates, type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import type { RenderContext, ResolvedDependency } from '../../engine/render-context.ts';
+import type { IniSections } from '../../engine/secret-template.ts';
+import { dependencyApiRef } from '../../openstack/api.ts';
+import { cephConfigPath, cephKeyRef, defineCephClient, isKeyAccepted } from '../../openstack/ceph/client.ts';
+import { cephClusterField, cephPoolField, cephUserFields, cephWithRbdRule } from '../../openstack/ceph/spec.ts';
+import { rbdLocation } from '../../openstack/ceph/storage-change.ts';
+import { configSecret } from '../../openstack/config-secret.ts';
+import { getKeystoneRegion, keystoneAuthOptions } from '../../openstack/identity.ts';
+import { relatedServiceImage } from '../../openstack/images.ts';
+import type { ImageSpec } from '../../openstack/releases.ts';
+import { dependencyRefField } from '../../openstack/spec-fields.ts';
+import { apiCallTimeoutOptions } from '../../openstack/timeouts.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import type { PodScheduling } from '../../resources/pod-spec.ts';
+import { cinderApiUrl, type VolumeAccessSpec } from '../cinder/client.ts';
+
+export const novaUid = 42436;
+
+export const storageFields = {
+  cinderRef: dependencyRefField('Cinder', 'cinder')
+    .unwrap()
+    .optional()
+    .describe('Name of the Cinder resource to use, in the same namespace. If omitted, instances cannot use volumes.'),
+  ceph: cephClusterField.optional(),
+  rbd: z
+    .strictObject({
+      pool: cephPoolField.default('vms').describe('Name of the Ceph pool for instance disks. Defaults to vms.'),
+      ...cephUserFields('nova'),
+    })
+    .optional()
+    .describe(
+      'If set, Nova stores the disks of instances in Ceph, as copy-on-write clones of raw images. Requires spec.ceph. If omitted, the disks are stored on the compute nodes. Volumes do not need this field.',
+    ),
+};
+
+export const storageRules: readonly CelValidationRule[] = [
+  cephWithRbdRule,
+  {
+    rule: "self.virtType != 'fake' || !has(self.rbd)",
+    message: 'rbd must not be set when virtType is fake, because simulated instances have no disks',
+  },
+];
+
+/** The fields of the Nova spec that its storage depends on. */
+export interface StorageSpec extends z.output<z.ZodObject<typeof storageFields>>, ImageSpec, PodScheduling {
+  readonly virtType: string;
+}
+
+export const novaCeph = defineCephClient<StorageSpec>({
+  users: { rbd: ({ rbd }) => rbd && { ...rbd, pools: [rbd.pool] } },
+  image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-compute'),
+  uid: novaUid,
+  locations: {
+    contents: 'instance disks',
+    initial: 'local',
+    list: ({ ceph, rbd }) => [ceph && rbd ? rbdLocation(ceph.fsid, rbd.pool) : 'local'],
+  },
+});
+
+/** The UUID of the libvirt secret for instance disks. The definition of each instance refers to it. */
+const diskSecretUuid = '0c3f7a52-6d1e-4b8a-9f24-5e7b1d90c6a3';
+
+/** Returns the options for the section `[libvirt]` that store instance disks in Ceph. */
+export function rbdDiskOptions({ rbd }: StorageSpec): IniSections[string] {
+  if (rbd === undefined) return {};
+  return {
+    images_type: 'rbd',
+    images_rbd_pool: rbd.pool,
+    images_rbd_ceph_conf: cephConfigPath,
+    rbd_user: rbd.user,
+    rbd_secret_uuid: diskSecretUuid,
+    disk_cachemodes: 'network=writeback',
+    // Return the blocks that a guest has freed to the pool.
+    hw_disk_discard: 'unmap',
+  };
+}
+
+/** Returns the section `[cinder]` with a fixed URL, or undefined if the spec refers to no Cinder. */
+export function cinderSection(scope: RenderContext<StorageSpec>): IniSections[string] | undefined {
+  if (scope.cr.spec.cinderRef === undefined) return undefined;
+  return {
+    ...keystoneAuthOptions(scope, 'nova'),
+    // Cinder answers an attachment request only after an RPC call, which can take 60 s.
+    ...apiCallTimeoutOptions(scope, 70),
+    os_region_name: getKeystoneRegion(scope),
+    catalog_info: 'block-storage::internalURL',
+    endpoint_template: cinderApiUrl(dependencyApiRef(scope, 'volumes')),
+  };
+}
+
+export const libvirtSecretsId = 'libvirt-secrets';
+
+/** Returns the Cinder resource, and the FSID and the key that it uses. Undefined if Nova has no Cinder. */
+function findVolumeAccess(scope: RenderContext<StorageSpec>) {
+  if (scope.cr.spec.cinderRef === undefined) return undefined;
+  const { object: cinder }: ResolvedDependency<VolumeAccessSpec> = scope.dependency('volumes');
+  const { ceph, rbd } = cinder?.spec ?? {};
+  return cinder && ceph && rbd && { cinder, fsid: ceph.fsid, key: cephKeyRef(rbd) };
+}
+
+/**
+ * Returns the Ceph key of each libvirt secret, as the file `<UUID>.key`. The UUID for volumes is the FSID. That key is
+ * omitted until it has passed Cinder's check, so a problem of Cinder does not block Nova. libvirt keeps the previous key.
+ */
+function libvirtSecretFiles(scope: RenderContext<StorageSpec>): FileTemplates {
+  const { rbd } = scope.cr.spec;
+  const volumes = findVolumeAccess(scope);
+  const hasVolumeKey = volumes !== undefined && isKeyAccepted(scope, volumes.cinder, 'rbd', volumes.key);
+  return {
+    ...(rbd && { [`${diskSecretUuid}.key`]: [cephKeyRef(rbd)] }),
+    ...(hasVolumeKey && { [`${volumes.fsid}.key`]: [volumes.key] }),
+  };
+}
+
+const keysSecret = configSecret<StorageSpec>({ id: libvirtSecretsId, files: libvirtSecretFiles });
+const checkedKeysSecret = novaCeph.holdUntilChecked(keysSecret);
+
+/** Only an update waits for the Ceph check, because the check starts after all Secrets exist. */
+function observeKeysSecret(scope: RenderContext<StorageSpec>): Observation {
+  const observation = keysSecret.observe(scope);
+  return observation.action?.verb === 'apply' ? checkedKeysSecret.observe(scope) : observation;
+}
+
+/** The Secret from which the libvirt Pods load the Ceph keys. They apply a change without a restart. */
+export const libvirtSecrets: ManagedResource<StorageSpec> = optionalResource(
+  {
+    ...keysSecret,
+    observe: observeKeysSecret,
+    watches: (scope) => {
+      const name = findVolumeAccess(scope)?.key.secret;
+      return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
+    },
+  },
+  ({ cr: { spec } }) =>
+    spec.virtType === 'fake' || (spec.rbd ?? spec.cinderRef) === undefined
+      ? { ...unneeded, message: 'libvirt needs no Ceph keys' }
+      : undefined,
+);

@@ -1,0 +1,166 @@
+import type { KubeObject } from '../../../kube/object.ts';
+import { isSameInputValue } from '../../engine/checkpoint.ts';
+import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
+import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import type { SecretValueRef } from '../../engine/secret-template.ts';
+import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
+import type { UndeterminedState } from '../../resources/applied-resource.ts';
+import { wrapWithInstances } from '../../resources/for-each.ts';
+import { withHold } from '../../resources/hold.ts';
+import { optionalWorkload } from '../../resources/optional-resource.ts';
+import type { PodScheduling } from '../../resources/pod-spec.ts';
+import { secretDigest, userSecret } from '../../resources/secret.ts';
+import { cephCheckDeployment, cephCheckId, type CheckSettings } from './check.ts';
+import type { CephSpec } from './spec.ts';
+import { checkStorageChange, recordStorageLocations, type StorageLocations } from './storage-change.ts';
+
+/** A Ceph user of a service, and the pools that it writes to. */
+interface CephUser {
+  readonly user: string;
+  readonly secretName: string;
+  readonly pools: readonly string[];
+}
+
+interface CephClientOptions<Spec> {
+  /** Maps each spec field that configures a Ceph user to a function that reads it. Undefined means unused. */
+  readonly users: Readonly<Record<string, (spec: Spec) => CephUser | undefined>>;
+  /** An image of the service that has Ceph's Python bindings, and the UID to run it with. */
+  readonly image: (scope: RenderContext<Spec>) => string;
+  readonly uid: number;
+  readonly locations: StorageLocations<Spec>;
+}
+
+/** The objects and files that connect a service to Ceph. All of them are unneeded while `spec.ceph` is not set. */
+export interface CephClient<Spec> {
+  /** The user-provided Secrets with the keys. */
+  readonly secrets: readonly ManagedResource<Spec>[];
+  /** The Deployment that repeats the check. */
+  readonly check: ManagedResource<Spec>;
+  /** Returns `ceph.conf` and the keyrings, for the `-config` Secret. */
+  readonly files: (scope: RenderContext<Spec>) => FileTemplates;
+  /** Maps the mount paths of `ceph.conf` and the keyrings to their keys. `fields` selects users, and defaults to all. */
+  readonly mountedFiles: (spec: Spec, fields?: readonly string[]) => Readonly<Record<string, string>>;
+  /** Keeps the configuration unchanged while the spec would orphan data. */
+  readonly configBlocker: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+  /**
+   * Delays the creation and updates of an object until the check has passed once with the current settings and keys. A
+   * later Ceph outage does not delay updates.
+   */
+  readonly holdUntilChecked: <S extends Spec>(resource: ManagedResource<S>) => ManagedResource<S>;
+}
+
+export const cephConfigPath = '/etc/ceph/ceph.conf';
+
+/** The limit for each Ceph request of Glance and Cinder, in seconds. Without it, a full pool blocks them indefinitely. */
+export const radosTimeoutSeconds = 30;
+
+/** Returns the reference to the key of a Ceph user. Rook and Ceph CSI use the same Secret key. */
+export function cephKeyRef({ secretName }: Pick<CephUser, 'secretName'>): SecretValueRef {
+  return { secret: secretName, key: 'userKey', providedBy: 'user', encoding: 'cephx' };
+}
+
+/** Returns the checkpoint entry for the digest of the last accepted key of the user in the spec field `field`. */
+const acceptedKeyEntry = (field: string): string => `${cephCheckId}/${field}`;
+
+/** Returns true if the check of `service` has passed with the current value of `key` for the user in `field`. */
+export function isKeyAccepted<Spec>(
+  scope: RenderContext<Spec>,
+  service: KubeObject,
+  field: string,
+  key: SecretValueRef,
+): boolean {
+  const accepted = readStatusCheckpoint(service)?.digests[acceptedKeyEntry(field)];
+  return accepted !== undefined && isSameInputValue(accepted, secretDigest(scope, key));
+}
+
+/** Defines the connection of a service to Ceph. Pass the result as the option `ceph` of the service. */
+export function defineCephClient<Spec extends CephSpec & PodScheduling>(
+  options: CephClientOptions<Spec>,
+): CephClient<Spec> {
+  const isEnabled = (spec: Spec): boolean => spec.ceph !== undefined;
+  const listUsers = (spec: Spec) =>
+    Object.entries(options.users).flatMap(([field, read]) => {
+      const user = isEnabled(spec) ? read(spec) : undefined;
+      return user === undefined ? [] : [{ ...user, field, keyring: `ceph-${field}.keyring` }];
+    });
+  const settings = (spec: Spec): CheckSettings => ({
+    fsid: spec.ceph?.fsid ?? '',
+    monitors: spec.ceph?.monitors ?? [],
+    targets: listUsers(spec).flatMap(({ user, secretName, pools }) =>
+      pools.map((pool) => ({ user, secretName, pool })),
+    ),
+  });
+  const digest = cachedPerContext((scope: RenderContext<Spec>) => {
+    const keys = listUsers(scope.cr.spec).map((user) => secretDigest(scope, cephKeyRef(user)));
+    return scope.digest(JSON.stringify([settings(scope.cr.spec), keys]));
+  });
+  const mountedFiles: CephClient<Spec>['mountedFiles'] = (spec, fields) => {
+    // os-brick reads a keyring only from this path.
+    const keyrings = listUsers(spec)
+      .filter(({ field }) => fields?.includes(field) !== false)
+      .map(({ user, keyring }) => [`/etc/ceph/ceph.client.${user}.keyring`, keyring]);
+    return isEnabled(spec) ? { [cephConfigPath]: 'ceph.conf', ...Object.fromEntries(keyrings) } : {};
+  };
+
+  const deployment = optionalWorkload(cephCheckDeployment({ ...options, settings, digest, mountedFiles }), isEnabled);
+  const observeDeployment = cachedPerContext(deployment.observe);
+  const hasPassed = (scope: RenderContext<Spec>): boolean => {
+    if (!isEnabled(scope.cr.spec) || isSameInputValue(scope.checkpoint.digests[cephCheckId], digest(scope)))
+      return true;
+    const { health, action } = observeDeployment(scope);
+    return health === 'ready' && action === undefined;
+  };
+  const passedDigests = (scope: RenderContext<Spec>): Record<string, string | undefined> => {
+    const users = listUsers(scope.cr.spec);
+    const keys = Object.keys(options.users).map((field) => {
+      const user = users.find((each) => each.field === field);
+      return [acceptedKeyEntry(field), user && secretDigest(scope, cephKeyRef(user))];
+    });
+    return { [cephCheckId]: isEnabled(scope.cr.spec) ? digest(scope) : undefined, ...Object.fromEntries(keys) };
+  };
+  const check: ManagedResource<Spec> = {
+    ...deployment,
+    observe: (scope) => {
+      const observation = observeDeployment(scope);
+      const { checkpointPatch: patch } = observation;
+      const passed = hasPassed(scope) && passedDigests(scope);
+      const locations = recordStorageLocations(scope, options.locations, hasPassed(scope));
+      return { ...observation, checkpointPatch: { ...patch, ...locations, digests: { ...patch?.digests, ...passed } } };
+    },
+  };
+
+  return {
+    secrets: Object.keys(options.users).map((field) =>
+      userSecret<Spec>({
+        id: `${field}-key`,
+        name: (spec) => listUsers(spec).find((user) => user.field === field)?.secretName,
+        key: 'userKey',
+        field: `${field}.secretName`,
+      }),
+    ),
+    check,
+    files: ({ cr: { spec } }) => {
+      if (spec.ceph === undefined) return {};
+      const keyrings = listUsers(spec).map((each) => [
+        each.keyring,
+        [`[client.${each.user}]\nkey = `, cephKeyRef(each), '\n'],
+      ]);
+      return { 'ceph.conf': [renderCephConfig(spec.ceph)], ...Object.fromEntries(keyrings) };
+    },
+    mountedFiles,
+    configBlocker: (scope) => checkStorageChange(scope, options.locations),
+    holdUntilChecked: (resource) =>
+      wrapWithInstances(resource, (each) =>
+        withHold(
+          each,
+          (scope) => !hasPassed(scope),
+          (scope) => `Deployment/${check.name(scope)} to verify the Ceph settings`,
+        ),
+      ),
+  };
+}
+
+/** By default, a client waits five minutes for a monitor. */
+function renderCephConfig({ fsid, monitors }: NonNullable<CephSpec['ceph']>): string {
+  return `[global]\nfsid = ${fsid}\nmon_host = ${monitors.join(',')}\nclient_mount_timeout = ${radosTimeoutSeconds}\n`;
+}

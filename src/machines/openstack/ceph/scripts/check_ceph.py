@@ -1,0 +1,154 @@
+"""Checks repeatedly that each Ceph user can create an RBD image in its pools.
+
+$CEPH_CHECK is a JSON object: {fsid, monitors: [address], targets: [{user, pool}]}. The configuration and the keyrings
+are in Ceph's default paths. The file "passed" exists in the temporary directory while the check passes.
+
+The operator reads only the Pod's status, so the script reports a new problem by exiting with the code
+10 * cause + index. The index identifies the target, or the monitor for UNRESOLVABLE. After the restart, the script keeps
+running while the problem is unchanged. It therefore notices a repair without waiting for the kubelet's back-off.
+"""
+
+import errno
+import faulthandler
+import json
+import os
+import signal
+import socket
+import sys
+import tempfile
+import threading
+from contextlib import suppress
+from pathlib import Path
+from typing import Optional
+
+import rados
+import rbd
+
+# These numbers must match `causes` in check.ts.
+UNREACHABLE, UNRESOLVABLE, KEY_REJECTED, WRONG_CLUSTER, NO_POOL, NO_PERMISSION, POOL_FULL, POOL_FAILING = range(1, 9)
+TIMEOUT_SECONDS = 10
+INTERVAL_SECONDS = 30
+RETRY_SECONDS = 5
+
+settings = json.loads(os.environ["CEPH_CHECK"])
+passed_file, reported_file = (Path(tempfile.gettempdir(), name) for name in ("passed", "reported"))
+# The old and the new Pod of a rollout run concurrently.
+image_name = f"openstack-operator-check-{socket.gethostname()}"
+
+
+class CheckError(Exception):
+    def __init__(self, cause: int, detail: object, index: int = 0) -> None:
+        super().__init__(detail)
+        self.cause, self.index = cause, index
+
+    @property
+    def exit_code(self) -> int:
+        return 10 * self.cause + self.index
+
+
+def resolve_monitors() -> None:
+    """Ceph clients fail if any one name does not resolve, even if other monitors are reachable."""
+    for index, monitor in enumerate(settings["monitors"]):
+        host = monitor.removeprefix("v1:").removeprefix("v2:").partition(":")[0]
+        try:
+            socket.getaddrinfo(host, None)
+        except (OSError, UnicodeError) as error:
+            raise CheckError(UNRESOLVABLE, f"Cannot resolve {host}: {error}", index) from error
+
+
+def connect(user: str) -> rados.Rados:
+    """Tries the monitors one at a time. With a list, a monitor that is down would hide a rejected key."""
+    # librados ignores the timeout argument of `connect`.
+    timeouts = dict.fromkeys(("client_mount_timeout", "rados_mon_op_timeout", "rados_osd_op_timeout"), TIMEOUT_SECONDS)
+    errors = []
+    for monitor in settings["monitors"]:
+        options = {name: str(value) for name, value in {**timeouts, "mon_host": monitor}.items()}
+        cluster = rados.Rados(rados_id=user, conffile=rados.Rados.DEFAULT_CONF_FILES, conf=options)
+        try:
+            cluster.connect()
+        except rados.Error as error:
+            cluster.shutdown()
+            # librados reports a key that it cannot decode as EIO.
+            if error.errno in (errno.EACCES, errno.EPERM, errno.EIO):
+                raise CheckError(KEY_REJECTED, f"client.{user}: {error}") from error
+            errors.append(f"{monitor}: {error}")
+        else:
+            return cluster
+    raise CheckError(UNREACHABLE, "; ".join(errors))
+
+
+def is_full(cluster: rados.Rados, pool: str) -> bool:
+    """Reads the flags of the pool, because a write to a full pool only times out."""
+    code, output, _ = cluster.mon_command(json.dumps({"prefix": "osd dump", "format": "json"}), b"")
+    pools = json.loads(output)["pools"] if code == 0 else []
+    return any(each["pool_name"] == pool and "full" in each["flags_names"].split(",") for each in pools)
+
+
+def check_pool(cluster: rados.Rados, pool: str) -> None:
+    if (fsid := cluster.get_fsid()) != settings["fsid"]:
+        raise CheckError(WRONG_CLUSTER, f"The monitors report the FSID {fsid}")
+    if is_full(cluster, pool):
+        raise CheckError(POOL_FULL, f"The pool {pool} has the flag 'full'")
+    try:
+        with cluster.open_ioctx(pool) as ioctx:
+            with suppress(rbd.ImageExists):  # An interrupted check left the image behind.
+                rbd.RBD().create(ioctx, image_name, 4096, old_format=False)
+            rbd.RBD().remove(ioctx, image_name)
+    except rados.ObjectNotFound as error:
+        raise CheckError(NO_POOL, error) from error
+    except (rados.PermissionError, rados.PermissionDeniedError, rbd.PermissionError) as error:
+        raise CheckError(NO_PERMISSION, f"{pool}: {error}") from error
+    except (rados.Error, rbd.Error) as error:
+        raise CheckError(POOL_FAILING, f"{pool}: {error}") from error
+
+
+def check_target(index: int, user: str, pool: str) -> None:
+    try:
+        cluster = connect(user)
+        try:
+            check_pool(cluster, pool)
+        finally:
+            cluster.shutdown()
+    except CheckError as error:
+        error.index = index
+        raise
+
+
+def find_problem() -> Optional[CheckError]:
+    try:
+        resolve_monitors()
+        for index, target in enumerate(settings["targets"]):
+            # Exit with a traceback if librados hangs despite its timeouts.
+            faulthandler.dump_traceback_later(30 * TIMEOUT_SECONDS, exit=True)
+            check_target(index, target["user"], target["pool"])
+    except CheckError as error:
+        return error
+    finally:
+        faulthandler.cancel_dump_traceback_later()
+    return None
+
+
+def main() -> int:
+    stopping = threading.Event()
+    signal.signal(signal.SIGTERM, lambda *_: stopping.set())
+    passed_file.unlink(missing_ok=True)
+    # The file is consumed, so that the problem is reported again after a restart that has another cause.
+    reported = int(reported_file.read_text()) if reported_file.exists() else None
+    reported_file.unlink(missing_ok=True)
+    previous = None
+    while not stopping.is_set():
+        problem = find_problem()
+        code = problem.exit_code if problem else None
+        if code is None:
+            reported = None
+            passed_file.touch()
+        elif code == previous and code != reported:  # A single failure can be an election of the monitors.
+            print(problem, file=sys.stderr)
+            reported_file.write_text(str(code))
+            return code
+        previous = code
+        stopping.wait(INTERVAL_SECONDS if code is None else RETRY_SECONDS)
+    return 0
+
+
+sys.exit(main())

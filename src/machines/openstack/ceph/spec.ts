@@ -1,0 +1,65 @@
+import { z } from 'zod';
+import type { CelValidationRule } from '../../engine/kind.ts';
+import { objectNameField, patternStringField } from '../../resources/field-validation.ts';
+
+/** The field `spec.ceph`, which identifies the Ceph cluster. */
+export const cephClusterField = z
+  .strictObject({
+    fsid: patternStringField(
+      36,
+      /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
+      'fsid must be a UUID in lowercase. To print it, run: ceph fsid',
+    ).describe('ID of the Ceph cluster, as printed by `ceph fsid`.'),
+    monitors: z
+      .array(
+        patternStringField(
+          253,
+          /^(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5})?$/,
+          'each monitor must be a hostname or an IPv4 address with an optional port, such as 10.0.0.1 or v2:10.0.0.1:3300',
+        ),
+      )
+      .min(1)
+      .max(7)
+      .describe(
+        'Addresses of the Ceph monitors, such as 10.0.0.1 or mon1.example.org:3300. For a port other than 3300 or 6789, specify an IP address with the protocol, such as v2:10.0.0.1:13300.',
+      ),
+  })
+  .describe('Existing Ceph cluster that stores the RBD images. The operator does not deploy Ceph.');
+
+/** The spec of a service that can use Ceph. */
+export interface CephSpec {
+  readonly ceph?: z.output<typeof cephClusterField> | undefined;
+}
+
+const cephNamePattern = /^[A-Za-z0-9][A-Za-z0-9._-]*$/;
+
+/** The schema of a pool name, without a default or a description. */
+export const cephPoolField = patternStringField(
+  64,
+  cephNamePattern,
+  'pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes',
+);
+
+/** Returns the fields that select a Ceph user and its key. */
+export function cephUserFields(defaultUser: string) {
+  return {
+    user: patternStringField(
+      64,
+      /^[A-Za-z0-9][A-Za-z0-9_-]*$/,
+      'user must contain only letters, digits, underscores and hyphens. Omit the prefix client., as in cinder',
+    )
+      .default(defaultUser)
+      .describe(`Name of the Ceph user, without the prefix "client.". Defaults to ${defaultUser}.`),
+    secretName: objectNameField('a Secret in this namespace')
+      .default(`ceph-${defaultUser}`)
+      .describe(
+        `Name of a Secret that contains the key of the Ceph user in the key \`userKey\`. Defaults to ceph-${defaultUser}.`,
+      ),
+  };
+}
+
+/** The rule of a service for which Ceph is optional. */
+export const cephWithRbdRule: CelValidationRule = {
+  rule: 'has(self.ceph) == has(self.rbd)',
+  message: 'ceph and rbd must be set together. ceph identifies the cluster, and rbd selects the pool and the user',
+};

@@ -1,0 +1,123 @@
+/** The test cases for the Ceph fields. `withCephIfUsed` adds a valid `ceph` to each case that needs one. */
+import { testCeph } from '../../support/ceph.ts';
+import {
+  invalidValueCase,
+  stringFieldCases,
+  unknownFieldCase,
+  withInvalidCases,
+  type FieldValidationCases,
+  type InvalidSpecCase,
+} from './field-cases.ts';
+import {
+  itemOf,
+  listCases,
+  nest,
+  notABoolean,
+  objectListCases,
+  rejectedByRule,
+  required,
+  strings,
+} from './node-groups.ts';
+
+/** Returns the cases for an object. The `fieldCases` have paths that are relative to it, and override `base`. */
+const objectCases = (path: string, base: object, fieldCases: readonly InvalidSpecCase[]) => [
+  invalidValueCase(path, [], 'must be of type object: "array"'),
+  unknownFieldCase(path),
+  ...nest(path, (fields) => ({ [path]: { ...base, ...fields } }), fieldCases),
+];
+
+const cephCases: FieldValidationCases = {
+  invalid: objectCases('ceph', testCeph, [
+    ...required('fsid', 'monitors'),
+    ...strings('fsid', 36, ['', 'ceph', 'AAAAAAAA-2222-4333-8444-555555555555']),
+    ...listCases('monitors', 7, (index) => `192.0.2.${index}`),
+    invalidValueCase('monitors', [], 'at least 1 items'),
+    ...stringFieldCases(itemOf('monitors'), 253, ['', 'a,b', 'a\nkeyring = /x', 'v2:mon-a:3300', '[::1]'], {}).invalid,
+  ]),
+};
+
+const poolCases = strings('pool', 64, ['', 'a b', '-a', 'a/b']);
+const userCases = [
+  ...strings('user', 64, ['', 'client.cinder', 'a/b', 'a]']),
+  ...strings('secretName', 63, ['', 'My']),
+];
+const user = { user: 'openstack', secretName: 'ceph-key' };
+
+const optionalCephCases = withInvalidCases(
+  cephCases,
+  rejectedByRule({ ceph: testCeph }, 'has(self.ceph) == has(self.rbd)'),
+  rejectedByRule({ ceph: null, rbd: {} }, 'has(self.ceph) == has(self.rbd)'),
+);
+
+export const glanceStorageCases: Readonly<Record<string, FieldValidationCases>> = {
+  ceph: optionalCephCases,
+  rbd: {
+    invalid: [
+      ...objectCases('rbd', {}, [...poolCases, ...userCases, notABoolean('keepFileStore')]),
+      rejectedByRule({ replicas: 2, rbd: { keepFileStore: true } }, 'self.replicas <= 1'),
+    ],
+    valid: [
+      { description: 'several replicas with RBD', spec: { replicas: 3, rbd: {} } },
+      { description: 'both stores', spec: { rbd: { ...user, pool: 'a.b_c-d', keepFileStore: true } } },
+    ],
+  },
+};
+
+export const novaStorageCases: Readonly<Record<string, FieldValidationCases>> = {
+  ceph: optionalCephCases,
+  rbd: {
+    invalid: [
+      ...objectCases('rbd', {}, [...poolCases, ...userCases]),
+      rejectedByRule({ virtType: 'fake', rbd: {} }, "self.virtType != 'fake' || !has(self.rbd)"),
+    ],
+    valid: [{ description: 'disks in RBD', spec: { rbd: { ...user, pool: 'disks' } } }],
+  },
+};
+
+const backend = (index: number) => ({ name: `backend-${index}`, pool: `pool-${index}` });
+
+export const cinderStorageCases: Readonly<Record<string, FieldValidationCases>> = {
+  ceph: withInvalidCases(cephCases, ...required('ceph'), {
+    description: 'no spec',
+    field: 'spec',
+    expectedError: 'Required value',
+  }),
+  rbd: { invalid: objectCases('rbd', {}, userCases), typical: user, boundary: { user: 'a'.repeat(64) } },
+  backends: {
+    invalid: [
+      ...objectListCases('backends', 8, backend, [
+        ...required('name', 'pool'),
+        ...strings('name', 32, ['', 'SSD', 'a,b', 'a@b']),
+        ...poolCases,
+      ]),
+      invalidValueCase('backends', [], 'at least 1 items'),
+      invalidValueCase('backends', [backend(0), backend(0)], 'Duplicate value', { field: 'spec.backends[1]' }),
+    ],
+    typical: [backend(0)],
+    boundary: [...Array(8).keys()].map(backend),
+  },
+  backup: {
+    invalid: [
+      ...objectCases('backup', {}, [...poolCases, ...userCases]),
+      rejectedByRule({ backup: { user: 'cinder' } }, 'self.backup.user'),
+    ],
+    typical: { ...user, pool: 'backups' },
+    boundary: {},
+  },
+};
+
+export const controlPlaneCephCases: FieldValidationCases = {
+  ...withInvalidCases(
+    cephCases,
+    rejectedByRule({ ceph: testCeph }, '!has(self.ceph) ||'),
+    ...[{ cinder: {} }, { glance: { rbd: {} } }, { nova: { rbd: {} } }].map((spec) =>
+      rejectedByRule({ ...spec, ceph: null }, 'has(self.ceph) || !('),
+    ),
+  ),
+  valid: [
+    {
+      description: 'all forms of monitor addresses',
+      spec: { cinder: {}, ceph: { ...testCeph, monitors: ['mon-a.example.org', 'mon-b:3300', 'v2:192.0.2.1:13300'] } },
+    },
+  ],
+};
