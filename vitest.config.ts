@@ -61,6 +61,8 @@ const integration: ProjectOptions[] = [
     ...testFiles('manifest-scans', { nightlyOnly: ['health', 'scan'] }),
     ...timeout(15),
   },
+  // These tests wait for the real timeouts of Ceph clients.
+  { name: 'integration:ceph-check', ...testFiles('ceph-check', { nightlyOnly: ['check'] }), ...timeout(15) },
   { name: 'integration:model', include: ['test/model/**/*.integration.test.ts'], ...timeout(30) },
   { name: 'integration:operator-upgrade', include: ['test/operator-upgrade/**/*.test.ts'], ...timeout(15) },
   // This project is last because its clusters keep running until Vitest exits.

@@ -30,8 +30,9 @@ import yaml
 
 TEST_SETS = {
     "smoke": r"^tempest\.api\..*\[.*\bsmoke\b",
-    "api": r"^tempest\.(serial_tests\.)?api\.(identity|image|network|compute)\.",
+    "api": r"^tempest\.(serial_tests\.)?api\.(identity|image|network|compute|volume)\.",
     "scenario": r"^tempest\.scenario\.test_(network_basic_ops|security_groups_basic_ops|server_basic_ops)\.",
+    "volume-scenario": r"^tempest\.scenario\.test_(volume_boot_pattern|volume_backup_restore|minimum_basic)\.",
 }
 # A test is pending until it has a result.
 OUTCOMES = ("passed", "failed", "skipped", "excluded", "pending")
@@ -46,6 +47,9 @@ class Cloud:
     compute_nodes: int
     uses_fake_driver: bool
     network_extensions: list[str]
+    # The names of the running Cinder services, such as cinder-backup. Empty if the cloud has no Cinder.
+    volume_services: set[str]
+    can_import_images: bool
 
 
 def discover_cloud() -> Cloud:
@@ -55,11 +59,14 @@ def discover_cloud() -> Cloud:
     hypervisors = [each for each in connection.compute.hypervisors(details=True) if each.state == "up"]
     if not hypervisors:
         sys.exit("error: the cloud has no running compute node. Add one, or set spec.nova.virtType to fake.")
+    volume_services = connection.block_storage.services() if connection.has_service("block-storage") else []
     return Cloud(
         connection=connection,
         compute_nodes=len(hypervisors),
         uses_fake_driver=any(each.hypervisor_type == "fake" for each in hypervisors),
         network_extensions=sorted(each.alias for each in connection.network.extensions()),
+        volume_services={each.binary for each in volume_services if each.state == "up"},
+        can_import_images=bool(connection.image.get_import_info().import_methods["value"]),
     )
 
 
@@ -148,7 +155,7 @@ def build_config(cloud: Cloud, fixtures: Fixtures, args: argparse.Namespace) -> 
             "region": connection.config.region_name or "RegionOne",
             **({"ca_certificates_file": Path(ca_file).resolve()} if isinstance(ca_file, str) else {}),
         },
-        "service_available": {"cinder": False, "swift": False, "horizon": False},
+        "service_available": {"cinder": bool(cloud.volume_services), "swift": False, "horizon": False},
         "validation": {"run_validation": bool(args.image), "image_ssh_user": args.ssh_user},
         "compute": {
             **endpoint,
@@ -161,11 +168,19 @@ def build_config(cloud: Cloud, fixtures: Fixtures, args: argparse.Namespace) -> 
             # Each poll of an instance also causes two Neutron requests, which slow down a small cloud.
             "build_interval": 2,
         },
-        "compute-feature-enabled": {"resize": True, "block_migration_for_live_migration": True},
+        "compute-feature-enabled": {"resize": True, "block_migration_for_live_migration": not args.rbd_disks},
         "placement": {**endpoint, "max_microversion": max_microversion(connection.placement)},
         # The image tests upload random bytes. Glance accepts those only in the raw format.
         "image": {**endpoint, "disk_formats": "raw,ami,ari,aki"},
-        "image-feature-enabled": {"image_format_enforcement": False},
+        "image-feature-enabled": {"image_format_enforcement": False, "import_image": cloud.can_import_images},
+        "volume": {
+            **endpoint,
+            "catalog_type": "block-storage",
+            **({"max_microversion": max_microversion(connection.block_storage)} if cloud.volume_services else {}),
+            "storage_protocol": "ceph",
+            "vendor_name": "Open Source",
+        },
+        "volume-feature-enabled": {"backup": "cinder-backup" in cloud.volume_services},
         "network": {
             **endpoint,
             "public_network_id": external_network.id,
@@ -274,11 +289,12 @@ def parse_args() -> argparse.Namespace:
     parser.add_argument("--filter", default="", metavar="REGEX", help="run only the tests of the set that match")
     parser.add_argument("--image", help="a public image that boots and accepts SSH logins, such as CirrOS")
     parser.add_argument("--ssh-user", default="cirros", help="the login user of the image (default: %(default)s)")
+    parser.add_argument("--rbd-disks", action="store_true", help="set this if spec.nova.rbd is set")
     parser.add_argument("--concurrency", type=int, default=2, help="number of test processes (default: %(default)s)")
     parser.add_argument("--output", type=Path, help="an empty directory for the log and results.json")
     parser.add_argument("--resume", action="store_true", help="run only the pending and failed tests of --output")
     args = parser.parse_args()
-    if args.set == "scenario" and not args.image:
+    if args.set.endswith("scenario") and not args.image:
         parser.error("the scenario tests log in to instances, so --image is required")
     args.output = (args.output or Path(tempfile.mkdtemp(prefix="tempest-"))).resolve()
     args.output.mkdir(mode=0o700, parents=True, exist_ok=True)

@@ -52,8 +52,12 @@ const spec = {
   nodeGroups,
 };
 
-/** Deploys the cloud with an image, a flavor, and a tenant network behind a router. Reuses everything that exists. */
-export async function ensureCloud(): Promise<void> {
+/**
+ * Deploys the cloud with an image, a flavor, and a tenant network behind a router. Reuses everything that exists.
+ *
+ * @param prepare Runs when the namespace exists, and returns fields that replace those of the default spec.
+ */
+export async function ensureCloud(prepare?: () => Promise<object>): Promise<void> {
   if ((await getObject(namespace, 'node', networkOnlyNode)) === undefined) {
     runClusterScript('images/build.sh', '--guest', ...allTestedReleases);
     runClusterScript('images/load.sh');
@@ -62,7 +66,7 @@ export async function ensureCloud(): Promise<void> {
       rmSync(join(toolCacheDir, `node-${numberOf(node)}`), { recursive: true, force: true });
   }
   powerOn(...computeNodes, networkOnlyNode);
-  if ((await getObject(namespace, 'namespace', namespace)) === undefined) await deployControlPlane();
+  if ((await getObject(namespace, 'namespace', namespace)) === undefined) await deployControlPlane(prepare);
   await waitForCondition(namespace, controlPlane, 'Ready', 540);
   const { routers } = await api<{ routers: unknown[] }>('network', 'GET', '/routers?name=router');
   if (routers.length === 0) await createSharedResources();
@@ -77,7 +81,7 @@ function runClusterScript(script: string, ...args: string[]): void {
   execFileSync('bash', [`cluster/${script}`, ...args], { stdio: ['ignore', 'ignore', 'inherit'] });
 }
 
-async function deployControlPlane(): Promise<void> {
+async function deployControlPlane(prepare?: () => Promise<object>): Promise<void> {
   const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
   await applyObject({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace, labels } });
   const nodes = [...computeNodes, networkOnlyNode];
@@ -97,7 +101,12 @@ async function deployControlPlane(): Promise<void> {
     await allowPrivilegedPods(namespace);
   }
   const metadata = { name: cloudName, namespace };
-  await applyObject({ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OpenStackControlPlane', metadata, spec });
+  await applyObject({
+    apiVersion: 'openstack.k8s.io/v1alpha1',
+    kind: 'OpenStackControlPlane',
+    metadata,
+    spec: { ...spec, ...(await prepare?.()) },
+  });
 }
 
 async function createSharedResources(): Promise<void> {
@@ -145,8 +154,10 @@ const endpoints = {
   image: ['glance-api', '9292/v2'],
   network: ['neutron-server', '9696/v2.0'],
   compute: ['nova-api', '8774/v2.1'],
+  volume: ['cinder-api', '8776/v3'],
 } as const;
 
+const microversions = 'compute 2.96,volume 3.0';
 const serviceAddresses = new Map<string, string>();
 let adminToken: Promise<string> | undefined;
 
@@ -156,7 +167,7 @@ async function send(service: keyof typeof endpoints, method: string, path: strin
   serviceAddresses.set(name, serviceAddresses.get(name) ?? (await kubectl(getAddress)));
   const response = await fetch(`http://${serviceAddresses.get(name)}:${portAndPath}${path}`, {
     method,
-    headers: { 'Content-Type': 'application/json', 'X-Auth-Token': token, 'OpenStack-API-Version': 'compute 2.96' },
+    headers: { 'Content-Type': 'application/json', 'X-Auth-Token': token, 'OpenStack-API-Version': microversions },
     ...(body && { body: JSON.stringify(body) }),
   });
   if (!response.ok) throw new Error(`${method} ${path}: HTTP ${response.status} ${await response.text()}`);
@@ -220,10 +231,18 @@ export interface Instance {
   readonly address: string;
 }
 
+interface BootOptions {
+  readonly host: string;
+  readonly network?: string;
+  readonly securityGroup?: string;
+  /** The ID of a volume to boot from instead of the image. */
+  readonly bootVolume?: string;
+}
+
 /** Boots an instance on a node, and waits until the guest has started its servers. */
 export async function bootInstance(
   name: string,
-  { host, network = 'private', securityGroup = 'open' }: { host: string; network?: string; securityGroup?: string },
+  { host, network = 'private', securityGroup = 'open', bootVolume }: BootOptions,
 ): Promise<Instance> {
   const { images } = await api<{ images: { id: string }[] }>('image', 'GET', '/images?name=guest');
   const networks = [{ uuid: (await find('network', `name=${network}`)).id }];
@@ -231,7 +250,13 @@ export async function bootInstance(
     name,
     host,
     networks,
-    imageRef: images[0]?.id,
+    ...(bootVolume === undefined
+      ? { imageRef: images[0]?.id }
+      : {
+          block_device_mapping_v2: [
+            { uuid: bootVolume, source_type: 'volume', destination_type: 'volume', boot_index: 0 },
+          ],
+        }),
     flavorRef: 'tiny',
     security_groups: [{ name: securityGroup }],
   };

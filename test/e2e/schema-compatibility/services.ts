@@ -301,9 +301,30 @@ with context.target_cell(admin, cell) as inside:
 objects.InstanceMapping(admin, instance_uuid=instance.uuid, cell_mapping=cell, project_id="p", user_id="admin", queued_for_delete=False).create()
 `;
 
+const cinderHeaders = { 'X-Auth-Token': 'admin:admin' };
+
+/** Without a scheduler, the volumes stay in the status `creating`. */
+const cinder: SchemaTestService = {
+  databases: ['cinder'],
+  module: 'cinder.wsgi.api:application',
+  files: (url) => ({
+    '/etc/cinder/cinder.conf': `[DEFAULT]\nauth_strategy = noauth\ntransport_url = fake://\nstate_path = /tmp\nallow_availability_zone_fallback = true\n[database]\nconnection = ${url('cinder')}\n`,
+  }),
+  sync: [[`${bin}/cinder-manage`, '--config-file', '/etc/cinder/cinder.conf', 'db', 'sync']],
+  write: async (request, name) => {
+    await request('POST', '/v3/types', { volume_type: { name, extra_specs: { of: name } } }, cinderHeaders);
+    await request('POST', '/v3/volumes', { volume: { name, size: 1, volume_type: name } }, cinderHeaders);
+  },
+  read: async (request) => {
+    const { volumes } = (await request('GET', '/v3/volumes/detail', undefined, cinderHeaders)).body;
+    return namesOf(volumes.filter((volume: Record<string, string>) => volume['volume_type'] === volume['name']));
+  },
+};
+
 export const schemaTestServices: Readonly<Record<string, SchemaTestService>> = {
   Keystone: keystone,
   Glance: glance,
+  Cinder: cinder,
   Placement: placement,
   Neutron: neutron,
   Nova: nova,

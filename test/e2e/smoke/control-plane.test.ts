@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/releases.ts';
+import { startCeph, waitForReadyReason } from '../support/ceph.ts';
 import { listJobRuns } from '../support/cluster.ts';
 import {
   createNetwork,
@@ -12,7 +13,7 @@ import {
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 import { expectRecoveryFrom } from '../support/disruption.ts';
-import { startTrafficGenerator } from '../support/requests.ts';
+import { startTrafficGenerator, stopTrafficGenerator } from '../support/requests.ts';
 import { runTempest } from '../support/tempest.ts';
 import {
   rerunJobPod,
@@ -22,7 +23,8 @@ import {
   runAdminScript,
   controlPlaneName,
   listRestartedPods,
-  expectedVerifyResults,
+  expectedVerifyResultsWithCinder,
+  controlPlaneRef,
   runVerifyCommand,
 } from '../support/minimal-control-plane.ts';
 
@@ -108,8 +110,7 @@ describe('The minimal control plane', () => {
     expect(passed.length).toBeGreaterThanOrEqual(80);
   });
 
-  it('upgrades to the next release while all APIs except Glance keep serving, and can then be deleted', async () => {
-    fixture.discard();
+  it('upgrades to the next release while all APIs except Glance keep serving', async () => {
     const [next = ''] = allowedUpgradeTargets(defaultRelease);
     const services = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
     await createInstance('survivor');
@@ -129,7 +130,19 @@ describe('The minimal control plane', () => {
     });
 
     expect(await getInstance('survivor')).toMatchObject({ status: 'ACTIVE', host: fakeComputeHostName(0) });
-    expect(await runVerifyCommand()).toEqual(expectedVerifyResults);
+    expect(await listRestartedPods()).toEqual([]);
+    await stopTrafficGenerator(controlPlaneNamespace);
+  });
+
+  // This test follows the upgrade, so that one run of `verify` checks both the new release and Cinder.
+  it('passes verify with a Ceph volume after Cinder is added, and can then be deleted', async () => {
+    fixture.discard();
+    const ceph = await startCeph(controlPlaneNamespace);
+    await patchControlPlaneSpec({ ceph: ceph.spec, cinder: {} });
+    await waitForReadyReason(controlPlaneNamespace, controlPlaneRef, 'Ready', 400);
+    // Glance stores its images on a PVC, so Cinder downloads the image and imports it without sudo.
+    expect(await runVerifyCommand()).toEqual(expectedVerifyResultsWithCinder);
+    expect(ceph.listImages('volumes')).toEqual([]);
     expect(await listRestartedPods()).toEqual([]);
     // Finalizers must not block the deletion of the namespace.
     await kubectl(['delete', 'namespace', controlPlaneNamespace, kubectlTimeoutFlag(180)]);

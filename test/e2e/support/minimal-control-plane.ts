@@ -72,6 +72,9 @@ export const expectedVerifyResults = ['token', 'image', 'network', 'gateway', 's
   (step) => `${step} ok`,
 );
 
+/** The expected results of `kubectl openstack verify` for a cloud with Cinder. */
+export const expectedVerifyResultsWithCinder = expectedVerifyResults.toSpliced(-1, 0, 'volume ok');
+
 /** Runs `kubectl openstack verify` and returns `STEP ok` or `STEP failed` for each step. */
 export async function runVerifyCommand(namespace = controlPlaneNamespace): Promise<string[]> {
   const output = await runKubectlPlugin(readClusterInfo().kubeconfig, 'verify', '-n', namespace, '-o', 'json');

@@ -19,7 +19,10 @@ export function buildOperatorImage(checkout: string): void {
  */
 export function startNode(releases: readonly string[]): void {
   stopNode();
-  if (!shouldKeepNode) runScript('cluster/stop.sh', '--name', 'node', '--wipe');
+  if (!shouldKeepNode) {
+    runScript('cluster/stop.sh', '--name', 'node', '--wipe');
+    runScript('cluster/ceph.sh', 'wipe');
+  }
   runScript('cluster/node-start.sh', ...releases);
 }
 

@@ -1,0 +1,117 @@
+/** Runs the program of the Ceph check against a real Ceph cluster on loopback. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { asset } from '../../src/machines/engine/asset.ts';
+import { cephExitCodes } from '../../src/sandbox/faults/fault-spec.ts';
+import { RealCeph } from '../support/real-ceph.ts';
+
+const script = asset(import.meta.url, '../../src/machines/openstack/ceph/scripts/check_ceph.py');
+const [address, deadMonitor] = ['127.0.0.46', '127.0.0.47'];
+const wrongKey = 'AQAAAAAAAAAAABAAd3Jvbmcga2V5ICAgICAgIA==';
+const volumes = { user: 'cinder', pool: 'volumes' };
+const waiting = { timeout: 600_000, interval: 200 };
+
+let ceph: RealCeph;
+beforeAll(() => void (ceph = new RealCeph({ name: 'ceph-check', address })));
+afterAll(() => void ceph.control('wipe'));
+
+interface CheckInput {
+  readonly fsid?: string;
+  readonly monitors?: readonly string[];
+  readonly targets?: readonly { user: string; pool: string }[];
+  readonly key?: string;
+}
+
+/** Prepares the files of a check Pod. Each call of `start` is one run of its container. */
+function createPod({ key, targets = [volumes], ...cluster }: CheckInput) {
+  const directory = mkdtempSync(join(tmpdir(), 'ceph-check-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const keyring = targets.map(({ user }) => `[client.${user}]\nkey = ${key ?? ceph.keyOf(user)}\n`).join('');
+  writeFileSync(join(directory, 'keyring'), keyring);
+  writeFileSync(join(directory, 'ceph.conf'), `[global]\nkeyring = ${directory}/keyring\n`);
+  const settings = JSON.stringify({ ...ceph.spec, ...cluster, targets });
+  const env = { CEPH_CHECK: settings, CEPH_CONF: join(directory, 'ceph.conf'), TMPDIR: directory };
+  const isReady = (): boolean => existsSync(join(directory, 'passed'));
+  const start = () => {
+    const child = spawn('/usr/bin/python3', ['-c', script], { env, stdio: ['ignore', 'inherit', 'inherit'] });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    const exitCode = once(child, 'exit').then(([code]) => code as number | null);
+    return { child, exitCode };
+  };
+  return { start, isReady, waitUntilReady: () => vi.waitUntil(isReady, waiting) };
+}
+
+it('passes although one monitor is down, leaves no image behind and exits on SIGTERM', async () => {
+  const pod = createPod({
+    monitors: [deadMonitor, `${address}:3300`],
+    targets: [volumes, { user: 'glance', pool: 'images' }],
+  });
+  const { child, exitCode } = pod.start();
+  await pod.waitUntilReady();
+  child.kill('SIGTERM');
+  expect(await exitCode).toBe(0);
+  expect(ceph.run('rbd', 'ls', 'volumes') + ceph.run('rbd', 'trash', 'ls', 'volumes')).toBe('');
+});
+
+it.each([
+  { fault: 'an unreachable monitor', input: { monitors: [deadMonitor] }, cause: 'unreachable' },
+  { fault: 'a wrong key', input: { key: wrongKey }, cause: 'wrong-key' },
+  {
+    fault: 'a wrong key and a dead monitor',
+    input: { key: wrongKey, monitors: [deadMonitor, address] },
+    cause: 'wrong-key',
+  },
+  { fault: 'a truncated key', input: { key: wrongKey.slice(0, 37) }, cause: 'wrong-key' },
+  {
+    fault: 'an unknown user',
+    input: { key: wrongKey, targets: [{ ...volumes, user: 'unknown' }] },
+    cause: 'wrong-key',
+  },
+  { fault: 'a wrong FSID', input: { fsid: '11111111-2222-4333-8444-555555555555' }, cause: 'wrong-fsid' },
+  { fault: 'a missing pool', input: { targets: [{ ...volumes, pool: 'missing' }] }, cause: 'no-pool' },
+  { fault: 'no capabilities', input: { targets: [{ ...volumes, pool: 'backups' }] }, cause: 'no-permission' },
+  { fault: 'read-only capabilities', input: { targets: [{ ...volumes, pool: 'images' }] }, cause: 'no-permission' },
+])('reports $fault as $cause', async ({ input, cause }) => {
+  const pod = createPod(input);
+  expect(await pod.start().exitCode).toBe(cephExitCodes[cause]);
+  expect(pod.isReady()).toBe(false);
+});
+
+it.each([
+  { subject: 'pool', input: { targets: [volumes, { ...volumes, pool: 'missing' }] }, code: 51 },
+  { subject: 'monitor', input: { monitors: [address, 'mon.invalid'] }, code: 21 },
+])('identifies the second $subject in the exit code', async ({ input, code }) => {
+  expect(await createPod(input).start().exitCode).toBe(code);
+});
+
+it('detects a key that is revoked after the check has passed', async () => {
+  ceph.setCapabilities('revoked', 'profile rbd pool=volumes');
+  const pod = createPod({ targets: [{ ...volumes, user: 'revoked' }] });
+  const { exitCode } = pod.start();
+  await pod.waitUntilReady();
+  ceph.run('ceph', 'auth', 'rm', 'client.revoked');
+  expect(await exitCode).toBe(cephExitCodes['wrong-key']);
+});
+
+it('reports a full pool once, and then passes without another restart when the quota is removed', async () => {
+  const pod = createPod({ targets: [{ user: 'nova', pool: 'vms' }] });
+  ceph.run('rbd', 'create', '--size=1M', 'vms/disk');
+  ceph.setFull('vms', true);
+  await vi.waitUntil(() => ceph.run('ceph', 'osd', 'dump').includes('full_quota'), { ...waiting, interval: 3000 });
+  expect(await pod.start().exitCode).toBe(cephExitCodes['pool-full']);
+  const { child } = pod.start();
+  ceph.setFull('vms', false);
+  await pod.waitUntilReady();
+  expect(child.exitCode).toBeNull();
+  expect(ceph.listImages('vms')).toEqual(['disk']);
+});
+
+it('reports an OSD that does not serve requests', async () => {
+  ceph.run('ceph', 'osd', 'pause');
+  onTestFinished(() => void ceph.run('ceph', 'osd', 'unpause'));
+  expect(await createPod({}).start().exitCode).toBe(cephExitCodes['osds-down']);
+});
