@@ -119,7 +119,10 @@ export const processModels = {
    * start a thread while it loads.
    */
   singleThreaded: { processes: 4, threads: 1, 'lazy-apps': false },
-  /** For an application whose processes also work in the background. uWSGI never stops an idle process. */
+  /**
+   * For an application whose processes also work in the background. uWSGI never stops an idle process, because that
+   * process would lose its queued work.
+   */
   fixed: { processes: 2, threads: defaultWorkerOptions.threads },
 };
 

@@ -48,8 +48,9 @@ export function renderHelpPage(): WebPage {
               <dd>The resource does not serve requests. This badge appears next to the status.</dd>
             </dl>
             <p class="note">
-              The state is separate from the status. A resource is in the state <code>Degraded</code> if it was deployed
-              successfully and then it or one of its dependencies failed. Times are in the time zone of your browser.
+              The status summarizes the health of a resource. The state is the current step of its state machine. The
+              state is <code>Degraded</code> if the resource was deployed successfully and then it or one of its
+              dependencies failed. Times are in the time zone of your browser.
             </p>`,
         )}
         ${renderCard(

@@ -109,7 +109,9 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, child
   const warnings = getResourceWarnings(kind, cr);
   const members = summarizeOwnedResources(context.view, cr, children.shown).map((member) => member.summary);
   const otherFailures = members.filter(
-    ({ name, health }) => isFailure(health) && diagnosis.cause?.chain.some((ref) => ref.name === name) === false,
+    (member) =>
+      isFailure(member.health) &&
+      diagnosis.cause?.chain.some((ref) => ref.kind === member.kind && ref.name === member.name) === false,
   );
   const summaryPath = `${resourcePagePath(summary)}/summary`;
   return html`<div class="resource-header">

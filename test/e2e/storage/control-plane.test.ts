@@ -16,7 +16,7 @@ import {
   runAdminScript,
   runVerifyCommand,
 } from '../support/minimal-control-plane.ts';
-import { runTempest } from '../support/tempest.ts';
+import { keystoneWithFastHashes, runTempest } from '../support/tempest.ts';
 
 const [glance, cinder] = ['glance/cloud-glance', 'cinder/cloud-cinder'];
 const wrongKey = 'AQAAAAAAAAAAABAAd3Jvbmcga2V5ICAgICAgIA==';
@@ -27,7 +27,7 @@ const fixture = useDeploymentFixture([namespace], async () => {
   await createRestrictedNamespace(namespace);
   ceph = await startCeph(namespace);
   const storage = { ceph: ceph.spec, glance: { replicas: 2, rbd: {} }, cinder: { backup: {} } };
-  await deployControlPlane({ ovnNetwork: {}, nova: { virtType: 'fake' }, ...storage });
+  await deployControlPlane({ keystone: keystoneWithFastHashes, ovnNetwork: {}, nova: { virtType: 'fake' }, ...storage });
 });
 
 const waitUntilReady = (seconds = 400) => waitForReadyReason(namespace, controlPlaneRef, 'Ready', seconds);

@@ -8,6 +8,14 @@ import { runKubectlPlugin } from '../../support/plugin.ts';
 import { toolCacheDir } from '../../support/tools.ts';
 import { kubectl, readClusterInfo } from './kubectl.ts';
 
+/**
+ * The `spec.keystone` for long Tempest runs, which create thousands of users and tokens. With the default of 12 rounds,
+ * each password hash takes 0.25 s of CPU.
+ */
+export const keystoneWithFastHashes = {
+  extraConfig: [{ file: 'keystone.conf', section: 'identity', key: 'password_hash_rounds', value: '4' }],
+};
+
 /** The IDs of the Tempest tests, by outcome. */
 export type TempestResults = Readonly<
   Record<'passed' | 'failed' | 'skipped' | 'excluded' | 'pending', readonly string[]>

@@ -2,15 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { deployControlPlane } from '../support/control-plane.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { controlPlaneNamespace } from '../support/minimal-control-plane.ts';
-import { runTempest } from '../support/tempest.ts';
-
-// Tempest creates thousands of users and tokens. With the default of 12 rounds, each password hash takes 0.25 s of CPU.
-const fastHashes = { file: 'keystone.conf', section: 'identity', key: 'password_hash_rounds', value: '4' };
+import { keystoneWithFastHashes, runTempest } from '../support/tempest.ts';
 
 useDeploymentFixture([controlPlaneNamespace], () =>
   deployControlPlane({
     ovnNetwork: {},
-    keystone: { extraConfig: [fastHashes] },
+    keystone: keystoneWithFastHashes,
     // The migration tests need two compute nodes.
     nova: { virtType: 'fake', computeReplicas: 2 },
   }),
