@@ -33,6 +33,11 @@ const sim: ProjectOptions[] = [
   {
     name: 'sim',
     include: ['{src,test}/**/*.sim.test.ts'],
+    // Each of these files takes minutes.
+    exclude: byTier({
+      gate: ['node-rollout', 'kinds/barbican/control-plane'].map((name) => `src/machines/${name}.sim.test.ts`),
+      nightly: [],
+    }),
     isolate: false,
     ...timeout(30),
   },

@@ -10,8 +10,8 @@ import { assertModelPasses } from './suite.ts';
 const gateStride: Readonly<Record<string, number>> = {
   ...Object.fromEntries(kinds.filter(({ plan }) => plan.dependencies?.['identity']).map(({ type }) => [type.kind, 10])),
   Keystone: 3,
-  Neutron: 15,
-  Nova: 20,
+  Neutron: 40,
+  Nova: 60,
   OpenStackControlPlane: 10,
 };
 

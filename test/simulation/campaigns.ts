@@ -6,10 +6,7 @@ import { etcdRestoreWorkloads } from './etcd-restore-workloads.ts';
 import type { SimulationWorkload } from './workload.ts';
 import { serviceWorkloads } from './service-workloads.ts';
 
-/**
- * The number of simulation runs for one campaign (a group of test scenarios) in one test tier (gate or nightly). Each
- * scenario also gets one fault-free run.
- */
+/** The number of simulation runs for one campaign (a group of test scenarios) in one test tier (gate or nightly). */
 export interface CampaignSampleSize {
   /** Number of random runs, on consecutive seeds. */
   readonly randomRuns: number;
@@ -32,6 +29,8 @@ export interface SimulationCampaign {
    * changes which run a seed produces.
    */
   readonly workloads: readonly SimulationWorkload[];
+  /** The gate runs every Nth scenario without faults. Defaults to 1. The nightly tier runs all of them. */
+  readonly faultFreeGateStride?: number;
   readonly gate: CampaignSampleSize;
   readonly nightly: CampaignSampleSize;
 }
@@ -46,7 +45,12 @@ export const simulationCampaigns = {
   data: { workloads: dataSafetyWorkloads, gate: { randomRuns: 25 }, nightly: { randomRuns: 320 } },
   'etcd-restore': { workloads: etcdRestoreWorkloads, gate: { randomRuns: 8 }, nightly: { randomRuns: 120 } },
   clusters: { workloads: clusterWorkloads, gate: { randomRuns: 10 }, nightly: { randomRuns: 100 } },
-  clouds: { workloads: cloudWorkloads, gate: { randomRuns: 10 }, nightly: { randomRuns: 160, faultStride: 1400 } },
+  clouds: {
+    workloads: cloudWorkloads,
+    faultFreeGateStride: 3,
+    gate: { randomRuns: 6 },
+    nightly: { randomRuns: 160, faultStride: 1400 },
+  },
   'cloud-data': { workloads: cloudDataSafetyWorkloads, gate: { randomRuns: 2 }, nightly: { randomRuns: 20 } },
 } as const satisfies Record<string, SimulationCampaign>;
 

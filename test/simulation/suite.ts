@@ -1,6 +1,11 @@
 import { describe, it } from 'vitest';
-import { byTier, firstSeed } from '../support/tier.ts';
-import { simulationCampaigns, type CampaignName, type CampaignSampleSize } from './campaigns.ts';
+import { byTier, everyNthInGate, firstSeed } from '../support/tier.ts';
+import {
+  simulationCampaigns,
+  type CampaignName,
+  type CampaignSampleSize,
+  type SimulationCampaign,
+} from './campaigns.ts';
 import {
   runAndDescribeFailure,
   faultFreeTrial,
@@ -25,11 +30,12 @@ export async function assertTrialsPass(trials: readonly SimulationTrial[]): Prom
  * determines the number of runs.
  */
 export function describeCampaign(name: CampaignName): void {
-  const { workloads } = simulationCampaigns[name];
+  const { workloads, faultFreeGateStride = 1 }: SimulationCampaign = simulationCampaigns[name];
   const size = byTier<CampaignSampleSize>(simulationCampaigns[name]);
 
   describe(`${name} › passes without faults`, () => {
-    for (const workload of workloads) it(workload.name, () => assertTrialsPass([faultFreeTrial(name, workload)]));
+    for (const workload of everyNthInGate(faultFreeGateStride, workloads))
+      it(workload.name, () => assertTrialsPass([faultFreeTrial(name, workload)]));
   });
 
   describe(`${name} › recovers from random faults`, () => {

@@ -19,3 +19,8 @@ export const firstSeed = Number(seed);
 export function byTier<T>(values: { readonly gate: T; readonly nightly: T }): T {
   return isNightly ? values.nightly : values.gate;
 }
+
+/** Returns every Nth item in the gate, starting at an offset that `TEST_SEED` selects. The nightly tier gets all items. */
+export function everyNthInGate<T>(stride: number, items: readonly T[]): readonly T[] {
+  return isNightly ? items : items.filter((_, index) => index % stride === (firstSeed - 1) % stride);
+}

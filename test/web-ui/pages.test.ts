@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { allowAllAuthorizer } from '../../src/web/access/access.ts';
+import { everyNthInGate } from '../support/tier.ts';
 import { loadMermaidBundle } from './mermaid.ts';
 import {
   findAccessibilityViolations,
@@ -46,15 +47,18 @@ afterAll(async () => {
 });
 
 describe.each(['light', 'dark'] as const)('%s', (colorScheme) => {
-  it.each(paths)('%s makes no external requests and has no CSP or accessibility violations', async (path) => {
-    const { page, context, pageErrors } = await openMonitoredPage(browser, { colorScheme });
-    await page.goto(harness.url + path);
-    await page.locator('h1').waitFor();
-    // Expects no browser errors, except the 404 that the browser logs for the not-found page.
-    expect(pageErrors.filter((error) => !(path === '/nowhere' && error.includes('404')))).toEqual([]);
-    expect(await findAccessibilityViolations(page)).toEqual([]);
-    await context.close();
-  });
+  it.each(everyNthInGate(colorScheme === 'dark' ? 4 : 1, paths))(
+    '%s makes no external requests and has no CSP or accessibility violations',
+    async (path) => {
+      const { page, context, pageErrors } = await openMonitoredPage(browser, { colorScheme });
+      await page.goto(harness.url + path);
+      await page.locator('h1').waitFor();
+      // Expects no browser errors, except the 404 that the browser logs for the not-found page.
+      expect(pageErrors.filter((error) => !(path === '/nowhere' && error.includes('404')))).toEqual([]);
+      expect(await findAccessibilityViolations(page)).toEqual([]);
+      await context.close();
+    },
+  );
 });
 
 it('renders the overview, a state machine and a resource without JavaScript', async () => {

@@ -1,10 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { byTier, firstSeed } from '../../support/tier.ts';
+import { byTier, firstSeed, isNightly } from '../../support/tier.ts';
 import { listPairs, replayPair } from './overlaps.ts';
 import { sampleByTier, shapeOf } from './replay.ts';
 import { registeredWorkflows } from './scenarios/index.ts';
 
-const pairs = sampleByTier(listPairs(registeredWorkflows), ({ first, second }) =>
+// An overlap of two control plane workflows takes minutes.
+const candidates = listPairs(registeredWorkflows).filter(
+  ({ first, second }) => isNightly || [first, second].some(({ kind }) => kind.type.kind !== 'OpenStackControlPlane'),
+);
+const pairs = sampleByTier(candidates, ({ first, second }) =>
   first.kind === second.kind ? first.workflow.name : shapeOf(second),
 );
 

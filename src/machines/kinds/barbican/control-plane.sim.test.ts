@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { expectControlPlaneFeatures, startControlPlaneFixture } from '../../../../test/support/optional-service.ts';
 import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';
-import { isNightly } from '../../../../test/support/tier.ts';
 import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { specRelease } from '../../openstack/releases.ts';
@@ -29,15 +28,11 @@ async function start() {
 }
 
 describe('Barbican in a control plane', () => {
-  // The gate runs the same checks with the example service.
-  it.runIf(isNightly)(
-    'gets HA, TLS, a network policy, least privilege, an ordered upgrade and a public endpoint',
-    async () => {
-      const features = { availability: 'HA', tls: { enabled: true }, networkPolicy: {}, leastPrivilege: true };
-      const spec = { ...base, ...features, release: '2025.1', barbican: {} };
-      await expectControlPlaneFeatures(await start(), { kind: 'Barbican', tlsPort: 13311, spec });
-    },
-  );
+  it('gets HA, TLS, a network policy, least privilege, an ordered upgrade and a public endpoint', async () => {
+    const features = { availability: 'HA', tls: { enabled: true }, networkPolicy: {}, leastPrivilege: true };
+    const spec = { ...base, ...features, release: '2025.1', barbican: {} };
+    await expectControlPlaneFeatures(await start(), { kind: 'Barbican', tlsPort: 13311, spec });
+  });
 
   it('is neither deployed nor exposed without its section, and can be added while the cloud stays available', async () => {
     const { cluster, component, controlPlane, deploy } = await start();
