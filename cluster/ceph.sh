@@ -77,7 +77,8 @@ END
   add_user nova vms ', profile rbd-read-only pool=images'
   monmaptool --create --fsid "$fsid" --addv a "[v2:$address:3300,v1:$address:6789]" "$dir/monmap"
   ceph-mon -i a --mkfs --monmap "$dir/monmap" --keyring "$dir/keyring"
-  for daemon in mon mgr osd; do cp "$dir/keyring" "$dir/$daemon/"; done
+  # The monitor must not get a copy. It would accept the keys in that file even after 'ceph auth rm'.
+  for daemon in mgr osd; do cp "$dir/keyring" "$dir/$daemon/"; done
 }
 
 create_osd() {

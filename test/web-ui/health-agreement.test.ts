@@ -7,13 +7,14 @@ import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { KubeCredentials } from '../../src/runtime/client/credentials.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 import { startSimulatedCluster } from '../../src/sandbox/cluster.ts';
-import type { FaultName } from '../../src/sandbox/faults/fault-spec.ts';
+import { cephExitCodes, type FaultName } from '../../src/sandbox/faults/fault-spec.ts';
 import { startSandboxHttpServer } from '../../src/sandbox/http/server.ts';
 import { loopbackAuthenticator } from '../../src/web/access/access.ts';
 import { healthGlyphs, type ResourceHealth } from '../../src/web/health.ts';
+import { createCephKeySecrets, testCeph } from '../support/ceph.ts';
 import { createTestCli, renewOperatorLease } from '../support/cli.ts';
 import { visibleText } from '../support/messages.ts';
-import { createReadyCluster, type TestCluster } from '../support/test-cluster.ts';
+import { conditionOf, createReadyCluster, isReady, namespace, type TestCluster } from '../support/test-cluster.ts';
 import { startTestWebServer } from '../support/web-server.ts';
 
 const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
@@ -32,7 +33,7 @@ const scaleKeystone = { keystone: { replicas: 2 } };
 const keystone = 'Keystone/cloud-keystone';
 
 // The record types make a new sandbox fault a compile error until it has a case here.
-const clusterFaults: Readonly<Record<Exclude<FaultName, ApiFault>, ClusterFaultCase>> = {
+const clusterFaults: Readonly<Record<Exclude<FaultName, ApiFault | 'ceph-fail'>, ClusterFaultCase>> = {
   'image-missing': { target: 'cloud-keystone-api', change: scaleKeystone, affects: keystone },
   'pod-crash': { target: 'cloud-keystone-api', affects: keystone },
   'pod-oom': { target: 'cloud-mariadb-server', affects: 'MariaDB/cloud-mariadb' },
@@ -77,6 +78,27 @@ it.each(Object.entries(clusterFaults))(
   },
 );
 
+it('all views show the cause of each Ceph fault', async () => {
+  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]]);
+  const api = await serveApi(cloud);
+  const pages = await startTestWebServer(cloud, (await cloud.start()).view, loopbackAuthenticator);
+  onTestFinished(() => pages.close());
+  await createCephKeySecrets(cloud.admin, namespace);
+  await cloud.apply('OpenStackControlPlane', 'cloud', { ...spec, ceph: testCeph, cinder: {} });
+  const cinder = () => cloud.cr('Cinder', 'cloud-cinder');
+  for (const cause of Object.keys(cephExitCodes)) {
+    cloud.world.faults.clear();
+    expect(await cloud.clock.advanceUntil(() => isReady(cinder())), `Ready before ${cause}`).toBe(true);
+    cloud.world.faults.inject(`ceph-fail:${cause}`);
+    await cloud.clock.advance(90_000);
+    const { reason, message = '' } = conditionOf(cinder(), 'Ready') ?? {};
+    expect(reason, cause).toMatch(/^Ceph/);
+    await expectAgreement(cloud, cloud.clock, api, pages.url, 11);
+    expect(visibleText(await (await fetch(pages.url)).text()), `${cause} on the overview`).toContain(message);
+    expect(await captureCli(cloud, cloud.clock, 'why'), `${cause} in the CLI`).toContain(message);
+  }
+});
+
 // API faults exist only in the HTTP server of the sandbox, so these cases run in real time.
 it.each(Object.entries(apiFaults))('all views agree during the fault %s', async (name, { isCrashDetected }) => {
   const ready = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]]);
@@ -117,20 +139,26 @@ async function serveApi({ world }: TestCluster): Promise<string> {
   return server.url;
 }
 
-/** Compares all views of the ten resources of the control plane. Returns the health of each, keyed by `Kind/name`. */
+async function captureCli({ admin }: TestCluster, clock: Clock, ...args: string[]): Promise<string> {
+  await renewOperatorLease(admin, clock);
+  let output = '';
+  await runCli(
+    args,
+    createTestCli({ client: admin, clock }, (text) => void (output += text)),
+  );
+  return output;
+}
+
+/** Compares all views of the resources of the control plane. Returns the health of each, keyed by `Kind/name`. */
 async function expectAgreement(
   cloud: TestCluster,
   clock: Clock,
   api: string,
   ui: string,
+  resourceCount = 10,
 ): Promise<Map<string, string>> {
-  await renewOperatorLease(cloud.admin, clock);
   const overview = await (await fetch(ui)).text();
-  let cliOutput = '';
-  await runCli(
-    ['status', '-o', 'wide'],
-    createTestCli({ client: cloud.admin, clock }, (text) => void (cliOutput += text)),
-  );
+  const cliOutput = await captureCli(cloud, clock, 'status', '-o', 'wide');
   const healths = new Map<string, string>();
   for (const { kind, cells } of await readPrinterColumns(api)) {
     const id = `${kind}/${cells['Name']}`;
@@ -164,7 +192,7 @@ async function expectAgreement(
     );
     if (cells['Waiting-For']) expect(message, `${id} WAITING-FOR`).toBe(cells['Waiting-For']);
   }
-  expect(healths.size).toBe(10);
+  expect(healths.size).toBe(resourceCount);
   return healths;
 }
 

@@ -12,7 +12,7 @@ const exclusions = parse(readFileSync('scripts/tempest/exclusions.yaml', 'utf8')
 
 const guest = ['--image', 'guest', '--ssh-user', 'root'];
 
-beforeAll(ensureCloud);
+beforeAll(() => ensureCloud());
 beforeEach(connectHostToExternalNetwork);
 
 describe('A control plane with real compute nodes', { timeout: 3_600_000 }, () => {

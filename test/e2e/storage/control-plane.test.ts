@@ -27,7 +27,12 @@ const fixture = useDeploymentFixture([namespace], async () => {
   await createRestrictedNamespace(namespace);
   ceph = await startCeph(namespace);
   const storage = { ceph: ceph.spec, glance: { replicas: 2, rbd: {} }, cinder: { backup: {} } };
-  await deployControlPlane({ keystone: keystoneWithFastHashes, ovnNetwork: {}, nova: { virtType: 'fake' }, ...storage });
+  await deployControlPlane({
+    keystone: keystoneWithFastHashes,
+    ovnNetwork: {},
+    nova: { virtType: 'fake' },
+    ...storage,
+  });
 });
 
 const waitUntilReady = (seconds = 400) => waitForReadyReason(namespace, controlPlaneRef, 'Ready', seconds);

@@ -145,6 +145,16 @@ describe('An instance on Ceph', () => {
     await deleteInstance(guest);
   });
 
+  it('stores a snapshot of its disk as an image', async () => {
+    const instance = await bootInstance('snapshotted', { host });
+    const action = { createImage: { name: 'snapshot' } };
+    const { image_id: id } = await api<{ image_id: string }>('compute', 'POST', `/servers/${instance.id}/action`, action);
+    const isActive = async () => (await api<{ status: string }>('image', 'GET', `/images/${id}`)).status === 'active';
+    await waitFor('the snapshot to be active', 180, isActive, 1000);
+    expect(ceph.listImages('images')).toContain(id);
+    await deleteInstance(instance);
+  });
+
   it('boots from a volume, whose data outlives the instance', async () => {
     const volume = await create('volume', { size: 1, imageRef: imageId });
     expect(parentOf(`volumes/volume-${volume}`)).toBe(`images/${imageId}`);
