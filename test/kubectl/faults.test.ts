@@ -20,6 +20,8 @@ const reportedFaults = [...table.matchAll(/^\| `([^`]+)` +\| (\w+) +\| `(\w+)` +
 const toleratedFaults = [...table.matchAll(/^\| (`[^|]*`) +\| [^|]* +\|$/gm)].flatMap(([, cell = '']) =>
   [...cell.matchAll(/`([^`]+)`/g)].map(([, fault = '']) => fault),
 );
+// These faults start a paragraph instead of a table row. They need other resources, so they have their own tests.
+const otherFaults = [...table.matchAll(/^`([\w-]+):[A-Z]+`/gm)].map(([, fault = '']) => fault);
 
 // The two faults that the `gate` test tier runs. One is set by a flag, and the other over HTTP. Only the nightly tier
 // runs all faults, because each needs its own sandbox process.
@@ -30,7 +32,7 @@ it('documents every fault that the sandbox supports', async () => {
   const sandbox = await SandboxProcess.start();
   try {
     const { known } = (await (await fetch(`${sandbox.url}/sandbox/faults`)).json()) as { known: object };
-    const documented = [...reportedFaults.map(({ fault }) => fault), ...toleratedFaults].map(
+    const documented = [...reportedFaults.map(({ fault }) => fault), ...toleratedFaults, ...otherFaults].map(
       (fault) => fault.split(':')[0],
     );
     expect(new Set(documented)).toEqual(new Set(Object.keys(known)));

@@ -148,7 +148,12 @@ describe('An instance on Ceph', () => {
   it('stores a snapshot of its disk as an image', async () => {
     const instance = await bootInstance('snapshotted', { host });
     const action = { createImage: { name: 'snapshot' } };
-    const { image_id: id } = await api<{ image_id: string }>('compute', 'POST', `/servers/${instance.id}/action`, action);
+    const { image_id: id } = await api<{ image_id: string }>(
+      'compute',
+      'POST',
+      `/servers/${instance.id}/action`,
+      action,
+    );
     const isActive = async () => (await api<{ status: string }>('image', 'GET', `/images/${id}`)).status === 'active';
     await waitFor('the snapshot to be active', 180, isActive, 1000);
     expect(ceph.listImages('images')).toContain(id);
@@ -180,6 +185,8 @@ describe('An instance on Ceph', () => {
     const [image, clone = '', , converted = ''] = output.split(/\s+/);
     for (const id of [clone, converted]) await waitForStatus('volume', id);
     expect(parentOf(`volumes/volume-${clone}`)).toBe(`images/${image}`);
+    // The clone must keep its contents after its image is deleted.
+    await api('image', 'DELETE', `/images/${image}`);
     const guest = await bootGuest('reader');
     expect(await readVolume(guest, converted)).toBe(await readVolume(guest, clone));
     await deleteInstance(guest);

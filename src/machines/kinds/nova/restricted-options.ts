@@ -10,7 +10,7 @@ export const nodeGroupRestrictedOptions: RestrictedOptions = {
   credential: 'host_password metadata_proxy_shared_secret',
   destination: `
     api_servers cloud_connector_url connection_uri endpoint_template host_ip injected_network_template
-    live_migration_uri live_migration_inbound_addr migration_inbound_addr
+    live_migration_uri live_migration_inbound_addr migration_inbound_addr my_ip
     vendordata_dynamic_targets vendordata_jsonfile_path DEFAULT/web ovsdb_connection`,
   access: 'disable_deep_image_inspection server_listen vmdk_allowed_types auth_strategy',
   code: `

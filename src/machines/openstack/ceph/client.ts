@@ -160,7 +160,16 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
   };
 }
 
-/** By default, a client waits five minutes for a monitor. */
 function renderCephConfig({ fsid, monitors }: NonNullable<CephSpec['ceph']>): string {
-  return `[global]\nfsid = ${fsid}\nmon_host = ${monitors.join(',')}\nclient_mount_timeout = ${radosTimeoutSeconds}\n`;
+  return [
+    '[global]',
+    `fsid = ${fsid}`,
+    `mon_host = ${monitors.join(',')}`,
+    // By default, a client waits five minutes for a monitor.
+    `client_mount_timeout = ${radosTimeoutSeconds}`,
+    // With the first clone format, Glance cannot delete an image that has clones. Ceph selects that format unless an
+    // administrator has raised the cluster's minimum client version.
+    'rbd_default_clone_format = 2',
+    '',
+  ].join('\n');
 }
