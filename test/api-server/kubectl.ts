@@ -17,6 +17,6 @@ export function deleteAll(...items: readonly object[]): void {
 }
 
 function runKubectl(args: readonly string[], input?: string): string {
-  const options = { encoding: 'utf8', ...(input === undefined ? {} : { input }) } as const;
+  const options = { encoding: 'utf8', maxBuffer: 2 ** 26, ...(input === undefined ? {} : { input }) } as const;
   return execFileSync(testClusterEnv('KUBECTL'), ['--kubeconfig', testClusterEnv('KUBECONFIG'), ...args], options);
 }

@@ -6,6 +6,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { onTestFinished } from 'vitest';
 import { toolCacheDir } from '../../support/tools.ts';
 import { allowPrivilegedPods, installOperator, readSecretData, waitForCondition } from '../support/cluster.ts';
 import { applyObject, getObject, kubectl, waitFor } from '../support/kubectl.ts';
@@ -310,4 +311,17 @@ export async function outside(script: string, ...args: string[]): Promise<string
 export function guestExec(address: string, command: string): Promise<string> {
   const connect = 'exec 3<>"/dev/tcp/$0/7000"; echo "{ $1; } 2>&1; exit" >&3; cat <&3';
   return outside('timeout 60 bash -ec "$@"', connect, address, command);
+}
+
+/** The flags with which Tempest boots the test guest and logs in to it. */
+export const tempestGuestFlags = ['--image', 'guest', '--ssh-user', 'root'];
+
+/** Lets Tempest reach floating IPs from the host, where it also reaches the APIs. The link exists during the test. */
+export async function connectHostToExternalNetwork(): Promise<void> {
+  const onHost = (script: string) => void execFileSync('bash', ['-ec', script], { stdio: 'pipe' });
+  onHost('ip link add oso-uplink up type veth peer name host netns oso-outside');
+  onTestFinished(() => onHost('ip link delete oso-uplink'));
+  // The userspace datapath of Open vSwitch does not compute offloaded checksums.
+  onHost('ethtool --offload oso-uplink tx off; ip address add 203.0.113.2/24 dev oso-uplink');
+  await outside('ip link set host master uplink up');
 }

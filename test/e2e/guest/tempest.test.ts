@@ -1,16 +1,13 @@
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { runTempest } from '../support/tempest.ts';
-import { ensureCloud, namespace, outside } from './cloud.ts';
+import { connectHostToExternalNetwork, ensureCloud, namespace, tempestGuestFlags as guest } from './cloud.ts';
 
 const exclusions = parse(readFileSync('scripts/tempest/exclusions.yaml', 'utf8')) as {
   readonly fakeDriverOnly?: boolean;
   readonly tests: readonly string[];
 }[];
-
-const guest = ['--image', 'guest', '--ssh-user', 'root'];
 
 beforeAll(() => ensureCloud());
 beforeEach(connectHostToExternalNetwork);
@@ -29,13 +26,3 @@ describe('A control plane with real compute nodes', { timeout: 3_600_000 }, () =
     expect(failed).toEqual([]);
   });
 });
-
-/** Lets Tempest reach floating IPs from the host, where it also reaches the APIs. The link exists during the test. */
-async function connectHostToExternalNetwork(): Promise<void> {
-  const onHost = (script: string) => void execFileSync('bash', ['-ec', script], { stdio: 'pipe' });
-  onHost('ip link add oso-uplink up type veth peer name host netns oso-outside');
-  onTestFinished(() => onHost('ip link delete oso-uplink'));
-  // The userspace datapath of Open vSwitch does not compute offloaded checksums.
-  onHost('ethtool --offload oso-uplink tx off; ip address add 203.0.113.2/24 dev oso-uplink');
-  await outside('ip link set host master uplink up');
-}

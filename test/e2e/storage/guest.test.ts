@@ -6,16 +6,19 @@ import {
   api,
   bootInstance,
   computeNodes,
+  connectHostToExternalNetwork,
   deleteInstance,
   ensureCloud,
   guestExec,
   namespace,
   openstack,
+  tempestGuestFlags,
   type Instance,
 } from '../guest/cloud.ts';
 import { startCeph } from '../support/ceph.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
+import { runTempest } from '../support/tempest.ts';
 
 const [host, otherHost] = computeNodes;
 const readChecksum = 'echo 3 >/proc/sys/vm/drop_caches; head -c 4194304 /dev/vdb | sha256sum';
@@ -145,21 +148,6 @@ describe('An instance on Ceph', () => {
     await deleteInstance(guest);
   });
 
-  it('stores a snapshot of its disk as an image', async () => {
-    const instance = await bootInstance('snapshotted', { host });
-    const action = { createImage: { name: 'snapshot' } };
-    const { image_id: id } = await api<{ image_id: string }>(
-      'compute',
-      'POST',
-      `/servers/${instance.id}/action`,
-      action,
-    );
-    const isActive = async () => (await api<{ status: string }>('image', 'GET', `/images/${id}`)).status === 'active';
-    await waitFor('the snapshot to be active', 180, isActive, 1000);
-    expect(ceph.listImages('images')).toContain(id);
-    await deleteInstance(instance);
-  });
-
   it('boots from a volume, whose data outlives the instance', async () => {
     const volume = await create('volume', { size: 1, imageRef: imageId });
     expect(parentOf(`volumes/volume-${volume}`)).toBe(`images/${imageId}`);
@@ -190,5 +178,17 @@ describe('An instance on Ceph', () => {
     const guest = await bootGuest('reader');
     expect(await readVolume(guest, converted)).toBe(await readVolume(guest, clone));
     await deleteInstance(guest);
+  });
+
+  // The first four tests complete the interoperability guideline, whose other tests pass with the fake driver.
+  it('passes the Tempest tests of instance snapshots and of images that have clones', async () => {
+    await connectHostToExternalNetwork();
+    const filter = [
+      'ImagesOneServerTestJSON.test_create_(delete_image|image_specify_multibyte)',
+      'ServersTestJSON.test_(host_name_is_same_as_server_name|verify_created_server_vcpus)',
+      'ImageDependencyTests',
+    ].join('|');
+    const results = await runTempest(namespace, 'api', '--filter', filter, '--rbd-disks', ...tempestGuestFlags);
+    expect(results).toMatchObject({ failed: [], skipped: [], excluded: [] });
   });
 });

@@ -6,8 +6,8 @@ export const cinderRestrictedOptions: RestrictedOptions = {
     backend_url backup_gcs_proxy_url backup_s3_sse_customer_key backup_s3_store_access_key backup_s3_store_secret_key
     backup_swift_key chap_password cisco_fc_fabric_password fc_fabric_password gpfs_user_password
     hitachi_mirror_auth_password hitachi_mirror_rest_password hpe3par_password kioxia_token lightos_jwt macrosan_replication_password
-    macrosan_sdas_password metro_san_password nas_password nec_ismcli_password netapp_ca_certificate_file
-    netapp_certificate_file netapp_password netapp_private_key_file nexenta_password nexenta_rest_password podm_password
+    macrosan_sdas_password metro_san_password nas_password netapp_ca_certificate_file
+    netapp_certificate_file netapp_password netapp_private_key_file nexenta_password nexenta_rest_password
     pure_api_token u4p_failover_target
     rbd_iscsi_api_password replication_device san_password secondary_san_password spdk_rpc_password
     synology_one_time_pass synology_password vast_api_token vmstore_password vmware_host_password zadara_access_key`,
