@@ -164,6 +164,7 @@ export default defineConfig({
         items: [
           page('Test coverage', '/test-results/coverage'),
           page('Disruption test results', '/test-results/disruptions'),
+          page('Storage test results', '/test-results/storage'),
           page('Tempest results', '/test-results/tempest'),
           page('Performance', '/test-results/performance'),
         ],

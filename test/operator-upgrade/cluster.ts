@@ -52,12 +52,7 @@ export class UpgradeTestCluster {
 
   /** Applies the CRDs of a version, like `kubectl apply --server-side -k crds/`. */
   async installCrds({ folder }: OperatorVersion): Promise<void> {
-    for (const file of readdirSync(join(folder, 'crds'))) {
-      const crd = parse(readFileSync(join(folder, 'crds', file), 'utf8')) as KubeObject;
-      if (crd.kind === Builtin.CustomResourceDefinition.kind) {
-        await this.admin.apply(Builtin.CustomResourceDefinition, crd);
-      }
-    }
+    for (const crd of readCrds(folder)) await this.admin.apply(Builtin.CustomResourceDefinition, crd);
   }
 
   /** Deletes a resource. Resolves when it and the objects that it owned no longer exist. */
@@ -203,6 +198,19 @@ export class UpgradeTestCluster {
     const logs = this.#operators.map(({ version, output }) => `--- ${version.name}\n${output.slice(-3_000)}`);
     return [...lines, `leader: ${this.leaseHolder}`, ...logs].join('\n');
   }
+}
+
+const crdsByFolder = new Map<string, readonly KubeObject[]>();
+
+/** Parses the CRDs of a source tree once. Parsing takes seconds, during which the API server does not respond. */
+function readCrds(folder: string): readonly KubeObject[] {
+  const crds =
+    crdsByFolder.get(folder) ??
+    readdirSync(join(folder, 'crds'))
+      .map((file) => parse(readFileSync(join(folder, 'crds', file), 'utf8')) as KubeObject)
+      .filter(({ kind }) => kind === Builtin.CustomResourceDefinition.kind);
+  crdsByFolder.set(folder, crds);
+  return crds;
 }
 
 function kubeconfigFor(server: string): string {

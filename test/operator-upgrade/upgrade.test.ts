@@ -18,7 +18,9 @@ import { baselineOperatorVersion, currentOperatorVersion } from './version.ts';
 const disruptionsExceptReadiness = (events: readonly StoreEvent[]): string[] =>
   findUpgradeDisruptions(events).filter((disruption) => !disruption.includes('was not Ready'));
 
-it.concurrent('an upgrade and a rollback of the operator rerun no Job and keep all data', () =>
+// These tests must not run concurrently. Their simulated API servers share this process, so the setup of one test would
+// delay the Lease renewals of another.
+it('an upgrade and a rollback of the operator rerun no Job and keep all data', () =>
   withUpgradeTestCluster(async (cluster) => {
     await cluster.installCrds(baselineOperatorVersion);
     let operator = cluster.startOperator(baselineOperatorVersion);
@@ -51,8 +53,7 @@ it.concurrent('an upgrade and a rollback of the operator rerun no Job and keep a
       'Job/kinds/placement-db-drop',
     ]);
     expect(listRetainedObjects(cluster, 'Placement/placement', 'kinds')).toEqual([]);
-  }),
-);
+  }));
 
 /** The watch events at which the operator is killed, in the order in which they occur. */
 const killPoints = byTier({
@@ -67,7 +68,7 @@ const killPoints = byTier({
   ],
 });
 
-it.concurrent('one version completes a deployment that the other started, and runs each Job once', () =>
+it('one version completes a deployment that the other started, and runs each Job once', () =>
   withUpgradeTestCluster(async (cluster) => {
     await cluster.createNamespace('cloud');
     let [version, next] = [baselineOperatorVersion, currentOperatorVersion];
@@ -81,10 +82,9 @@ it.concurrent('one version completes a deployment that the other started, and ru
     await cluster.waitForSettled(cluster.startOperator(version));
     expect(listCreatedObjects('Job', cluster.eventsSince(0))).toContain('Job/cloud/cloud-nova-cell-setup');
     expect(findRepeatedWork(withoutRolloutEvents(cluster.eventsSince(0)))).toEqual([]);
-  }),
-);
+  }));
 
-it.concurrent('an upgrade keeps a Job that is waiting for its image', () =>
+it('an upgrade keeps a Job that is waiting for its image', () =>
   withUpgradeTestCluster(async (cluster) => {
     await cluster.installCrds(baselineOperatorVersion);
     const operator = cluster.startOperator(baselineOperatorVersion);
@@ -110,5 +110,4 @@ it.concurrent('an upgrade keeps a Job that is waiting for its image', () =>
     await cluster.apply('kinds', loadSampleManifest('keystone'));
     await cluster.waitForSettled(next);
     expect(cluster.imageOfJob('kinds', 'keystone-db-sync')).toBe(image);
-  }),
-);
+  }));
