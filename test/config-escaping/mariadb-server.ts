@@ -40,8 +40,6 @@ export class MariaDBTestServer {
       .replaceAll(/\/etc\/(mariadb|database|openstack)/g, join(this.folder, 'etc'))
       .replaceAll('/var/lib/mysql', join(this.folder, 'lib'))
       .replaceAll('/run/mysqld', join(this.folder, 'run'))
-      // A starting server deletes all temporary tables in its `tmpdir`, including those of other servers.
-      .replaceAll('tmpdir = /tmp', `tmpdir = ${join(this.folder, 'tmp')}`)
       .replaceAll("'mysql'@", `'${userInfo().username}'@`)
       .replaceAll('user = mysql', `user = ${userInfo().username}`)
       .replaceAll('0.0.0.0', '127.0.0.1')
@@ -56,6 +54,8 @@ export class MariaDBTestServer {
     const files = await renderConfigFiles(mariadbFixture('mariadb', password), this.rewriteForHost);
     files['init.sql'] = (await extraStatements(this)) + (files['init.sql'] ?? '');
     if (process.getuid?.() === 0) files['my.cnf'] += 'user = root\n';
+    // A starting server deletes all temporary tables in its `tmpdir`, including those of other servers.
+    files['my.cnf'] += `tmpdir = ${join(this.folder, 'tmp')}\n`;
     files['my.cnf'] += 'innodb_flush_log_at_trx_commit = 0\n'; // This matters only if the host crashes.
     for (const [file, text] of Object.entries(files)) this.writeConfigFile(file, text);
     const log = openSync(join(this.folder, 'log'), 'a');

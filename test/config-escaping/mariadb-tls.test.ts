@@ -22,6 +22,10 @@ async function queryTlsVersion(caPath: string) {
   ]);
 }
 
+it('the test server does not share its temporary directory with other servers', async () => {
+  expect(await server.query('SELECT @@tmpdir')).toEqual([join(server.folder, 'tmp')]);
+});
+
 it('only clients that trust the CA of the server can connect over TLS', async () => {
   expect(await queryTlsVersion(join(server.folder, 'etc', 'ca.crt'))).toMatchObject({
     code: 0,
