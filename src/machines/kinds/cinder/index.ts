@@ -65,7 +65,8 @@ export const cinder = defineOpenStackService({
   description: 'Cinder deploys the OpenStack Block Storage service, which stores volumes and their backups in Ceph.',
   image: 'cinder-api',
   uid,
-  // With only the service role, Glance hides the location of a private image from Cinder.
+  // Cinder's Keystone user needs the admin role. Without it, Glance does not return the RBD location of a private image,
+  // which Cinder needs to clone that image.
   catalog: { type: 'block-storage', roles: ['admin', 'service'], path: '/v3' },
   fields: cinderFields,
   crd: {
@@ -87,7 +88,8 @@ export const cinder = defineOpenStackService({
       scaling: 'replicated',
       container: workerContainer,
     },
-    // Two processes with the same host name would reset each other's running operations.
+    // Only one cinder-volume Pod may run at a time. At startup, it resets the unfinished volume operations of its host
+    // name, which all Cinder Pods share.
     volume: {
       command: ['cinder-volume'],
       image: 'cinder-volume',

@@ -164,7 +164,10 @@ export function defineComponents(
   });
 }
 
-/** Returns the `…Ref` fields that name the given components. A disabled component gets no reference. */
+/**
+ * Returns the spec fields with which a service refers to other components, such as `{ cinderRef: 'cloud-cinder' }`. It
+ * omits the components that the control plane does not enable.
+ */
 function referenceFields(scope: Scope, referenced: readonly ComponentSection[]): Record<string, string> {
   const enabled = referenced.filter(({ section }) => sectionOf(scope.cr.spec, section) !== undefined);
   return Object.fromEntries(enabled.map(({ id }) => [`${id}Ref`, managedResourceName(scope, id)]));

@@ -20,13 +20,16 @@ const checkpointKey = 'storage-locations';
 /** Returns the identifier of a Ceph pool. */
 export const rbdLocation = (fsid: string, pool: string): string => `rbd://${fsid}/${pool}`;
 
-/** Returns the locations that can hold data. */
+/** Returns the storage locations that the service has used, according to its checkpoint. They can hold data. */
 function readRecorded<Spec>({ checkpoint }: RenderContext<Spec>, { initial }: StorageLocations<Spec>): string[] {
   const recorded = checkpoint.jobOutputs[checkpointKey] ?? (checkpoint.provisioned && initial);
   return recorded?.match(/\S+/g) ?? [];
 }
 
-/** Returns the locations that the spec has dropped without a confirmation. */
+/**
+ * Returns the storage locations, such as Ceph pools, that can hold data but are no longer in the spec. The list is empty
+ * if a user has confirmed the change with the `accept-storage-change` annotation.
+ */
 function findUnconfirmed<Spec>(scope: RenderContext<Spec>, locations: StorageLocations<Spec>): string[] {
   // The value is the generation, so that an annotation that stays on the resource cannot confirm a later change.
   const { annotations = {}, generation } = scope.cr.metadata;
