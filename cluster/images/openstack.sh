@@ -16,7 +16,7 @@ cp "$("$here/../uv.sh")" "$work/root/tmp/uv"
 chroot "$work/root" env DEBIAN_FRONTEND=noninteractive sh -eu <<'S'
 printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d; chmod 755 /usr/sbin/policy-rc.d
 apt-get -qq -o Acquire::Retries=3 update
-apt-get -qq -y -o Acquire::Retries=3 -o APT::Install-Recommends=false -o DPkg::Use-Pty=0 install gcc libc6-dev libpcre2-dev libssl-dev python3-dev
+apt-get -qq -y -o Acquire::Retries=3 -o APT::Install-Recommends=false -o DPkg::Use-Pty=0 install gcc libc6-dev libldap-dev libpcre2-dev libsasl2-dev libssl-dev python3-dev
 venv=/var/lib/kolla/venv
 export UV_CACHE_DIR=/wheels UV_LINK_MODE=copy UV_HTTP_TIMEOUT=120
 /tmp/uv venv --quiet --no-project --system-site-packages --python /usr/bin/python3 "$venv"
@@ -26,7 +26,7 @@ install --requirement /tmp/requirements.txt uwsgi==2.0.31
 "$venv/bin/uwsgi" --help | grep -q https-socket || { /tmp/uv cache clean --quiet uwsgi; install --reinstall uwsgi==2.0.31; }
 "$venv/bin/uwsgi" --help | grep -q https-socket
 # Copy each package's default configuration to /etc, as Kolla does.
-for name in barbican cinder glance keystone neutron nova placement; do
+for name in barbican cinder glance heat keystone neutron nova placement; do
   mkdir -p "/etc/$name"
   [ ! -d "$venv/etc/$name" ] || cp -r "$venv/etc/$name/." "/etc/$name/"
   [ ! -f "/etc/$name/rootwrap.conf" ] || sed -i 's|^exec_dirs.*|exec_dirs=/var/lib/kolla/venv/bin,/sbin,/usr/sbin,/bin,/usr/bin,/usr/local/bin,/usr/local/sbin|' "/etc/$name/rootwrap.conf"
@@ -34,4 +34,4 @@ for name in barbican cinder glance keystone neutron nova placement; do
 done
 S
 unmount_overlay
-tar -C "$work/layer" --sort=name -cf "$out" var/lib/kolla/venv etc/barbican etc/cinder etc/glance etc/keystone etc/neutron etc/nova etc/placement
+tar -C "$work/layer" --sort=name -cf "$out" var/lib/kolla/venv etc/barbican etc/cinder etc/glance etc/heat etc/keystone etc/neutron etc/nova etc/placement
