@@ -20,7 +20,9 @@ apt-get -qq -y -o Acquire::Retries=3 -o APT::Install-Recommends=false -o DPkg::U
 venv=/var/lib/kolla/venv
 export UV_CACHE_DIR=/wheels UV_LINK_MODE=copy UV_HTTP_TIMEOUT=120
 /tmp/uv venv --quiet --no-project --system-site-packages --python /usr/bin/python3 "$venv"
-install() { /tmp/uv pip install --quiet --python "$venv/bin/python3" --no-deps --compile-bytecode "$@"; }
+# Some XStatic packages import pkg_resources while they are built. setuptools 82 removed that module.
+echo 'setuptools<81' >/tmp/build-constraints.txt
+install() { /tmp/uv pip install --quiet --python "$venv/bin/python3" --no-deps --compile-bytecode --build-constraints /tmp/build-constraints.txt "$@"; }
 install --requirement /tmp/requirements.txt uwsgi==2.0.31
 # Rebuild uWSGI if the cached wheel was compiled without TLS support.
 "$venv/bin/uwsgi" --help | grep -q https-socket || { /tmp/uv cache clean --quiet uwsgi; install --reinstall uwsgi==2.0.31; }
