@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { waitForCondition } from '../support/cluster.ts';
 import { createInstance, deployControlPlane, getInstance, patchControlPlaneSpec } from '../support/control-plane.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
-import { listObjects, waitFor } from '../support/kubectl.ts';
+import { kubectl, listObjects, waitFor } from '../support/kubectl.ts';
 import {
   controlPlaneNamespace,
   controlPlaneRef,
@@ -21,6 +21,26 @@ it('is not Ready until an added compute node is mapped, and then runs an instanc
   expect(await listRegistrations()).toBe(expectedRegistrations(0, 1));
   await expectInstanceOn(1, 'added');
   await runAdminScript('openstack server delete --wait added');
+});
+
+it('keeps a restarted compute Pod unready until Nova has stored its first heartbeat', async () => {
+  const [nova, pod] = [`nova/${controlPlaneName}-nova`, fakeComputeHostName(0)];
+  const run = (...args: string[]) => kubectl(['-n', controlPlaneNamespace, ...args]);
+  // Heartbeats pass through nova-conductor. The connection to RabbitMQ does not need it.
+  await setOperatorAnnotation(nova, 'paused=true');
+  await run('scale', `deployment/${controlPlaneName}-nova-conductor`, '--replicas=0');
+  await run('delete', 'pod', '-l', 'app.kubernetes.io/name=nova,app.kubernetes.io/component in (conductor,compute)');
+  await waitFor('nova-compute to wait for the conductor', 120, async () =>
+    (await run('logs', pod, '-c', 'compute').catch(() => '')).includes('Timed out waiting for nova-conductor'),
+  );
+  expect(await run('get', 'pod', pod, '-o', 'jsonpath={.status.conditions[?(@.type=="Ready")].status}')).toBe('False');
+
+  await setOperatorAnnotation(nova, 'paused-');
+  await waitForCondition(controlPlaneNamespace, `pod/${pod}`, 'Ready', 180);
+  expect(await runAdminScript('openstack compute service list --service nova-compute -f value -c State')).toContain(
+    'up',
+  );
+  await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 180);
 });
 
 it('deregisters a removed compute node only after its instance is deleted, and registers it again later', async () => {

@@ -75,11 +75,10 @@ export const expectedVerifyResults = ['token', 'image', 'network', 'gateway', 's
 /** The expected results of `kubectl openstack verify` for a cloud with Cinder. */
 export const expectedVerifyResultsWithCinder = expectedVerifyResults.toSpliced(-1, 0, 'volume ok');
 
-/** Runs `kubectl openstack verify` and returns `STEP ok` or `STEP failed` for each step. */
+/** Runs `kubectl openstack verify` and returns `STEP ok` or `STEP failed: MESSAGE` for each step. */
 export async function runVerifyCommand(namespace = controlPlaneNamespace): Promise<string[]> {
   const output = await runKubectlPlugin(readClusterInfo().kubeconfig, 'verify', '-n', namespace, '-o', 'json');
-  console.log(output);
-  return parseVerifySteps(output).map(({ step, ok }) => `${step} ${ok ? 'ok' : 'failed'}`);
+  return parseVerifySteps(output).map(({ step, ok, message }) => `${step} ${ok ? 'ok' : `failed: ${message}`}`);
 }
 
 /** Parses the output of `kubectl openstack verify -o json`. */

@@ -10,6 +10,7 @@ import { privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
 import { getNodeGroup, defaultGroupName, nodeGroupDaemonSets } from '../../openstack/node-groups.ts';
 import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
+import { computeLauncher } from './heartbeat.ts';
 import { computeNodeSelector, hypervisorInitContainers, hypervisorMounts, sshClientConfig } from './libvirt.ts';
 import { computeConfigKey, computeNodeId, type ComputeGroupsSpec } from './node-groups.ts';
 import { novaCeph, type StorageSpec } from './storage.ts';
@@ -30,7 +31,7 @@ export function computeNodeConfigFiles<Spec extends ComputeNodeSpec>(scope: Rend
 /** Returns the DaemonSets, one per node group, that run nova-compute on the nodes that are labeled for this Nova. */
 export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
-  /** Returns the message queue ports. The readiness probe checks that nova-compute is connected to the first one. */
+  /** Returns the message queue ports. The readiness probe requires a connection to the first one. */
   readonly ports: (scope: RenderContext<Spec>) => readonly number[];
 }): ManagedResource<Spec> {
   return nodeGroupDaemonSets<Spec>({
@@ -82,10 +83,11 @@ function novaComputeContainer(
   return {
     name: 'nova-compute',
     image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
-    command: ['nova-compute', '--config-file', '/etc/nova/nova.conf'],
+    command: [...computeLauncher.command, 'nova-compute', '--config-file', '/etc/nova/nova.conf'],
     files: [
       { key: 'nova-compute.conf', substituteKey: computeConfigKey(group), dest: '/etc/nova/nova.conf', owner: 'nova' },
       ...Object.entries(keysByPath).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
+      { key: computeLauncher.key, dest: computeLauncher.path, owner: 'nova' },
       ...sslWorkaround.files,
       sshClientConfig.file,
       ...qemuVncCertificate(scope).kollaFileMappings,
@@ -95,6 +97,7 @@ function novaComputeContainer(
       // this host.
       OS_DEFAULT__HOST: { fieldPath: 'spec.nodeName' },
       OS_DEFAULT__MY_IP: { fieldPath: 'status.hostIP' },
+      ...computeLauncher.env,
       ...sslWorkaround.env,
     },
     scheduling: getNodeGroup(scope.cr.spec, group),
@@ -104,7 +107,9 @@ function novaComputeContainer(
       ? {}
       : {
           readiness: {
-            exec: { command: ['healthcheck_port', 'nova-compute', String(port)] },
+            exec: {
+              command: ['sh', '-c', `${computeLauncher.check.join(' ')} && healthcheck_port nova-compute ${port}`],
+            },
             periodSeconds: 5,
             timeoutSeconds: 5,
           },

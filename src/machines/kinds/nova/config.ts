@@ -23,6 +23,7 @@ import { novaBrokerAccess } from './broker-access.ts';
 import { computeNodeConfigFiles, type ComputeNodeSpec } from './compute-node.ts';
 import { computeVncConfigSection, proxyVncConfigSection } from './consoles.ts';
 import { fakeChassisCertificateFiles } from './fake-chassis.ts';
+import { computeLauncher } from './heartbeat.ts';
 import { deregisterComputeHostsScript } from './host-jobs.ts';
 import { libvirtConfigFiles, libvirtConfigSections } from './libvirt.ts';
 import { nodeMaintenanceScript } from './maintenance.ts';
@@ -193,6 +194,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
       novaUwsgiFileName('metadata'),
     ),
     ...jobScripts,
+    ...computeLauncher.files,
     ...opensslErrorWorkaroundFiles,
   };
 }

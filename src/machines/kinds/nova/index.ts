@@ -39,6 +39,7 @@ import {
 } from './config.ts';
 import { consoleCertificate, consoleProxyContainer, consoleProxyService, noVncProxyPort } from './consoles.ts';
 import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis.ts';
+import { computeLauncher } from './heartbeat.ts';
 import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
 import { libvirtDaemonSet, migrationKeysSecret } from './libvirt.ts';
 import { nodeMaintenance, nodeMaintenanceResources } from './maintenance.ts';
@@ -99,14 +100,21 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
   config: (scope) => configSourceDigest(scope, renderNovaConfigFiles, 'nova-compute.conf'),
   pod: (scope) => {
     const baseContainer = { image: novaImage(scope, 'nova-compute'), user: novaUid };
+    const mounts = [
+      ...configFileMounts(scope, {
+        [novaConfigPath]: 'nova-compute.conf',
+        [computeLauncher.path]: computeLauncher.key,
+      }),
+      // nova-compute stores its node UUID in this directory, and that UUID must never change.
+      { path: '/var/lib/nova', volume: 'data' },
+    ];
+    const server = rpcServerContainer(scope, 'compute', mounts, computeLauncher.env);
     const pod = restrictedPodSpec(scope, {
       ...baseContainer,
+      ...server,
       name: 'compute',
-      ...rpcServerContainer(scope, 'compute', [
-        ...configFileMounts(scope, { [novaConfigPath]: 'nova-compute.conf' }),
-        // nova-compute stores its node UUID in this directory, and that UUID must never change.
-        { path: '/var/lib/nova', volume: 'data' },
-      ]),
+      command: [...computeLauncher.command, ...server.command],
+      startup: { ...server.startup, exec: { command: computeLauncher.check } },
       scheduling: scope.cr.spec,
     });
     return withFakeChassisSidecar(scope, pod, baseContainer);

@@ -1,0 +1,37 @@
+"""Runs the nova-compute command in the arguments, and creates $HEARTBEAT_FILE after Nova has stored its first heartbeat.
+
+nova-compute connects to RabbitMQ long before it sends a heartbeat. The scheduler ignores a host whose last heartbeat is
+older than a minute, so a host can be connected and still be unusable after a restart.
+"""
+
+import importlib
+import os
+import sys
+from pathlib import Path
+from typing import Any
+
+heartbeat = Path(os.environ["HEARTBEAT_FILE"])
+# The file can outlive a restart of the container.
+heartbeat.unlink(missing_ok=True)
+
+del sys.argv[0]
+# This import selects eventlet or native threads, so it must precede the other Nova imports.
+command = importlib.import_module("nova.cmd.compute")
+
+from nova.servicegroup.drivers import db, mc  # noqa: E402
+
+
+def record_heartbeats(driver: Any) -> None:
+    send_heartbeat = driver._report_state
+
+    def report_state(self: Any, service: Any) -> None:
+        send_heartbeat(self, service)
+        if not service.model_disconnected:
+            heartbeat.touch()
+
+    driver._report_state = report_state
+
+
+record_heartbeats(db.DbDriver)
+record_heartbeats(mc.MemcachedDriver)
+sys.exit(command.main())
