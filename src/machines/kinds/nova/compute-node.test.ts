@@ -115,6 +115,7 @@ describe('libvirt compute node', () => {
     expect(keys?.map(({ key }) => key)).toEqual([
       'nova-compute.json',
       'nova-compute.conf',
+      'run_compute.py',
       'sitecustomize.py',
       'ssh_config',
     ]);
