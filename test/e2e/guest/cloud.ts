@@ -78,8 +78,9 @@ export function powerOn(...nodes: readonly string[]): void {
   for (const script of ['node-join.sh', 'physical-network.sh']) runClusterScript(script, ...nodes.map(numberOf));
 }
 
-function runClusterScript(script: string, ...args: string[]): void {
-  execFileSync('bash', [`cluster/${script}`, ...args], { stdio: ['ignore', 'ignore', 'inherit'] });
+/** Runs a script from the folder `cluster`, and returns its output. */
+export function runClusterScript(script: string, ...args: string[]): string {
+  return execFileSync('bash', [`cluster/${script}`, ...args], { stdio: ['ignore', 'pipe', 'inherit'] }).toString();
 }
 
 async function deployControlPlane(prepare?: () => Promise<object>): Promise<void> {
@@ -110,7 +111,8 @@ async function deployControlPlane(prepare?: () => Promise<object>): Promise<void
   });
 }
 
-async function createSharedResources(): Promise<void> {
+/** Creates the image `guest` and the flavor `tiny`. */
+export async function createGuestImageAndFlavor(): Promise<void> {
   // Clear the kernel's boot sector signature, which QEMU does not need. During a live migration, Nova would mistake the
   // kernel for a disk with an invalid partition table and reject it.
   await openstack(
@@ -122,6 +124,10 @@ async function createSharedResources(): Promise<void> {
        --property kernel_id=$kernel --property ramdisk_id=$ramdisk --property os_command_line='console=ttyS0 panic=1'`,
   );
   await api('compute', 'POST', '/flavors', { flavor: { id: 'tiny', name: 'tiny', ram: 128, disk: 0, vcpus: 1 } });
+}
+
+async function createSharedResources(): Promise<void> {
+  await createGuestImageAndFlavor();
   const external = await createNetwork(
     {
       name: 'public',
@@ -156,6 +162,8 @@ const endpoints = {
   network: ['neutron-server', '9696/v2.0'],
   compute: ['nova-api', '8774/v2.1'],
   volume: ['cinder-api', '8776/v3'],
+  orchestration: ['heat-api', '8004/v1'],
+  keyManager: ['barbican-api', '9311/v1'],
 } as const;
 
 const microversions = 'compute 2.96,volume 3.0';

@@ -1,0 +1,66 @@
+/**
+ * A cloud on one node with QEMU, Ceph, Cinder and a Gateway. The tests of the optional services share it, and each adds
+ * its own section to the spec. It has the image `guest`, the flavor `tiny` and the network `private`.
+ */
+import { join } from 'node:path';
+import { toolCacheDir } from '../../support/tools.ts';
+import {
+  cloudName,
+  controlPlane,
+  createGuestImageAndFlavor,
+  createNetwork,
+  namespace,
+  runClusterScript,
+} from '../guest/cloud.ts';
+import { startCeph } from '../support/ceph.ts';
+import { allowPrivilegedPods, installOperator, waitForCondition } from '../support/cluster.ts';
+import { applyObject, getObject, kubectl } from '../support/kubectl.ts';
+
+/** The public endpoints are subdomains of this domain, such as `keystone.example.org`. */
+export const publicDomain = 'example.org';
+/** The address of the Gateway. The host and the Pods can reach it, but they cannot resolve the public names. */
+export const gatewayAddress = '10.90.0.1';
+/** The CA certificate that signed the certificate of the Gateway. */
+export const gatewayCaFile = join(toolCacheDir, 'clusters/node/gateway/ca.crt');
+
+/** Deploys the cloud, unless it exists. */
+export async function ensureServicesCloud(): Promise<void> {
+  if ((await getObject(namespace, 'namespace', namespace)) !== undefined) return;
+  await deployControlPlane();
+  await waitForCondition(namespace, controlPlane, 'Ready', 540);
+  await createGuestImageAndFlavor();
+  await createNetwork({ name: 'private' }, { cidr: '10.1.0.0/24' });
+}
+
+/** Applies a JSON merge patch to the spec of the control plane. */
+export function patchCloud(spec: object): Promise<string> {
+  return kubectl(['patch', '-n', namespace, controlPlane, '--type=merge', '-p', JSON.stringify({ spec })]);
+}
+
+async function deployControlPlane(): Promise<void> {
+  runClusterScript('images/build.sh', '--guest');
+  runClusterScript('images/load.sh');
+  runClusterScript('gateway.sh', publicDomain);
+  const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
+  await applyObject({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace, labels } });
+  const roles = [`network=${namespace}.${cloudName}-ovn`, `compute=${namespace}.${cloudName}-nova`];
+  await kubectl(['label', 'node', '--all', '--overwrite', ...roles.map((role) => `openstack.k8s.io/${role}`)]);
+  // A cluster that already has the CRDs has an operator, which may be a process on the host.
+  if ((await getObject(namespace, 'crd', 'novas.openstack.k8s.io')) === undefined) {
+    await installOperator();
+    await allowPrivilegedPods(namespace);
+  }
+  const gateway = { name: 'public', namespace: 'gateways' };
+  await applyObject({
+    apiVersion: 'openstack.k8s.io/v1alpha1',
+    kind: 'OpenStackControlPlane',
+    metadata: { name: cloudName, namespace },
+    spec: {
+      ovnNetwork: {},
+      nova: { virtType: 'qemu' },
+      ceph: (await startCeph(namespace)).spec,
+      cinder: {},
+      endpoints: { public: { domains: [publicDomain], gateway, consoles: true } },
+    },
+  });
+}

@@ -1,0 +1,10 @@
+/** The optional services and Keystone's identity sources. They share one cloud, because its deployment is slow. */
+import { beforeAll, beforeEach } from 'vitest';
+import { namespace } from '../guest/cloud.ts';
+import { dumpClusterState } from '../support/dump.ts';
+import { ensureServicesCloud } from './cloud.ts';
+
+beforeAll(ensureServicesCloud);
+beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dumpClusterState([namespace])), 120_000));
+
+// Each module registers its tests.
