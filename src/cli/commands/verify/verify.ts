@@ -2,9 +2,10 @@ import { Argument } from 'commander';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import { asset } from '../../../machines/engine/asset.ts';
-import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { Builtin, ofType, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { sleep } from '../../../kube/clock.ts';
+import { horizon } from '../../../machines/kinds/horizon/index.ts';
 import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/identity.ts';
 import { isOpenStackService } from '../../../machines/openstack/service-descriptor.ts';
 import { selectResourceOfKind, type ResourceEntry } from '../../resource-entries.ts';
@@ -30,7 +31,7 @@ export const verifyCommand: CommandDefinition<Flags> = {
   summary: 'Run an end-to-end smoke test of the cloud',
   description:
     'Run a Job that authenticates as the admin user, uploads an image, creates a network and boots an instance. If ' +
-    'an external network exists, it also checks that a router gets a gateway. If the cloud has Cinder, it attaches a volume to the instance. The Job then deletes everything that it created, even if you interrupt this command.\n\n' +
+    'an external network exists, it also checks that a router gets a gateway. If the cloud has Cinder, it attaches a volume to the instance. If the cloud has Horizon, it signs in to the dashboard. The Job then deletes everything that it created, even if you interrupt this command.\n\n' +
     'Requires permission to list the custom resources, to get Deployments, to create and list Jobs and to read Pods and their logs.',
   arguments: [
     new Argument(
@@ -132,7 +133,9 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
  * step has no service.
  */
 function describeFailedStep({ step }: StepResult, all: readonly ResourceEntry[], namespace: string): string {
-  const service = listServices(all).find(({ catalogType }) => catalogType === catalogTypeByStep[step]);
+  const service = listServices(all).find(({ name, catalogType }) =>
+    catalogType === undefined ? name === 'horizon' && step === 'sign-in' : catalogType === catalogTypeByStep[step],
+  );
   return service === undefined
     ? ''
     : `To read the log of the OpenStack service that failed the smoke test, run: kubectl logs -n ${namespace} -l app.kubernetes.io/name=${service.name} --prefix --tail=50\n`;
@@ -145,6 +148,12 @@ function describeEarlyExit({ metadata: { namespace, name } }: KubeObject, log: s
 
 function listServices(entries: readonly ResourceEntry[]) {
   return entries.flatMap(({ kind }) => (isOpenStackService(kind) ? [kind.service] : []));
+}
+
+/** Returns the cluster-internal URL of the Horizon that uses this Keystone, if there is one. */
+function findDashboardUrl(entries: readonly ResourceEntry[], keystone: string): string | undefined {
+  const dashboards = entries.flatMap(({ cr }) => ofType(horizon.type, cr) ?? []);
+  return dashboards.find(({ spec }) => spec?.keystoneRef === keystone)?.status?.apiEndpoint;
 }
 
 /** Prints and returns the reason why the Job cannot start, if there is one. */
@@ -175,7 +184,8 @@ function buildVerifyJob(
     // this time.
     cleanupBefore: cleanupCutoffMs / 1000,
     password: `Secret/${keystoneAdminPasswordRef(keystone.summary.name, spec).secret}`,
-    services: listServices(all).map(({ catalogType }) => catalogType),
+    services: listServices(all).flatMap(({ catalogType }) => catalogType ?? []),
+    dashboard: findDashboardUrl(all, keystone.summary.name),
   };
   return buildAdminJob(client, keystone, {
     name: 'verify',

@@ -2,6 +2,7 @@
 
 $VERIFY_INPUT is a JSON object:
   services       The service types that the catalog must contain.
+  dashboard      The internal URL of Horizon. Optional.
   password       The name of the Secret with the admin password, for error messages.
   cleanupBefore  Test resources of runs that started before this time, in Unix seconds, are also deleted.
 
@@ -19,8 +20,11 @@ from collections.abc import Callable
 from typing import Any, Optional
 
 import openstack
+import requests
 
 NAME_PREFIX = "openstack-verify-"
+# Browsers limit the name and the value of a cookie to 4096 bytes.
+MAX_COOKIE_BYTES = 4096 - len("sessionid")
 
 name = f"{NAME_PREFIX}{int(time.time())}-{os.environ['HOSTNAME'][-5:]}"
 settings = json.loads(os.environ["VERIFY_INPUT"])
@@ -207,6 +211,41 @@ def check_volume() -> str:
     return f"{result} and attached it to the instance"
 
 
+def check_sign_in() -> str:
+    """Signs in to Horizon as a browser does, and lists the flavors through it."""
+    url = settings["dashboard"]
+    cookies: dict[str, str] = {}
+
+    def send(path: str, form: Optional[dict[str, str]] = None, **headers: str) -> Any:
+        # A cookie jar would withhold the cookies from an http URL if the public URL uses https.
+        response = requests.request(
+            "POST" if form else "GET",
+            url + path,
+            data=form,
+            cookies=cookies,
+            headers={"Origin": url, **headers},
+            verify=os.environ.get("OS_CACERT", True),
+            allow_redirects=False,
+            timeout=60,
+        )
+        cookies.update(response.cookies.get_dict())
+        if response.status_code >= 400:
+            raise CheckError(f"{url}{path} returns HTTP {response.status_code}")
+        return response
+
+    page = send("/auth/login/").text
+    for path in re.findall(r'(?:src|href)="(/static/[^"]+\.(?:css|js))"', page):
+        send(path)
+    form = {"username": "admin", "password": os.environ["OS_PASSWORD"], "domain": "Default"}
+    result = send("/auth/login/", {**form, **dict(re.findall(r'name="(region|csrf\w+)"\s+value="([^"]*)"', page))})
+    if result.headers.get("Location") != "/":
+        raise CheckError(f"{url} rejected the sign-in of the admin user, although Keystone accepts the password")
+    if (size := len(cookies["sessionid"])) > MAX_COOKIE_BYTES:
+        raise CheckError(f"The session cookie has {size} bytes, which browsers reject. The catalog has too many entries")
+    send("/api/nova/flavors/", **{"X-Requested-With": "XMLHttpRequest"})
+    return f"Signed in to Horizon and listed the flavors. The session cookie has {size} of {MAX_COOKIE_BYTES} bytes"
+
+
 def is_test_resource(resource: Any) -> bool:
     """Returns true if the resource belongs to this run, or to an earlier run that can no longer be active."""
     if not (resource.name or "").startswith(NAME_PREFIX):
@@ -270,6 +309,8 @@ try:
             run_step("server", check_server, "compute")
         if "block-storage" in list_service_types():
             run_step("volume", check_volume, "block-storage")
+        if "dashboard" in settings:
+            run_step("sign-in", check_sign_in)
 finally:
     if passed.get("token"):
         run_step("clean", clean_up)
