@@ -11,8 +11,8 @@ export interface ServiceDescriptor {
   /** The name of the Kolla image that runs the API. */
   readonly image: string;
   readonly uid: number;
-  /** The service type in the Keystone catalog, such as `image`. */
-  readonly catalogType: string;
+  /** The service type in the Keystone catalog, such as `image`. Undefined if the catalog does not list the service. */
+  readonly catalogType?: string;
   /** The WSGI module of the API. Undefined if the kind builds its own workloads. */
   readonly wsgiModule?: string;
   readonly usesMessaging: boolean;

@@ -61,11 +61,13 @@ export function uwsgiContainerOptions<Spec>(
     readonly haCpuRequest?: string | undefined;
     /** Set if the WSGI module applies eventlet's patches. */
     readonly isEventlet?: boolean;
+    /** Set to false if the service has no database. The readiness probe then uses `healthPaths.startupPath`. */
+    readonly hasDatabase?: boolean;
   },
 ): Pick<ContainerOptions, 'command' | 'ports' | 'startup' | 'readiness' | 'liveness' | 'requests'> & {
   readonly mounts: readonly ContainerMount[];
 } {
-  const { directory, port, healthPaths, isEventlet, ini: name = 'uwsgi.ini' } = options;
+  const { directory, port, healthPaths, isEventlet, hasDatabase = true, ini: name = 'uwsgi.ini' } = options;
   const secret = managedResourceName(scope, 'config');
   const file = (fileName: string): ContainerMount => ({ path: `${directory}/${fileName}`, secret, file: fileName });
   const tlsSpec = scope.cr.spec as TlsSpec;
@@ -78,23 +80,22 @@ export function uwsgiContainerOptions<Spec>(
   );
   // Run the readiness application in the service's Python interpreter, so that shared modules load only once.
   const readinessAppArguments = ['--single-interpreter', '--mount', `${readinessPath}=${directory}/ready.py`];
+  const readinessRoute = ['--route', `^${readinessPath}$ setapp:${readinessPath}`];
   return {
     command: [
       kollaVenvBinary('uwsgi'),
       '--ini',
       `${directory}/${name}`,
       ...(isEventlet ? eventletArguments : []),
-      ...readinessAppArguments,
-      '--route',
-      `^${readinessPath}$ setapp:${readinessPath}`,
+      ...(hasDatabase ? [...readinessAppArguments, ...readinessRoute] : []),
     ],
     ports: apiPortsForTlsMode(tlsSpec, port),
     requests: { ...apiCpuRequest(scope, options.haCpuRequest), ...(isEventlet ? { memory: '320Mi' } : {}) },
     // mutation-site: api-without-probes
     ...probes,
-    ...databaseReadinessProbe(probes),
+    ...(hasDatabase && databaseReadinessProbe(probes)),
     mounts: [
-      ...[name, 'ready.py', 'ready.json'].map(file),
+      ...[name, ...(hasDatabase ? ['ready.py', 'ready.json'] : [])].map(file),
       ...(tlsSpec.tls === undefined
         ? []
         : [{ path: apiCertificateDirectory, secret: apiCertificateSecretName(scope) }]),

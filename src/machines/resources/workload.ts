@@ -9,8 +9,9 @@ import type { RenderContext, CachedPod, Cached } from '../engine/render-context.
 import {
   serverSideAppliedResource,
   isLastApplied,
+  type DesiredObject,
+  type DesiredResult,
   type HealthResult,
-  type UndeterminedState,
 } from './applied-resource.ts';
 import { mountedCertificatesAnnotation } from './pod-certificates.ts';
 import { withConnectionDraining } from './connection-draining.ts';
@@ -42,7 +43,7 @@ export interface WorkloadOptions<Spec> {
   /**
    * Returns a reason if the Pod template cannot be computed at the moment. An existing workload is then left unchanged.
    */
-  readonly blockedBy?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+  readonly blockedBy?: (scope: RenderContext<Spec>) => Exclude<DesiredResult, DesiredObject> | undefined;
   readonly image: (scope: RenderContext<Spec>) => string;
   readonly pod: (scope: RenderContext<Spec>) => V1PodSpec;
   /** The digest of the configuration that the Pods read at startup. A new digest restarts them. */

@@ -5,6 +5,7 @@ import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
+import { isOpenStackService } from '../../openstack/service-descriptor.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { routeBackendWeights } from './backend-tls.ts';
@@ -152,6 +153,8 @@ function isReplaced(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): 
   // For the console proxy, check that Nova is Ready instead of checking the catalog. The console URL is stored in the
   // configuration of the compute Pods.
   if (api.field === 'consoleEndpoint') return isReadyAtCurrentGeneration(resource);
+  if (isOpenStackService(api.kind) && api.kind.service.catalogType === undefined)
+    return isReadyAtCurrentGeneration(resource);
   const checkpoint = readStatusCheckpoint(resource);
   const catalogInputs = lastCatalogJobInputs(resource);
   return (

@@ -26,7 +26,7 @@ export function sortByUpgradeOrder(services: readonly OpenStackServiceKind[]): r
  */
 export function sortCallersFirst(inUpgradeOrder: readonly OpenStackServiceKind[]): readonly OpenStackServiceKind[] {
   return sortTopologically(inUpgradeOrder.toReversed(), ({ service: caller }, { service: callee }) =>
-    [identityCatalogType, ...(caller.controlPlane.calls ?? [])].includes(callee.catalogType),
+    [identityCatalogType, ...(caller.controlPlane.calls ?? [])].some((type) => type === callee.catalogType),
   );
 }
 

@@ -1,0 +1,176 @@
+/** Horizon, the web dashboard. It has no database and no catalog entry, so it does not use the service builder. */
+
+import type { V1PodSpec } from '@kubernetes/client-node';
+import { z } from 'zod';
+import { Builtin } from '../../../kube/object.ts';
+import { asset } from '../../engine/asset.ts';
+import { defineKind } from '../../engine/kind.ts';
+import type { FileTemplates } from '../../engine/managed-resource.ts';
+import { managedResourceName, secretContentDigest, type RenderContext } from '../../engine/render-context.ts';
+import { apiEndpointColumn, apiService, apiStatusFields, buildApiStatus, ownServiceUrl } from '../../openstack/api.ts';
+import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
+import { checkKeystoneExists } from '../../openstack/identity.ts';
+import { imageFor } from '../../openstack/images.ts';
+import { checkReleaseCompatibility } from '../../openstack/release-check.ts';
+import { configFileMounts, kollaVenvBinary } from '../../openstack/service-container.ts';
+import type { ServiceDescriptor } from '../../openstack/service-descriptor.ts';
+import { commonServiceDependencies, releaseMatchesImageRules } from '../../openstack/spec-fields.ts';
+import { servicePodDefaults } from '../../openstack/timeouts.ts';
+import { renderUwsgiConfig, uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
+import { drainTimeoutSeconds } from '../../resources/connection-draining.ts';
+import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
+import { podDisruptionBudget } from '../../resources/pdb.ts';
+import { restrictedPodSpec } from '../../resources/pod-spec.ts';
+import { generatedSecret } from '../../resources/secret.ts';
+import { deploymentResource } from '../../resources/workload.ts';
+import { apiCertificateResources, certificateExpiryConditions } from '../../tls/api-certificate.ts';
+import { keyDirectory, renderSettings, staticDirectory } from './settings.ts';
+import { horizonSpec, type HorizonSpec } from './spec.ts';
+
+type Scope = RenderContext<HorizonSpec>;
+
+const port = 8080;
+const workload = 'web';
+const secretKeysId = 'secret-keys';
+const configDirectory = '/etc/horizon';
+const wsgiModule = 'openstack_dashboard.wsgi';
+const localSettingsScript = asset(import.meta.url, 'scripts/local_settings.py');
+const buildStaticFilesScript = asset(import.meta.url, 'scripts/build_static_files.py');
+
+const service: ServiceDescriptor = {
+  name: 'horizon',
+  image: 'horizon',
+  uid: 42420,
+  wsgiModule,
+  usesMessaging: false,
+  usesApiVolume: () => false,
+  rollback: 'supported',
+  restrictedOptions: [],
+  controlPlane: {
+    upgradeAfter: ['Nova'],
+    calls: ['block-storage', 'compute', 'image', 'network', 'orchestration', 'placement'],
+  },
+};
+
+function configFiles(scope: Scope): FileTemplates {
+  // Users upload disk images through Horizon, which passes them to Glance after it has responded.
+  const server = { module: `${wsgiModule}:application`, port, handlesLargeTransfers: true };
+  return {
+    'uwsgi.ini': renderUwsgiConfig(server, scope.cr.spec),
+    '__init__.py': ['pass\n'],
+    'local_settings.py': [localSettingsScript],
+    'settings.json': [renderSettings(scope)],
+  };
+}
+
+/** Returns a digest of everything that Horizon reads only at startup. */
+function startupDigest(scope: Scope): string {
+  const name = managedResourceName(scope, secretKeysId);
+  const { digests = {} } = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) ?? {};
+  return scope.digest(configSourceDigest(scope, configFiles) + secretContentDigest(scope, { digests }));
+}
+
+function buildPodSpec(scope: Scope): V1PodSpec {
+  const server = uwsgiContainerOptions(scope, {
+    directory: configDirectory,
+    port,
+    healthPaths: { startupPath: '/auth/login/' },
+    hasDatabase: false,
+  });
+  // Horizon imports its settings from the first package named `local` on the Python path.
+  const settingsFiles = ['__init__.py', 'local_settings.py', 'settings.json'];
+  const shared = {
+    image: imageFor(scope, service.image),
+    user: service.uid,
+    env: { PYTHONPATH: configDirectory, HOME: '/tmp' },
+    mounts: [
+      ...configFileMounts(
+        scope,
+        Object.fromEntries(settingsFiles.map((file) => [`${configDirectory}/local/${file}`, file])),
+      ),
+      { path: keyDirectory, secret: managedResourceName(scope, secretKeysId) },
+    ],
+    requests: { ...server.requests, memory: '384Mi' },
+    scheduling: scope.cr.spec,
+  };
+  const build = restrictedPodSpec(scope, {
+    ...shared,
+    name: 'static-files',
+    command: [kollaVenvBinary('python3'), '-c', buildStaticFilesScript],
+  });
+  const pod = restrictedPodSpec(scope, {
+    ...server,
+    ...shared,
+    name: service.name,
+    command: [...server.command, '--static-map', `/static=${staticDirectory}`],
+    mounts: [...shared.mounts, ...server.mounts],
+  });
+  return { ...pod, initContainers: build.containers };
+}
+
+const kind = defineKind(
+  {
+    kind: 'Horizon',
+    plural: 'horizons',
+    description: 'Horizon deploys the OpenStack Dashboard, the web interface for the users of a cloud.',
+    spec: horizonSpec,
+    status: z.object({
+      ...apiStatusFields,
+      apiEndpoint: apiStatusFields.apiEndpoint.describe('URL of the dashboard inside the cluster.'),
+      publicEndpoint: apiStatusFields.publicEndpoint.describe('URL of the dashboard for browsers outside the cluster.'),
+    }),
+    columns: [apiEndpointColumn],
+    rules: releaseMatchesImageRules,
+  },
+  {
+    version: 1,
+    podDefaults: servicePodDefaults,
+    scaleTarget: workload,
+    api: { port, hasLongTransfers: true },
+    checkpointSecret: secretKeysId,
+    dependencies: {
+      identity: commonServiceDependencies.identity,
+      volumes: { kind: 'Cinder', ref: (cr) => cr.cinderRef },
+    },
+    steps: {
+      SecretsReady: {
+        description: 'The Secrets that contain the keys for session cookies and the configuration exist.',
+        completeWhen: 'Secrets exist',
+        resources: [
+          ingressNetworkPolicy(),
+          generatedSecret({
+            id: secretKeysId,
+            // Keep the next, the current and the previous key, so that a rotation ends no session.
+            keys: { '0': { generate: 'fernet', keep: 3 } },
+            rotate: { target: secretKeysId },
+          }),
+          ...apiCertificateResources(workload),
+          configSecret({ id: 'config', files: configFiles, blocker: checkKeystoneExists }),
+        ],
+      },
+      Deployed: {
+        description: 'Horizon is running and serves its sign-in page.',
+        completeWhen: 'Pods ready',
+        dependsOn: ['identity'],
+        resources: [
+          apiService(workload, port),
+          podDisruptionBudget({ workloadId: workload, replicas: (cr) => cr.replicas }),
+          deploymentResource({
+            id: workload,
+            blockedBy: (scope) => checkReleaseCompatibility(scope, imageFor(scope, service.image)),
+            drainSeconds: drainTimeoutSeconds.transfers,
+            replicas: (cr) => cr.replicas,
+            image: (scope) => imageFor(scope, service.image),
+            config: startupDigest,
+            pod: buildPodSpec,
+          }),
+        ],
+      },
+    },
+    conditions: certificateExpiryConditions,
+    status: (scope) => buildApiStatus(scope, ownServiceUrl(scope, workload, port)),
+  },
+);
+
+/** The Horizon kind. Horizon is the OpenStack Dashboard, which calls the APIs on behalf of the signed-in user. */
+export const horizon = { ...kind, service };

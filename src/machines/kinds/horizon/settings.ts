@@ -1,0 +1,85 @@
+/** The Django settings of Horizon (ADR 46). */
+
+import type { RenderContext, ResolvedDependency } from '../../engine/render-context.ts';
+import { getKeystoneRegion, keystoneDependencyUrl } from '../../openstack/identity.ts';
+import { apiCAFileOption } from '../../tls/api-tls.ts';
+import { oidcIdentityProviderId, oidcProtocol, type OidcSpec } from '../keystone/oidc-spec.ts';
+import type { HorizonSpec } from './spec.ts';
+
+type Scope = RenderContext<HorizonSpec>;
+
+export const staticDirectory = '/tmp/static';
+export const keyDirectory = '/etc/horizon/secret-keys';
+
+const sessionIdleSeconds = 3600;
+
+/** Returns the content of `settings.json`, which `scripts/local_settings.py` reads. */
+export function renderSettings(scope: Scope): string {
+  const { spec } = scope.cr;
+  const cinder: ResolvedDependency<{ readonly backup?: object }> | undefined =
+    spec.cinderRef === undefined ? undefined : scope.dependency('volumes');
+  const settings = {
+    OPENSTACK_KEYSTONE_URL: `${keystoneDependencyUrl(scope)}/v3`,
+    OPENSTACK_ENDPOINT_TYPE: 'internalURL',
+    OPENSTACK_SSL_CACERT: apiCAFileOption(scope).cafile,
+    DEFAULT_SERVICE_REGIONS: { '*': getKeystoneRegion(scope) },
+    OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT: true,
+    OPENSTACK_CINDER_FEATURES: { enable_backup: cinder?.object?.spec?.backup !== undefined },
+    CONSOLE_TYPE: 'VNC',
+    SESSION_ENGINE: 'django.contrib.sessions.backends.signed_cookies',
+    SESSION_TIMEOUT: sessionIdleSeconds,
+    // The server checks only this limit for a signed cookie. It defaults to two weeks.
+    SESSION_COOKIE_AGE: sessionIdleSeconds,
+    CACHES: { default: { BACKEND: 'django.core.cache.backends.locmem.LocMemCache' } },
+    STATIC_ROOT: staticDirectory,
+    COMPRESS_OFFLINE: true,
+    LOGGING: {
+      version: 1,
+      disable_existing_loggers: false,
+      formatters: { plain: { format: '%(asctime)s %(process)d %(levelname)s %(name)s %(message)s' } },
+      handlers: { stderr: { class: 'logging.StreamHandler', formatter: 'plain' } },
+      root: { handlers: ['stderr'], level: 'INFO' },
+    },
+    ...proxySettings(spec),
+    ...singleSignOnSettings(scope),
+  };
+  return JSON.stringify({
+    settings,
+    keyDirectory,
+    // A session contains the service catalog. End all sessions when the TLS mode changes, because their URLs may close.
+    keySuffix: spec.tls?.mode ?? '',
+    hasHeatPanels: false,
+  });
+}
+
+function proxySettings({ publicEndpoint }: HorizonSpec): object {
+  const isHttps = publicEndpoint?.startsWith('https:') === true;
+  return {
+    // Probes use the Pod's address, and a control plane can have several public hostnames.
+    ALLOWED_HOSTS: ['*'],
+    SECURE_PROXY_SSL_HEADER: ['HTTP_X_FORWARDED_PROTO', 'https'],
+    // Without this, a sign-in fails behind a proxy that rewrites the Host header or omits X-Forwarded-Proto.
+    CSRF_TRUSTED_ORIGINS: publicEndpoint === undefined ? [] : [publicEndpoint],
+    SESSION_COOKIE_SECURE: isHttps,
+    CSRF_COOKIE_SECURE: isHttps,
+  };
+}
+
+/** Offers Keystone's OpenID Connect provider. The browser is redirected to Keystone, which must have a public URL. */
+function singleSignOnSettings(scope: Scope): object {
+  const keystone: ResolvedDependency<{ readonly oidc?: OidcSpec; readonly publicEndpoint?: string }> =
+    scope.dependency('identity');
+  const { oidc, publicEndpoint } = keystone.object?.spec ?? {};
+  if (oidc === undefined || publicEndpoint === undefined) return {};
+  return {
+    WEBSSO_ENABLED: true,
+    WEBSSO_CHOICES: [
+      ['credentials', 'Keystone Credentials'],
+      ['sso', oidc.displayName ?? 'Single sign-on'],
+    ],
+    WEBSSO_IDP_MAPPING: { sso: [oidcIdentityProviderId, oidcProtocol] },
+    WEBSSO_KEYSTONE_URL: `${publicEndpoint}/v3`,
+    // Validate the token at Keystone's internal URL, and not at a URL that the browser provides.
+    WEBSSO_USE_HTTP_REFERER: false,
+  };
+}

@@ -1,0 +1,28 @@
+import { z } from 'zod';
+import { commonServiceFields, dependencyRefField, patternStringField } from '../../openstack/spec-fields.ts';
+
+const { mariadbRef: _, memcachedRef: __, database: ___, leastPrivilege: ____, ...sharedFields } = commonServiceFields;
+
+const optionalRefField = (kind: string) => dependencyRefField(kind, kind.toLowerCase()).unwrap().optional();
+
+/** The spec of Horizon. It has no database and no Keystone user, because it acts with the token of each user. */
+export const horizonSpec = z.strictObject({
+  ...sharedFields,
+  cinderRef: optionalRefField('Cinder').describe(
+    'Name of a Cinder resource in the same namespace. Horizon shows the panel for volume backups if that resource sets spec.backup.',
+  ),
+  publicEndpoint: patternStringField(
+    255,
+    /^https?:\/\/[A-Za-z0-9.:[\]-]+$/,
+    'the dashboard URL must be an http or https URL without a path or a trailing slash, such as https://horizon.cloud.example.org',
+  )
+    .optional()
+    .describe(
+      'URL at which browsers open the dashboard. You must provide a proxy or load balancer that serves this URL. With an https URL, browsers send the session cookie only over HTTPS.',
+    ),
+  availability: sharedFields.availability.describe(
+    'Tuning profile of the service: HA or Single. HA raises the CPU request of the Pods and closes connections to a lost node sooner. Defaults to Single.',
+  ),
+});
+
+export type HorizonSpec = z.output<typeof horizonSpec>;
