@@ -15,7 +15,7 @@ import {
 } from './validation/field-cases.ts';
 import { validationCasesByKind } from './validation/kinds.ts';
 import { matchesSchemaPath, listFieldConstraints, getCrdSchema } from './validation/schema-constraints.ts';
-import { extraConfigCases } from './validation/extra-config.ts';
+import { extraConfigCases, withComponentCases } from './validation/extra-config.ts';
 import { commonInvalidSpecCases, invalidNameCases, sharedFieldCases } from './validation/shared-fields.ts';
 
 /** A custom resource that the API server must reject. */
@@ -108,7 +108,7 @@ export function buildCustomResource(
 function fieldCasesOf(kind: string): Record<string, FieldValidationCases> {
   const overrides = validationCasesByKind[kind]?.fields ?? {};
   const casesFor = (name: string): FieldValidationCases => {
-    if (name === 'extraConfig' && overrides[name] === undefined) return extraConfigCases(...configFilesOf(kind));
+    if (name === 'extraConfig' && overrides[name] === undefined) return extraConfigCasesOf(kind);
     const sectionKind = kind === controlPlaneKind ? controlPlaneSectionKinds[name] : undefined;
     return (
       overrides[name] ??
@@ -118,12 +118,13 @@ function fieldCasesOf(kind: string): Record<string, FieldValidationCases> {
   return Object.fromEntries(propertyNamesAt(kind, 'spec').map((name) => [name, casesFor(name)]));
 }
 
-/** Returns the config files that the `extraConfig` of a kind accepts. */
-function configFilesOf(kind: string): readonly [string, ...string[]] {
+/** Returns the cases for the config files and the components that the `extraConfig` of a kind accepts. */
+function extraConfigCasesOf(kind: string): FieldValidationCases {
   const { extraConfig: found } = getCrdSchema(getCrdForKind(kind)).properties?.['spec']?.properties ?? {};
   const [first, ...others] = found?.items?.properties?.['file']?.enum ?? [];
   if (first === undefined) throw new Error(`extraConfig of ${kind} accepts no file`);
-  return [first, ...others];
+  const components = found?.items?.properties?.['components']?.items?.enum ?? [];
+  return withComponentCases(extraConfigCases(first, ...others), first, components);
 }
 
 /** Returns the property names of the object at `path` in the schema of a kind. */

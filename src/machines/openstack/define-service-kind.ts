@@ -42,6 +42,7 @@ import {
   type BrokerAccess,
 } from './messaging.ts';
 import type { ExtraConfigEntry } from './oslo-config.ts';
+import { policyOverridesField, policyResources, type PolicySpec } from './policy.ts';
 import type { ControlPlaneIntegration, OpenStackServiceKind, ServiceDescriptor } from './service-descriptor.ts';
 import { blockIfRejected, withServiceUpgrade, type ServiceUpgradeOptions } from './service-upgrade.ts';
 import { commonServiceDependencies, commonServiceFields, databaseServiceRules } from './spec-fields.ts';
@@ -69,9 +70,8 @@ export type TypedService<Fields extends z.ZodRawShape, Status extends z.ZodRawSh
 >;
 
 /** The fields that the spec of every service has. */
-export type BaseServiceSpec = Omit<z.output<z.ZodObject<typeof commonServiceFields>>, 'keystoneRef'> & {
-  readonly extraConfig: readonly ExtraConfigEntry[];
-};
+export type BaseServiceSpec = Omit<z.output<z.ZodObject<typeof commonServiceFields>>, 'keystoneRef'> &
+  PolicySpec & { readonly extraConfig: readonly ExtraConfigEntry[] };
 
 type StandardStepName = 'SecretsReady' | 'DBCreated' | 'DBSynced' | 'Deployed' | 'Bootstrapped';
 
@@ -154,6 +154,8 @@ interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKin
   readonly database?: Pick<ReadinessOptions, 'section'>;
   /** The files that `extraConfig` can change. */
   readonly configFileNames: readonly [string, ...string[]];
+  /** The names of the workloads to which a user can limit an `extraConfig` entry. */
+  readonly components?: readonly string[];
   readonly migration: SchemaMigrationOptions<Spec>;
   readonly usesApiVolume?: ((spec: Spec) => boolean) | undefined;
   readonly upgrade: ServiceUpgradeOptions<Spec>;
@@ -215,7 +217,8 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     ...(isKeystoneClient ? commonServiceFields : identityServiceFields),
     ...messaging.fields,
     ...definition.fields,
-    extraConfig: extraConfigField(options.configFileNames, restrictedOptions, crd.extraConfigRules),
+    extraConfig: extraConfigField(options.configFileNames, restrictedOptions, crd.extraConfigRules, options.components),
+    policyOverrides: policyOverridesField,
   });
   const serviceKind = defineKind(
     {
@@ -324,6 +327,12 @@ function buildStandardSteps(
             (isKeystoneClient ? checkKeystoneExists(scope) : undefined) ??
             ceph?.configBlocker(scope) ??
             options.configBlocker?.(scope),
+        }),
+        ...policyResources({
+          service: entry.name,
+          image: migration.image,
+          uid: options.uid,
+          workloads: options.credentialUsers,
         }),
       ],
     },

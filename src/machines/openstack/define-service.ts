@@ -11,6 +11,7 @@ import { restrictedPodSpec, type ContainerOptions } from '../resources/pod-spec.
 import { deploymentVolume, type VolumeOptions } from '../resources/volume.ts';
 import { deploymentResource } from '../resources/workload.ts';
 import { apiService } from './api.ts';
+import { componentConfigKey, renderComponentConfigs, type OptionReaders } from './component-config.ts';
 import { configSourceDigest } from './config-secret.ts';
 import type { ReadinessOptions } from './database-readiness.ts';
 import { getServiceDatabase } from './database.ts';
@@ -27,7 +28,8 @@ import {
 import { identityCatalogType, keystoneAuthtokenSection } from './identity.ts';
 import { imageFor, relatedServiceImage } from './images.ts';
 import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from './messaging.ts';
-import { commonOsloSections, databaseConfigSection, renderOsloConfig } from './oslo-config.ts';
+import { commonOsloSections, databaseConfigSection } from './oslo-config.ts';
+import { policyMounts, withPolicyDigest } from './policy.ts';
 import type { RollbackSupport } from './releases.ts';
 import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from './service-container.ts';
 import { contractStages } from './service-upgrade.ts';
@@ -121,6 +123,8 @@ interface ServiceOptions<Spec> extends CommonServiceOptions<Spec, ServiceContext
    * database, `[keystone_authtoken]`, messaging and other shared settings to the first file.
    */
   readonly config: Readonly<Record<string, (scope: RenderContext<Spec>) => IniSections>>;
+  /** The options that only some workloads read. A change to such an `extraConfig` entry restarts only those. */
+  readonly optionReaders?: OptionReaders;
   /** Additional files to mount in every container. */
   readonly mountedFiles?: MountedFiles<Spec>;
   /** The background processes, keyed by the name suffix of their Deployment. */
@@ -152,10 +156,11 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
   const files = (scope: Scope) => renderConfigFiles(scope, options);
   const workloads = [...apiResources(options, files), ...workerResources(options, files)];
   const contractMigration = options.database.phases ? withMigrationBudget(dbContractJob(migration)) : [];
-  const databaseClients = [options.api.workload ?? 'api', ...Object.keys(options.workers ?? {})];
+  const databaseClients = listComponents(options);
   const service = defineServiceKind({
     ...options,
     configFileNames: [mainFile, ...otherFiles],
+    components: databaseClients,
     files,
     migration,
     usesApiVolume: options.api.volume?.isEnabled,
@@ -177,13 +182,17 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
 const fileNameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
 const mainConfigPath = ({ config }: Options): string => Object.keys(config)[0] ?? '';
 const configArguments = ({ config }: Options) => Object.keys(config).flatMap((path) => ['--config-file', path]);
+const listComponents = ({ api, workers = {} }: Options): string[] => [api.workload ?? 'api', ...Object.keys(workers)];
 
 function renderConfigFiles(scope: Scope, options: Options): FileTemplates {
-  const { api, database, config } = options;
+  const { api, database, config, optionReaders = {} } = options;
   const conf = mainConfigPath(options);
-  const osloFiles = Object.entries(config).map(([path, render]) => {
+  const osloFiles = Object.entries(config).flatMap(([path, render]) => {
     const sections = path === conf ? withStandardSections(scope, options, render(scope)) : render(scope);
-    return [fileNameOf(path), renderOsloConfig(fileNameOf(path), scope.cr.spec.extraConfig, sections)];
+    const { extraConfig } = scope.cr.spec;
+    return Object.entries(
+      renderComponentConfigs(fileNameOf(path), extraConfig, optionReaders, listComponents(options), sections),
+    );
   });
   return {
     ...Object.fromEntries(osloFiles),
@@ -221,21 +230,35 @@ function withStandardSections(scope: Scope, options: Options, { DEFAULT, ...own 
   };
 }
 
+/** Maps the paths of the oslo.config files to the keys that a workload mounts. Without `id`, returns those of a Job. */
+function configKeysByPath(scope: Scope, { config, optionReaders = {} }: Options, id?: string): Record<string, string> {
+  const keyOf = (path: string) => componentConfigKey(fileNameOf(path), scope.cr.spec.extraConfig, optionReaders, id);
+  return Object.fromEntries(Object.keys(config).map((path) => [path, keyOf(path)]));
+}
+
+/** A workload of the service. `id` is the name suffix of its Deployment. */
+type Component = WorkloadContainerOptions<BaseServiceSpec> & { readonly id: string };
+
+/** Returns the container of a workload, or of a Job if `component` is omitted. */
 function serviceContainer(
   options: Options,
   scope: Scope,
   name: string,
   command: ServiceCommand,
-  ownFiles?: MountedFiles<BaseServiceSpec>,
+  component?: Component,
 ): ContainerOptions {
   const [executable, ...args] = command;
-  const configFiles = Object.fromEntries(Object.keys(options.config).map((path) => [path, fileNameOf(path)]));
+  const files = {
+    ...configKeysByPath(scope, options, component?.id),
+    ...options.mountedFiles?.(scope),
+    ...component?.mountedFiles?.(scope),
+  };
   return {
     name,
     image: imageFor(scope, options.image),
     user: options.uid,
     command: [kollaVenvBinary(executable), ...configArguments(options), ...args],
-    mounts: configFileMounts(scope, { ...configFiles, ...options.mountedFiles?.(scope), ...ownFiles?.(scope) }),
+    mounts: [...configFileMounts(scope, files), ...(component ? policyMounts(scope, mainConfigPath(options)) : [])],
   };
 }
 
@@ -267,9 +290,13 @@ function apiResources(options: Options, files: (scope: Scope) => FileTemplates):
     drainSeconds: drainTimeoutSeconds[api.hasLongTransfers ? 'transfers' : 'requests'],
     replicas: (cr) => cr.replicas,
     image: (scope) => imageFor(scope, options.image),
-    config: (scope) => configSourceDigest(scope, files, ...restartFiles(scope, options, api), 'uwsgi.ini'),
+    config: (scope) =>
+      withPolicyDigest(
+        scope,
+        configSourceDigest(scope, files, ...restartFiles(scope, options, { ...api, id }), 'uwsgi.ini'),
+      ),
     pod: (scope) => {
-      const base = serviceContainer(options, scope, options.kind.toLowerCase(), ['uwsgi'], api.mountedFiles);
+      const base = serviceContainer(options, scope, options.kind.toLowerCase(), ['uwsgi'], { ...api, id });
       const server = uwsgiContainerOptions(scope, {
         directory: mainConfigPath(options).replace(/\/[^/]*$/, ''),
         port,
@@ -307,9 +334,10 @@ function workerResources(options: Options, files: (scope: Scope) => FileTemplate
       image,
       strategy: scaling === 'exclusive' ? 'Recreate' : undefined,
       isAuxiliary: true,
-      config: (scope) => configSourceDigest(scope, files, ...restartFiles(scope, options, worker)),
+      config: (scope) =>
+        withPolicyDigest(scope, configSourceDigest(scope, files, ...restartFiles(scope, options, { ...worker, id }))),
       pod: (scope) => {
-        const base = serviceContainer(options, scope, 'worker', command, worker.mountedFiles);
+        const base = serviceContainer(options, scope, 'worker', command, { ...worker, id });
         const probes = connectsTo && tcpConnectedProbes(...connectsTo);
         const defaults = { ...base, image: image(scope), requests: { memory: '256Mi' }, ...probes };
         return buildPodSpec(scope, defaults, worker.container);
@@ -323,12 +351,8 @@ function workerResources(options: Options, files: (scope: Scope) => FileTemplate
 }
 
 /** Returns the keys of the `-config` Secret whose change restarts a workload. */
-function restartFiles(
-  scope: Scope,
-  { config }: Options,
-  workload: WorkloadContainerOptions<BaseServiceSpec>,
-): string[] {
-  return [...Object.keys(config).map(fileNameOf), ...Object.values(workload.mountedFiles?.(scope) ?? {})];
+function restartFiles(scope: Scope, options: Options, { id, mountedFiles }: Component): string[] {
+  return Object.values({ ...configKeysByPath(scope, options, id), ...mountedFiles?.(scope) });
 }
 
 function buildPodSpec(scope: Scope, defaults: ContainerOptions, overrides?: ContainerOverrides<BaseServiceSpec>) {

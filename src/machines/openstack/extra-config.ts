@@ -13,13 +13,16 @@ import {
  *
  * Only the API server enforces the rules, and it validates each entry separately. An entry that was accepted once
  * therefore stays valid when other fields change.
+ *
+ * @param components The workloads of the service. If there are several, an entry can be limited to some of them.
  */
 export function extraConfigField<const F extends string>(
   files: readonly [F, ...F[]],
   restricted: readonly RestrictedOptions[],
   extraRules: readonly ExtraConfigRule[] = [],
+  components: readonly string[] = [],
 ) {
-  return extraConfigList(files, 64, restricted, extraRules)
+  return extraConfigList(files, 128, restricted, extraRules, components)
     .default([])
     .describe(
       'Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.',
@@ -32,6 +35,7 @@ export function extraConfigList<const F extends string>(
   maxEntries: number,
   restricted: readonly RestrictedOptions[],
   extraRules: readonly ExtraConfigRule[] = [],
+  components: readonly string[] = [],
 ) {
   return (
     z
@@ -63,6 +67,7 @@ export function extraConfigList<const F extends string>(
               .describe(
                 'Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.',
               ),
+            ...((components.length > 1 ? { components: componentsField(components) } : {}) as {}),
           })
           .meta({ 'x-kubernetes-validations': [...validationRulesFor(restricted), ...extraRules] }),
       )
@@ -71,6 +76,17 @@ export function extraConfigList<const F extends string>(
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['file', 'section', 'key'] })
   );
 }
+
+const componentsField = (components: readonly string[]) =>
+  z
+    .array(z.enum(components))
+    .min(1)
+    .max(components.length)
+    .meta({ 'x-kubernetes-list-type': 'set' })
+    .optional()
+    .describe(
+      'Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.',
+    );
 
 const singleLineValue = () =>
   patternStringField(1024, /^[^\r\n\x00]*$/, 'each value must be a single line without NUL characters');

@@ -8,7 +8,7 @@ export const optionName = "option ' + self.key + ' in section [' + self.section 
 export const forbiddenOptionMessages = {
   credential: `${optionName} must not be set, because it is a credential that every reader of this resource could see. Remove the option, and use a spec field that references a Secret`,
   destination: `${optionName} must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead`,
-  access: `${optionName} must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead`,
+  access: `${optionName} must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead`,
   code: `${optionName} must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead`,
   node: `${optionName} must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes`,
   log: `${optionName} must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option`,

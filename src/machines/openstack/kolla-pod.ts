@@ -49,7 +49,7 @@ export interface KollaFile {
 /** The value of an environment variable: a literal, or a Pod field from the downward API. */
 export type KollaEnvValue = string | { readonly fieldPath: 'spec.nodeName' | 'status.hostIP' };
 
-/** A host directory that is mounted at the same path in the container, an `emptyDir` volume, or a whole Secret. */
+/** A host directory that is mounted at the same path in the container, an `emptyDir` volume, or a Secret. */
 export type HostMount =
   | {
       readonly path: string;
@@ -57,6 +57,8 @@ export type HostMount =
       /** Enables bidirectional mount propagation. */ readonly shared?: true;
     }
   | { readonly path: string; readonly empty: true }
+  /** One key of a Secret as a file that every user of the container can read. */
+  | { readonly path: string; readonly secret: string; readonly file: string }
   /** Changes to the Secret appear without a restart. Only root can read its files. An optional Secret may be missing. */
   | { readonly path: string; readonly secret: string; readonly isOptional?: true };
 
@@ -227,18 +229,20 @@ function toVolumeMount(mount: HostMount) {
     name: volumeName(mount),
     mountPath: mount.path,
     ...('readOnly' in mount || 'secret' in mount ? { readOnly: true } : {}),
+    ...('file' in mount ? { subPath: mount.file } : {}),
     ...('shared' in mount ? { mountPropagation: 'Bidirectional' } : {}),
   };
 }
 
 /** Derives a volume name from a path: `/run/openvswitch` becomes `run-openvswitch`. */
 function volumeName({ path }: HostMount): string {
-  return path.slice(1).replaceAll('/', '-');
+  return path.slice(1).replaceAll(/[/.]/g, '-');
 }
 
 function volumeFor(mount: HostMount): V1Volume {
   const name = volumeName(mount);
   if ('empty' in mount) return { name, emptyDir: {} };
+  if ('file' in mount) return { name, secret: { secretName: mount.secret, defaultMode: 0o444 } };
   if ('secret' in mount)
     return {
       name,

@@ -13,6 +13,8 @@ export interface ExtraConfigEntry {
   readonly value?: string | undefined;
   /** An alternative to `value` for a repeatable option. The option is written once for each value. */
   readonly values?: readonly string[] | undefined;
+  /** The components that receive the option. By default, the service's `optionReaders` decide. */
+  readonly components?: readonly string[] | undefined;
 }
 
 /** Renders one oslo.config file from the generated sections. The `extraConfig` entries for this file override them. */

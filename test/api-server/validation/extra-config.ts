@@ -7,6 +7,7 @@ import {
   celRuleMatching,
   stringFieldCases,
   invalidValueCase,
+  withInvalidCases,
 } from './field-cases.ts';
 
 const setting = { file: '', section: 'DEFAULT', key: 'debug', value: 'true' };
@@ -36,7 +37,7 @@ export function extraConfigCases(file: string, ...otherFiles: readonly string[])
   );
   return {
     invalid: [
-      invalidValueCase('extraConfig', longestSettings(65), 'at most 64 items'),
+      invalidValueCase('extraConfig', longestSettings(129), 'at most 128 items'),
       invalidValueCase('extraConfig', {}, 'must be of type array: "object"'),
       {
         description: 'an option given as a string',
@@ -109,7 +110,31 @@ export function extraConfigCases(file: string, ...otherFiles: readonly string[])
       { ...multiValuedOption, file, values: ['log', 'noop'] },
       { ...setting, file, section: 'constructor' },
     ],
-    boundary: longestSettings(64),
+    boundary: longestSettings(128),
+  };
+}
+
+/** Adds the cases for the field `components`, which only a service with several workloads has. */
+export function withComponentCases(
+  cases: FieldValidationCases,
+  file: string,
+  components: readonly string[],
+): FieldValidationCases {
+  const [first] = components;
+  if (first === undefined) return cases;
+  const toSpec = (value: unknown) => ({ extraConfig: [{ ...setting, file, components: value }] });
+  const list = { path: 'extraConfig[0].components', toSpec };
+  const item = { path: `${list.path}[0]`, toSpec: (value: unknown) => toSpec([value]) };
+  return {
+    ...withInvalidCases(
+      cases,
+      ...enumFieldCases(item, components).invalid,
+      invalidValueCase(list, first, 'must be of type array: "string"'),
+      invalidValueCase(list, [], 'at least 1 items'),
+      invalidValueCase(list, [...components, first], `at most ${components.length} items`),
+      invalidValueCase(list, [first, first], 'Duplicate value', { field: `spec.${list.path}[1]` }),
+    ),
+    valid: [{ description: 'an option that lists every component', spec: toSpec(components) }],
   };
 }
 

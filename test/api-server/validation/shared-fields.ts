@@ -15,6 +15,7 @@ import {
   unknownFieldCase,
   invalidValueCase,
 } from './field-cases.ts';
+import { policyOverridesCases } from './policy.ts';
 import { nodeSelectorCases, resourceRequirementsCases, tolerationCases } from './scheduling.ts';
 
 const digest = `sha256:${'0'.repeat(64)}`;
@@ -321,6 +322,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
   ),
   resources: resourceRequirementsCases,
   nodeSelector: nodeSelectorCases,
+  policyOverrides: policyOverridesCases,
   nodeRollout: nodeRolloutCases,
   nodePriorityClassName: nodePriorityClassCases,
   tolerations: tolerationCases,

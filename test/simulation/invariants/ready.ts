@@ -187,6 +187,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
     if (/-(grant|revoke)$/.test(id)) return getPath(cr, 'spec', 'leastPrivilege') === true;
     if (id === 'discover-hosts') return usesFakeDriver(cr) || listComputeHosts(cr).length > 0;
     if (id === 'availability-zones') return usesZones(cr) && listComputeHosts(cr).length > 0;
+    if (id === 'policy-check') return Object.keys(getPath(cr, 'spec', 'policyOverrides') ?? {}).length > 0;
     return !conditionalJobIds.includes(id);
   }
 

@@ -46,6 +46,13 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     commands: ['kubectl get nodes'],
     docsPage: 'operate/node-maintenance.md',
   },
+  PolicyInvalid: {
+    requiresUserAction: true,
+    description:
+      'A rule in `policyOverrides` is invalid for the release of the service. The condition message names the rule and the problem. The Pods keep their previous policy, and the operator postpones other changes to them. Correct or remove the rule.',
+    commands: [logsCommand, editSpecCommand],
+    docsPage: 'configure/policy.md',
+  },
   NodeGroupOverlap: {
     requiresUserAction: true,
     description:

@@ -5,6 +5,7 @@ import { asset, shellCommand } from '../../engine/asset.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { defineCephClient } from '../../openstack/ceph/client.ts';
 import { rbdLocation } from '../../openstack/ceph/storage-change.ts';
+import { middlewareSections } from '../../openstack/component-config.ts';
 import { defineOpenStackService } from '../../openstack/define-service.ts';
 import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
@@ -12,7 +13,7 @@ import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../../opens
 import { kollaVenvBinary } from '../../openstack/service-container.ts';
 import type { ContainerOptions } from '../../resources/pod-spec.ts';
 import { cinderApiPort } from './client.ts';
-import { cinderConfigPath, cinderSections } from './config.ts';
+import { backendSection, cinderConfigPath, cinderSections } from './config.ts';
 import { cleanUpJob, volumeTypesJob } from './jobs.ts';
 import { cinderRestrictedOptions } from './restricted-options.ts';
 import { cinderFields, cinderValidationRules, type CinderSpec } from './spec.ts';
@@ -112,6 +113,12 @@ export const cinder = defineOpenStackService({
   },
   database: { sync: ['cinder-manage', 'db', 'sync'], rollback: 'supported' },
   config: { [cinderConfigPath]: cinderSections },
+  optionReaders: {
+    [`${middlewareSections} DEFAULT/osapi_*`]: ['api'],
+    'DEFAULT/scheduler_* DEFAULT/capacity_weight_multiplier': ['scheduler'],
+    [`backend_defaults ${backendSection('*')}`]: ['volume'],
+    'DEFAULT/backup_ceph_*': ['backup'],
+  },
   files: (scope) => ({ ...ceph.files(scope), ...opensslErrorWorkaroundFiles }),
   restrictedOptions: [cinderRestrictedOptions, castellanRestrictedOptions],
   stepDescriptions: { Deployed: 'The Cinder API is ready, and the other Cinder services send heartbeats.' },

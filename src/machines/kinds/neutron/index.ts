@@ -5,6 +5,7 @@ import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
+import { middlewareSections } from '../../openstack/component-config.ts';
 import type { ServiceSpec } from '../../openstack/define-service-kind.ts';
 import { defineOpenStackService } from '../../openstack/define-service.ts';
 import { keystoneAuthOptions } from '../../openstack/identity.ts';
@@ -139,6 +140,7 @@ export const neutron = defineOpenStackService({
     }),
   ],
   config: { '/etc/neutron/neutron.conf': neutronSections, '/etc/neutron/plugins/ml2/ml2_conf.ini': ml2Sections },
+  optionReaders: { [middlewareSections]: ['server'] },
   configBlocker: checkOvnAddresses,
   files: (scope) => ({ ...ovnClientCertificateFiles(getOvnConnectionInfo(scope)), ...metadataAgentConfigFiles(scope) }),
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),

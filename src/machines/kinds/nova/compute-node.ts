@@ -10,13 +10,29 @@ import { privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
 import { getNodeGroup, defaultGroupName, nodeGroupDaemonSets } from '../../openstack/node-groups.ts';
 import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
-import { computeLauncher } from './heartbeat.ts';
+import { policyMounts, withPolicyDigest, type PolicySpec } from '../../openstack/policy.ts';
 import { computeNodeSelector, hypervisorInitContainers, hypervisorMounts, sshClientConfig } from './libvirt.ts';
 import { computeConfigKey, computeNodeId, type ComputeGroupsSpec } from './node-groups.ts';
 import { novaCeph, type StorageSpec } from './storage.ts';
 
 /** The fields of the Nova spec that the compute nodes depend on. */
-export interface ComputeNodeSpec extends StorageSpec, VncConsoleSpec, ComputeGroupsSpec {}
+export interface ComputeNodeSpec extends StorageSpec, VncConsoleSpec, ComputeGroupsSpec, PolicySpec {}
+
+/**
+ * nova-compute evaluates only one policy rule, whose default refers to `context_is_admin`. Other overrides do not
+ * restart it. Source: `nova/network/neutron.py`.
+ */
+function computeReadsPolicy({ policyOverrides = {} }: PolicySpec): boolean {
+  return ['network:attach_external_network', 'context_is_admin'].some((name) => name in policyOverrides);
+}
+
+export function computePolicyMounts(scope: RenderContext<PolicySpec>) {
+  return computeReadsPolicy(scope.cr.spec) ? policyMounts(scope, '/etc/nova/nova.conf') : [];
+}
+
+export function withComputePolicyDigest(scope: RenderContext<PolicySpec>, configDigest: string): string {
+  return computeReadsPolicy(scope.cr.spec) ? withPolicyDigest(scope, configDigest) : configDigest;
+}
 
 /** Returns the files, apart from `nova.conf`, that the nova-compute Pods read from the `-config` Secret. */
 export function computeNodeConfigFiles<Spec extends ComputeNodeSpec>(scope: RenderContext<Spec>): FileTemplates {
@@ -43,11 +59,14 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
     daemonSet: (group) => ({
       image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-compute'),
       config: (scope) =>
-        configSourceDigest(
+        withComputePolicyDigest(
           scope,
-          options.files,
-          computeConfigKey(group),
-          ...Object.keys(computeNodeConfigFiles(scope)),
+          configSourceDigest(
+            scope,
+            options.files,
+            computeConfigKey(group),
+            ...Object.keys(computeNodeConfigFiles(scope)),
+          ),
         ),
       pod: (scope) =>
         kollaPodSpec(scope, {
@@ -102,7 +121,7 @@ function novaComputeContainer(
     },
     scheduling: getNodeGroup(scope.cr.spec, group),
     privileged: true,
-    mounts: hypervisorMounts,
+    mounts: [...hypervisorMounts, ...computePolicyMounts(scope)],
     ...(port === undefined
       ? {}
       : {

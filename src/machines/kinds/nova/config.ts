@@ -3,6 +3,7 @@ import type { FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { IniSections, SecretTemplate } from '../../engine/secret-template.ts';
 import { dependencyApiRef, type ApiEndpointSpec } from '../../openstack/api.ts';
+import { componentConfigKey, entriesForComponent, renderComponentConfigs } from '../../openstack/component-config.ts';
 import { getServiceDatabase } from '../../openstack/database.ts';
 import { getKeystoneRegion, keystoneAuthOptions, keystoneAuthtokenSection } from '../../openstack/identity.ts';
 import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from '../../openstack/messaging.ts';
@@ -28,6 +29,7 @@ import { deregisterComputeHostsScript } from './host-jobs.ts';
 import { libvirtConfigFiles, libvirtConfigSections } from './libvirt.ts';
 import { nodeMaintenanceScript } from './maintenance.ts';
 import { computeConfigKey } from './node-groups.ts';
+import { novaControlComponents, novaOptionReaders } from './option-readers.ts';
 import { cinderSection } from './storage.ts';
 
 /** The fields of the Nova spec that the configuration files depend on. */
@@ -90,13 +92,19 @@ function optionalServiceSections<Spec extends NovaConfigSpec>(scope: RenderConte
   };
 }
 
+/** Returns the key of the `nova.conf` that a control service mounts. Without `component`, returns that of a Job. */
+export function novaConfigKey(spec: NovaConfigSpec, component?: string): string {
+  return componentConfigKey('nova.conf', spec.extraConfig, novaOptionReaders, component);
+}
+
 /** Returns one `nova.conf` for each node group. The options of a group override `spec.extraConfig`. */
 function computeConfigFiles(spec: NovaConfigSpec, sections: IniSections): FileTemplates {
   const groups = [getNodeGroup(spec, defaultGroupName), ...(spec.nodeGroups ?? [])];
+  const shared = entriesForComponent(spec.extraConfig, novaOptionReaders, 'compute');
   return Object.fromEntries(
     groups.map(({ name, extraConfig = [] }) => [
       computeConfigKey(name),
-      renderOsloConfig('nova.conf', [...spec.extraConfig, ...extraConfig], sections),
+      renderOsloConfig('nova.conf', [...shared, ...extraConfig], sections),
     ]),
   );
 }
@@ -140,7 +148,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
     transport_url: messagingTransportUrl(scope, novaBrokerAccess),
   };
   return {
-    'nova.conf': renderOsloConfig('nova.conf', extra, {
+    ...renderComponentConfigs('nova.conf', extra, novaOptionReaders, novaControlComponents, {
       DEFAULT: { ...defaultSection, allow_resize_to_same_host: true },
       api_database: databaseConfigSection(database, actualDatabaseName(databases.api)),
       database: databaseConfigSection(database, actualDatabaseName(databases.cell)),

@@ -12,6 +12,7 @@ import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts
 import { relatedServiceImage } from '../../openstack/images.ts';
 import { messagingProbePorts } from '../../openstack/messaging.ts';
 import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../../openstack/node-availability.ts';
+import { policyMounts, withPolicyDigest } from '../../openstack/policy.ts';
 import { desiredRelease } from '../../openstack/releases.ts';
 import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from '../../openstack/service-container.ts';
 import { uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
@@ -28,10 +29,17 @@ import { statefulSetResource } from '../../resources/stateful-set.ts';
 import { perReplicaVolumes } from '../../resources/volume.ts';
 import { deploymentResource } from '../../resources/workload.ts';
 import { novaBrokerAccess } from './broker-access.ts';
-import { computeNodeDaemonSet, listNodesWithComputePod, listReadyComputeHosts } from './compute-node.ts';
+import {
+  computeNodeDaemonSet,
+  computePolicyMounts,
+  listNodesWithComputePod,
+  listReadyComputeHosts,
+  withComputePolicyDigest,
+} from './compute-node.ts';
 import {
   cell0DatabaseName,
   novaApiPorts,
+  novaConfigKey,
   novaConfigPath,
   novaDatabaseNames,
   novaUwsgiFileName,
@@ -45,6 +53,7 @@ import { libvirtDaemonSet, migrationKeysSecret } from './libvirt.ts';
 import { nodeMaintenance, nodeMaintenanceResources } from './maintenance.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
 import { availabilityZonesJob } from './node-groups.ts';
+import { novaControlComponents } from './option-readers.ts';
 import { novaRestrictedOptions } from './restricted-options.ts';
 import { novaFields, novaStatusFields, novaValidationRules } from './spec.ts';
 import { libvirtSecrets, novaCeph, novaUid } from './storage.ts';
@@ -97,7 +106,8 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
   image: (scope) => novaImage(scope, 'nova-compute'),
   storage: () => ({ size: '1Gi' }),
   isAuxiliary: true,
-  config: (scope) => configSourceDigest(scope, renderNovaConfigFiles, 'nova-compute.conf'),
+  config: (scope) =>
+    withComputePolicyDigest(scope, configSourceDigest(scope, renderNovaConfigFiles, 'nova-compute.conf')),
   pod: (scope) => {
     const baseContainer = { image: novaImage(scope, 'nova-compute'), user: novaUid };
     const mounts = [
@@ -113,8 +123,12 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
       ...baseContainer,
       ...server,
       name: 'compute',
-      command: [...computeLauncher.command, ...server.command],
-      startup: { ...server.startup, exec: { command: computeLauncher.check } },
+      ...rpcServerContainer(scope, 'compute', [
+        ...configFileMounts(scope, { [novaConfigPath]: 'nova-compute.conf' }),
+        // nova-compute stores its node UUID in this directory, and that UUID must never change.
+        { path: '/var/lib/nova', volume: 'data' },
+        ...computePolicyMounts(scope),
+      ]),
       scheduling: scope.cr.spec,
     });
     return withFakeChassisSidecar(scope, pod, baseContainer);
@@ -148,7 +162,7 @@ const frontends = [
   apiDeployment('metadata', novaApiPorts.metadata),
   controlServiceDeployment('novncproxy', (scope) => {
     const proxy = consoleProxyContainer(scope, novaConfigPath);
-    return { ...proxy, mounts: [...serviceMounts(scope), ...proxy.mounts] };
+    return { ...proxy, mounts: [...serviceMounts(scope, 'novncproxy'), ...proxy.mounts] };
   }),
 ];
 
@@ -189,6 +203,7 @@ export const nova = defineServiceKind({
   workflows: [consoleCertificate.caRollover, nodeMaintenance],
   files: renderNovaConfigFiles,
   configFileNames: ['nova.conf'],
+  components: [...novaControlComponents, 'compute'],
   configBlocker: (scope) => (usesFakeDriver(scope) ? southboundAddressBlocker(scope) : undefined),
   restrictedOptions: [novaRestrictedOptions, castellanRestrictedOptions],
   migration: {
@@ -372,8 +387,13 @@ function areAllComputesReady(scope: RenderContext<Spec>): boolean {
   return action === undefined && ready + unreachable.length === total;
 }
 
-function serviceMounts(scope: RenderContext<Spec>): ContainerMount[] {
-  return [...configFileMounts(scope, { [novaConfigPath]: 'nova.conf' }), { path: '/var/lib/nova', empty: true }];
+/** Returns the mounts of a control service, or of a Job if `id` is omitted. Only the compute API evaluates policy. */
+function serviceMounts(scope: RenderContext<Spec>, id?: keyof typeof controlServiceImages): ContainerMount[] {
+  return [
+    ...configFileMounts(scope, { [novaConfigPath]: novaConfigKey(scope.cr.spec, id) }),
+    { path: '/var/lib/nova', empty: true },
+    ...(id === 'api' ? policyMounts(scope, novaConfigPath) : []),
+  ];
 }
 
 /** Returns the container of a Job that runs a `nova-manage` wrapper script from the config Secret. */
@@ -409,7 +429,15 @@ function controlServiceDeployment(
     replicas: (cr) => cr.replicas,
     image: (scope) => novaImage(scope, controlServiceImages[id]),
     ...(id === 'novncproxy' ? { isAuxiliary: true } : {}),
-    config: (scope) => configSourceDigest(scope, renderNovaConfigFiles, 'nova.conf', ...extraConfigFiles),
+    config: (scope) => {
+      const digest = configSourceDigest(
+        scope,
+        renderNovaConfigFiles,
+        novaConfigKey(scope.cr.spec, id),
+        ...extraConfigFiles,
+      );
+      return id === 'api' ? withPolicyDigest(scope, digest) : digest;
+    },
     pod: (scope) => {
       const container = buildContainer(scope);
       return restrictedPodSpec(scope, {
@@ -448,7 +476,7 @@ function rpcServerDeployment(id: 'conductor' | 'scheduler'): ManagedResource<Spe
     // Use a fixed host name instead of the Pod name. Pod names change, so each rollout would leave a dead entry in
     // Nova's service list.
     const env = { OS_DEFAULT__HOST: managedResourceName(scope, id) };
-    return { ...rpcServerContainer(scope, id, serviceMounts(scope), env), requests: { memory: '256Mi' } };
+    return { ...rpcServerContainer(scope, id, serviceMounts(scope, id), env), requests: { memory: '256Mi' } };
   });
 }
 
@@ -467,7 +495,7 @@ function apiDeployment(id: 'api' | 'metadata', port: number): ManagedResource<Sp
     return {
       ...server,
       ...(id === 'api' ? {} : { requests: withoutCpu }),
-      mounts: [...serviceMounts(scope), ...server.mounts],
+      mounts: [...serviceMounts(scope, id), ...server.mounts],
     };
   };
   return controlServiceDeployment(id, buildContainer, novaUwsgiFileName(id));
