@@ -35,7 +35,9 @@ const sim: ProjectOptions[] = [
     include: ['{src,test}/**/*.sim.test.ts'],
     // Each of these files takes minutes.
     exclude: byTier({
-      gate: ['node-rollout', 'kinds/barbican/control-plane'].map((name) => `src/machines/${name}.sim.test.ts`),
+      gate: ['node-rollout', 'kinds/barbican/control-plane', 'kinds/horizon/control-plane'].map(
+        (name) => `src/machines/${name}.sim.test.ts`,
+      ),
       nightly: [],
     }),
     isolate: false,

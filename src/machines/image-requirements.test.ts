@@ -206,7 +206,7 @@ describe('every Pod of every kind', () => {
     );
     const registered = entries.map(({ type, name, roles, url }) => [type, name, roles, url]);
     // Expect one registration fewer than there are services, because Keystone registers itself in its bootstrap Job.
-    expect(registered).toHaveLength(services.length - 1);
+    expect(registered).toHaveLength(services.filter(({ catalogType }) => catalogType !== undefined).length - 1);
     expect(registered).toEqual(
       expect.arrayContaining([
         ['block-storage', 'cinder', ['admin', 'service'], 'http://cinder-api.default.svc:8776/v3'],

@@ -193,6 +193,16 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
   },
   Glance: { fields: { replicas: oneReplica, ...glanceStorageCases } },
   Cinder: { minimal: { ceph: testCeph }, fields: { image: multiImageFieldCases('cinder-api'), ...cinderStorageCases } },
+  Horizon: {
+    fields: {
+      publicEndpoint: stringFieldCases(
+        'publicEndpoint',
+        255,
+        ['', 'horizon.example.org', 'https://horizon.example.org/', 'https://cloud.example.org/dashboard'],
+        { typical: 'https://[2001:db8::1]:8443', boundary: `http://${'a'.repeat(248)}` },
+      ),
+    },
+  },
   Neutron: {
     fields: {
       image: multiImageFieldCases('neutron-server'),

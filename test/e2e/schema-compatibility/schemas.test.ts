@@ -9,8 +9,8 @@ import { schemaTestServices, type SendApiRequest, type SchemaTestService } from 
 const [databasePort, apiPort] = [23306, 28080];
 const venv = '/var/lib/kolla/venv';
 
-const kinds = sortByUpgradeOrder(Object.values(services)).flatMap(({ type, service }) =>
-  service.rollback === 'unsupported' ? [] : [type.kind],
+const kinds = sortByUpgradeOrder(Object.values(services)).flatMap(({ type, plan, service }) =>
+  service.rollback === 'unsupported' || plan.dependencies?.['database'] === undefined ? [] : [type.kind],
 );
 
 /**

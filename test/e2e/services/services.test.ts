@@ -8,3 +8,4 @@ beforeAll(ensureServicesCloud);
 beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dumpClusterState([namespace])), 120_000));
 
 // Each module registers its tests.
+await import('./horizon.ts');

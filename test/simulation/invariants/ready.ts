@@ -61,6 +61,11 @@ const requiredObjectsByKind: Readonly<Record<string, RequiredObjects>> = {
     [Builtin.Service, '-api'],
     [Builtin.Secret, ...serviceSecretSuffixes],
   ],
+  Horizon: [
+    [Builtin.Deployment, '-web'],
+    [Builtin.Service, '-web'],
+    [Builtin.Secret, '-config', '-secret-keys'],
+  ],
   Placement: [
     [Builtin.Deployment, '-api'],
     [Builtin.Service, '-api'],

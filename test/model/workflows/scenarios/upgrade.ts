@@ -153,7 +153,7 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
   { ...withNetworkNodes(upgradeAndRollback('OVNNetwork')), statusOnlyMutants: alwaysActive('UpgradingOVS') },
   {
     ...upgradeAndRollback(controlPlane),
-    specs: { [controlPlane]: { release: oldRelease, barbican: {}, cinder: {}, ceph: testCeph } },
+    specs: { [controlPlane]: { release: oldRelease, barbican: {}, cinder: {}, horizon: {}, ceph: testCeph } },
   },
   rollbackDuringNovaMigration(controlPlane),
   failureAfterRejectionScenario,
