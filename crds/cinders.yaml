@@ -593,7 +593,7 @@ spec:
                 extraConfig:
                   default: []
                   description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
-                  maxItems: 64
+                  maxItems: 128
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -612,7 +612,7 @@ spec:
                       - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri glance_api_insecure glance_api_servers glance_catalog_info public_endpoint token_auth_url auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' '))"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
                       - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required allowed_direct_url_schemes auth_strategy vmdk_allowed_types '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
                       - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user backup_api_class backup_ceph_conf backup_driver backup_manager compute_api_class consistencygroup_api_class group_api_class monkey_patch monkey_patch_modules osapi_volume_extension quota_driver rbd_ceph_conf rootwrap_config scheduler_driver scheduler_host_manager scheduler_manager scheduler_weight_handler transfer_api_class volume_api_class volume_driver volume_manager zone_driver fc_san_lookup_service api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(key_manager/backend)$'))"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
                       - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
@@ -662,10 +662,37 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[^\r\n\x00]*$')
                               message: each value must be a single line without NUL characters
+                      components:
+                        description: Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.
+                        minItems: 1
+                        maxItems: 4
+                        type: array
+                        x-kubernetes-list-type: set
+                        items:
+                          type: string
+                          enum:
+                            - api
+                            - scheduler
+                            - volume
+                            - backup
                     required:
                       - file
                       - section
                       - key
+                policyOverrides:
+                  maxProperties: 256
+                  x-kubernetes-validations:
+                    - rule: self.all(key, key.size() <= 128 && key.matches(r'^[A-Za-z][\w.:*/-]*$'))
+                      message: "each rule name must start with a letter, and have at most 128 letters, digits and the characters _ . : * / -"
+                  description: Rules that replace the default API policy of the service, by rule name, as in policy.yaml. A Job checks them before any Pod reads them.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
+                    pattern: \S
+                    x-kubernetes-validations:
+                      - rule: self.matches(r'\S')
+                        message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
               required:
                 - ceph
               description: Desired state of the Cinder resource.

@@ -12,5 +12,6 @@ resources:
   - placements.yaml
   - neutrons.yaml
   - novas.yaml
+  - horizons.yaml
   - barbicans.yaml
   - openstackcontrolplanes.yaml

@@ -100,7 +100,7 @@ spec:
                     - "2026.1"
                     - "2026.2"
                 availability:
-                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Glance, Cinder, Placement, Neutron, Nova and Barbican run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
+                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
                   type: string
                   enum:
                     - Single
@@ -147,14 +147,14 @@ spec:
                       x-kubernetes-validations:
                         - rule: has(self.gateway) || has(self.ingress) || has(self.service)
                           message: endpoints.public must set at least one of gateway, ingress and service, to select how the APIs are exposed
-                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
+                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'horizon', 'barbican', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
                           message: endpoints.public.hosts must give each API a different hostname when endpoints.public sets gateway, ingress or port, because all APIs then share one port
                         - rule: "!has(self.port) || (has(self.gateway) || has(self.ingress)) || (has(self.service) && self.service.type == 'LoadBalancer')"
                           message: endpoints.public.port must not be set when endpoints.public.service.type is NodePort, because Kubernetes allocates the node ports
-                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'novnc'])"
-                          message: endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are keystone, glance, cinder, placement, neutron, nova, barbican, novnc
-                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican'] || name == 'novnc')"
-                          message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, glance, cinder, placement, neutron, nova, barbican, novnc
+                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'horizon', 'barbican', 'novnc'])"
+                          message: endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are keystone, glance, cinder, placement, neutron, nova, horizon, barbican, novnc
+                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'horizon', 'barbican'] || name == 'novnc')"
+                          message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, glance, cinder, placement, neutron, nova, horizon, barbican, novnc
                         - rule: has(self.domains) || ((has(self.service) && self.service.type == 'LoadBalancer') && !(has(self.gateway) || has(self.ingress))) || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
                           message: each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts
                         - rule: "!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains"
@@ -176,7 +176,7 @@ spec:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                 message: each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
                         hosts:
-                          maxProperties: 8
+                          maxProperties: 9
                           description: Custom hostnames for individual APIs. Each map key is an API name, such as keystone, and each value is a list of hostnames. For that API, the list replaces the hostnames derived from spec.endpoints.public.domains.
                           type: object
                           additionalProperties:
@@ -557,7 +557,7 @@ spec:
                             - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri api_servers cloud_connector_url connection_uri endpoint_template host_ip injected_network_template live_migration_uri live_migration_inbound_addr migration_inbound_addr my_ip vendordata_dynamic_targets vendordata_jsonfile_path ovsdb_connection auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web)$'))"
                               messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
                             - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required disable_deep_image_inspection server_listen vmdk_allowed_types auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
                             - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user available_filters images_rbd_ceph_conf mkisofs_cmd quobyte_client_cfg rbd_ceph_conf virt_mkfs weight_classes hbaapi_lib_path rootwrap_config pybasedir api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(remote_debug/host|remote_debug/port|key_manager/backend)$'))"
                               messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
                             - rule: "!(' cpu_power_management cpu_power_management_strategy images_volume_group inject_partition passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path '.contains(' ' + self.key + ' '))"
@@ -782,7 +782,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -984,7 +984,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -1175,7 +1175,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1584,7 +1584,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1763,7 +1763,7 @@ spec:
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
-                      maxItems: 64
+                      maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -1782,7 +1782,7 @@ spec:
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri debug_middleware idp_metadata_path sso_callback_template tls_req_cert trusted_dashboard public_endpoint '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(ldap/url)$'))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required additional_primary_auth_methods admin_project_domain_name admin_project_name allow_insecure_admin_trust_cross_project_credentials_access allow_insecure_application_credential_trust_escalation assertion_prefix issuer_attribute oauth2_authn_methods oauth2_cert_dn_mapping_id prohibited_implied_role remote_id_attribute trusted_issuer '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type|auth/methods)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user domain_config_dir xmlsec1_binary '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(auth/application_credential|auth/ec2credential|auth/external|auth/mapped|auth/oauth1)$'))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
@@ -1838,6 +1838,20 @@ spec:
                           - file
                           - section
                           - key
+                    policyOverrides:
+                      maxProperties: 256
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 128 && key.matches(r'^[A-Za-z][\w.:*/-]*$'))
+                          message: "each rule name must start with a letter, and have at most 128 letters, digits and the characters _ . : * / -"
+                      description: Rules that replace the default API policy of the service, by rule name, as in policy.yaml. A Job checks them before any Pod reads them.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                        pattern: \S
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'\S')
+                            message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                 glance:
                   default:
                     database: {}
@@ -1857,7 +1871,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2078,7 +2092,7 @@ spec:
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
-                      maxItems: 64
+                      maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -2097,7 +2111,7 @@ spec:
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri cinder_api_insecure cinder_endpoint_template cinder_store_auth_address http_proxy_information https_insecure s3_store_host swift_store_auth_address swift_store_auth_insecure swift_store_config_file swift_store_endpoint vmware_api_insecure vmware_insecure vmware_server_host worker_self_reference_url public_endpoint auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' '))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required property_protection_file show_multiple_locations vmdk_allowed_types allow_anonymous_access '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type|paste_deploy/flavor)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user pydev_worker_debug_host pydev_worker_debug_port python_interpreter rbd_store_ceph_conf hbaapi_lib_path rootwrap_config api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(key_manager/backend)$'))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
@@ -2151,6 +2165,20 @@ spec:
                           - file
                           - section
                           - key
+                    policyOverrides:
+                      maxProperties: 256
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 128 && key.matches(r'^[A-Za-z][\w.:*/-]*$'))
+                          message: "each rule name must start with a letter, and have at most 128 letters, digits and the characters _ . : * / -"
+                      description: Rules that replace the default API policy of the service, by rule name, as in policy.yaml. A Job checks them before any Pod reads them.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                        pattern: \S
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'\S')
+                            message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                 cinder:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
@@ -2163,7 +2191,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2428,7 +2456,7 @@ spec:
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
-                      maxItems: 64
+                      maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -2447,7 +2475,7 @@ spec:
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri glance_api_insecure glance_api_servers glance_catalog_info public_endpoint token_auth_url auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' '))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required allowed_direct_url_schemes auth_strategy vmdk_allowed_types '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user backup_api_class backup_ceph_conf backup_driver backup_manager compute_api_class consistencygroup_api_class group_api_class monkey_patch monkey_patch_modules osapi_volume_extension quota_driver rbd_ceph_conf rootwrap_config scheduler_driver scheduler_host_manager scheduler_manager scheduler_weight_handler transfer_api_class volume_api_class volume_driver volume_manager zone_driver fc_san_lookup_service api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(key_manager/backend)$'))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
@@ -2497,10 +2525,37 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[^\r\n\x00]*$')
                                   message: each value must be a single line without NUL characters
+                          components:
+                            description: Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.
+                            minItems: 1
+                            maxItems: 4
+                            type: array
+                            x-kubernetes-list-type: set
+                            items:
+                              type: string
+                              enum:
+                                - api
+                                - scheduler
+                                - volume
+                                - backup
                         required:
                           - file
                           - section
                           - key
+                    policyOverrides:
+                      maxProperties: 256
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 128 && key.matches(r'^[A-Za-z][\w.:*/-]*$'))
+                          message: "each rule name must start with a letter, and have at most 128 letters, digits and the characters _ . : * / -"
+                      description: Rules that replace the default API policy of the service, by rule name, as in policy.yaml. A Job checks them before any Pod reads them.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                        pattern: \S
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'\S')
+                            message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                 placement:
                   default:
                     database: {}
@@ -2512,7 +2567,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2677,7 +2732,7 @@ spec:
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
-                      maxItems: 64
+                      maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -2696,7 +2751,7 @@ spec:
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri '.contains(' ' + self.key + ' '))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user pybasedir '.contains(' ' + self.key + ' '))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
@@ -2750,6 +2805,20 @@ spec:
                           - file
                           - section
                           - key
+                    policyOverrides:
+                      maxProperties: 256
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 128 && key.matches(r'^[A-Za-z][\w.:*/-]*$'))
+                          message: "each rule name must start with a letter, and have at most 128 letters, digits and the characters _ . : * / -"
+                      description: Rules that replace the default API policy of the service, by rule name, as in policy.yaml. A Job checks them before any Pod reads them.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                        pattern: \S
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'\S')
+                            message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                 neutron:
                   default:
                     database: {}
@@ -2769,7 +2838,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3047,7 +3116,7 @@ spec:
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
-                      maxItems: 64
+                      maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -3066,7 +3135,7 @@ spec:
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri nova_metadata_host nova_metadata_insecure ovn_nb_connection ovn_sb_connection ovsdb_connection '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(designate/url)$'))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user api_extensions_path core_plugin dhcp_driver dnsmasq_config_file kill_scripts_path network_scheduler_driver quota_driver root_helper root_helper_daemon router_scheduler_driver '.contains(' ' + self.key + ' '))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
@@ -3119,10 +3188,36 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[^\r\n\x00]*$')
                                   message: each value must be a single line without NUL characters
+                          components:
+                            description: Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.
+                            minItems: 1
+                            maxItems: 3
+                            type: array
+                            x-kubernetes-list-type: set
+                            items:
+                              type: string
+                              enum:
+                                - server
+                                - periodic-workers
+                                - ovn-maintenance-worker
                         required:
                           - file
                           - section
                           - key
+                    policyOverrides:
+                      maxProperties: 256
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 128 && key.matches(r'^[A-Za-z][\w.:*/-]*$'))
+                          message: "each rule name must start with a letter, and have at most 128 letters, digits and the characters _ . : * / -"
+                      description: Rules that replace the default API policy of the service, by rule name, as in policy.yaml. A Job checks them before any Pod reads them.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                        pattern: \S
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'\S')
+                            message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                     ovnRef:
                       description: Name of an existing OVNNetwork resource in the same namespace. Set this field to make Neutron use an OVNNetwork that you manage yourself, instead of one that the control plane creates. Must not be set together with spec.ovnNetwork.
                       type: string
@@ -3159,7 +3254,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3409,7 +3504,7 @@ spec:
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
-                      maxItems: 64
+                      maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -3428,7 +3523,7 @@ spec:
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri api_servers cloud_connector_url connection_uri endpoint_template host_ip injected_network_template live_migration_uri live_migration_inbound_addr migration_inbound_addr my_ip vendordata_dynamic_targets vendordata_jsonfile_path ovsdb_connection auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web)$'))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required disable_deep_image_inspection server_listen vmdk_allowed_types auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user available_filters images_rbd_ceph_conf mkisofs_cmd quobyte_client_cfg rbd_ceph_conf virt_mkfs weight_classes hbaapi_lib_path rootwrap_config pybasedir api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(remote_debug/host|remote_debug/port|key_manager/backend)$'))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
                           - rule: "!(' cpu_power_management cpu_power_management_strategy images_volume_group inject_partition passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path device_spec '.contains(' ' + self.key + ' '))"
@@ -3480,10 +3575,196 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[^\r\n\x00]*$')
                                   message: each value must be a single line without NUL characters
+                          components:
+                            description: Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.
+                            minItems: 1
+                            maxItems: 6
+                            type: array
+                            x-kubernetes-list-type: set
+                            items:
+                              type: string
+                              enum:
+                                - api
+                                - metadata
+                                - conductor
+                                - scheduler
+                                - novncproxy
+                                - compute
                         required:
                           - file
                           - section
                           - key
+                    policyOverrides:
+                      maxProperties: 256
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 128 && key.matches(r'^[A-Za-z][\w.:*/-]*$'))
+                          message: "each rule name must start with a letter, and have at most 128 letters, digits and the characters _ . : * / -"
+                      description: Rules that replace the default API policy of the service, by rule name, as in policy.yaml. A Job checks them before any Pod reads them.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                        pattern: \S
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'\S')
+                            message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                horizon:
+                  x-kubernetes-validations:
+                    - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                  description: Settings for the Horizon custom resource that the control plane creates. Horizon deploys the OpenStack Dashboard, the web interface for the users of a cloud.
+                  type: object
+                  properties:
+                    replicas:
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      type: integer
+                      minimum: 0
+                      maximum: 32
+                    image:
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      type: string
+                      maxLength: 255
+                      pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
+                          message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
+                    release:
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      type: string
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
+                    resources:
+                      x-kubernetes-validations:
+                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
+                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
+                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                      type: object
+                      properties:
+                        requests:
+                          description: CPU and memory that Kubernetes reserves for each container.
+                          type: object
+                          properties:
+                            cpu:
+                              description: Amount of CPU in cores, such as "500m" or 2.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                            memory:
+                              description: Amount of memory, such as 512Mi or 2Gi.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                        limits:
+                          description: Maximum CPU and memory that each container can use.
+                          type: object
+                          properties:
+                            cpu:
+                              description: Amount of CPU in cores, such as "500m" or 2.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                            memory:
+                              description: Amount of memory, such as 512Mi or 2Gi.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                    nodeSelector:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                            message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                    tolerations:
+                      description: Tolerations that allow the Pods to run on nodes with matching taints.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
+                            message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
+                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                            message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
+                          - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
+                            message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
+                        properties:
+                          key:
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
+                            type: string
+                            maxLength: 253
+                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                                message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                          operator:
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
+                            type: string
+                            enum:
+                              - Exists
+                              - Equal
+                          value:
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
+                            type: string
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                                message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                          effect:
+                            description: Taint effect that the toleration matches. If omitted, the toleration matches all effects.
+                            type: string
+                            enum:
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                          tolerationSeconds:
+                            description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
+                            type: integer
+                            minimum: 0
+                            maximum: 86400
+                    priorityClassName:
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    topologyKey:
+                      description: Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across failure domains as well as across nodes.
+                      type: string
+                      maxLength: 253
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    deletionPolicy:
+                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
+                      type: string
+                      enum:
+                        - Retain
+                        - Delete
                 barbican:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
@@ -3492,7 +3773,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3657,7 +3938,7 @@ spec:
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
-                      maxItems: 64
+                      maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -3676,7 +3957,7 @@ spec:
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(dogtag_plugin/dogtag_host|kmip_plugin/host)$'))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required admin_role allow_anonymous_access '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user library_path sql_pool_class api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(crypto/namespace|secretstore/namespace|key_manager/backend)$'))"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
@@ -3730,6 +4011,20 @@ spec:
                           - file
                           - section
                           - key
+                    policyOverrides:
+                      maxProperties: 256
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 128 && key.matches(r'^[A-Za-z][\w.:*/-]*$'))
+                          message: "each rule name must start with a letter, and have at most 128 letters, digits and the characters _ . : * / -"
+                      description: Rules that replace the default API policy of the service, by rule name, as in policy.yaml. A Job checks them before any Pod reads them.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                        pattern: \S
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'\S')
+                            message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                 deletionPolicy:
                   default: Retain
                   description: Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
@@ -3765,6 +4060,8 @@ spec:
                   message: ceph must not be set unless a service uses it. Set the field rbd of a service, such as glance.rbd
                 - rule: "!has(self.cinder) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'cinder' in self.endpoints.public.hosts)"
                   message: the cinder API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add cinder to endpoints.public.hosts
+                - rule: "!has(self.horizon) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'horizon' in self.endpoints.public.hosts)"
+                  message: the horizon API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add horizon to endpoints.public.hosts
                 - rule: "!has(self.barbican) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'barbican' in self.endpoints.public.hosts)"
                   message: the barbican API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add barbican to endpoints.public.hosts
             status:

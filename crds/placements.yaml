@@ -457,7 +457,7 @@ spec:
                 extraConfig:
                   default: []
                   description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
-                  maxItems: 64
+                  maxItems: 128
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -476,7 +476,7 @@ spec:
                       - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri '.contains(' ' + self.key + ' '))"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
                       - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
                       - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user pybasedir '.contains(' ' + self.key + ' '))"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
                       - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
@@ -530,6 +530,20 @@ spec:
                       - file
                       - section
                       - key
+                policyOverrides:
+                  maxProperties: 256
+                  x-kubernetes-validations:
+                    - rule: self.all(key, key.size() <= 128 && key.matches(r'^[A-Za-z][\w.:*/-]*$'))
+                      message: "each rule name must start with a letter, and have at most 128 letters, digits and the characters _ . : * / -"
+                  description: Rules that replace the default API policy of the service, by rule name, as in policy.yaml. A Job checks them before any Pod reads them.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
+                    pattern: \S
+                    x-kubernetes-validations:
+                      - rule: self.matches(r'\S')
+                        message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
               default:
                 replicas: 1
                 mariadbRef: mariadb

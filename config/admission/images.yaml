@@ -17,6 +17,7 @@ spec:
           - barbicans
           - cinders
           - glances
+          - horizons
           - keystones
           - mariadbs
           - memcacheds
@@ -37,6 +38,7 @@ spec:
           'spec.barbican.image': it.?spec.?barbican.?image.orValue(''),
           'spec.cinder.image': it.?spec.?cinder.?image.orValue(''),
           'spec.glance.image': it.?spec.?glance.?image.orValue(''),
+          'spec.horizon.image': it.?spec.?horizon.?image.orValue(''),
           'spec.image': it.?spec.?image.orValue(''),
           'spec.keystone.image': it.?spec.?keystone.?image.orValue(''),
           'spec.mariadb.image': it.?spec.?mariadb.?image.orValue(''),

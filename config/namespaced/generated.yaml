@@ -22,6 +22,7 @@ rules:
       - barbicans
       - cinders
       - glances
+      - horizons
       - keystones
       - mariadbs
       - memcacheds
@@ -43,6 +44,7 @@ rules:
       - barbicans/status
       - cinders/status
       - glances/status
+      - horizons/status
       - keystones/status
       - mariadbs/status
       - memcacheds/status
@@ -60,6 +62,7 @@ rules:
       - barbicans/finalizers
       - cinders/finalizers
       - glances/finalizers
+      - horizons/finalizers
       - keystones/finalizers
       - mariadbs/finalizers
       - memcacheds/finalizers

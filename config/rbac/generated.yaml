@@ -21,6 +21,7 @@ rules:
       - barbicans
       - cinders
       - glances
+      - horizons
       - keystones
       - mariadbs
       - memcacheds
@@ -42,6 +43,7 @@ rules:
       - barbicans/status
       - cinders/status
       - glances/status
+      - horizons/status
       - keystones/status
       - mariadbs/status
       - memcacheds/status
@@ -59,6 +61,7 @@ rules:
       - barbicans/finalizers
       - cinders/finalizers
       - glances/finalizers
+      - horizons/finalizers
       - keystones/finalizers
       - mariadbs/finalizers
       - memcacheds/finalizers
@@ -270,6 +273,7 @@ rules:
       - barbicans.openstack.k8s.io
       - cinders.openstack.k8s.io
       - glances.openstack.k8s.io
+      - horizons.openstack.k8s.io
       - keystones.openstack.k8s.io
       - mariadbs.openstack.k8s.io
       - memcacheds.openstack.k8s.io

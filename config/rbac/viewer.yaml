@@ -13,6 +13,7 @@ rules:
       - barbicans
       - cinders
       - glances
+      - horizons
       - keystones
       - mariadbs
       - memcacheds
