@@ -50,7 +50,9 @@ const integration: ProjectOptions[] = [
   {
     name: 'integration:config-escaping',
     // These files need a Python environment with all OpenStack services for each release.
-    ...testFiles('config-escaping', { nightlyOnly: ['clouds-yaml', 'options', 'releases', 'upgrade-programs'] }),
+    ...testFiles('config-escaping', {
+      nightlyOnly: ['clouds-yaml', 'options', 'policy', 'releases', 'upgrade-programs'],
+    }),
     globalSetup: ['test/config-escaping/setup.ts'],
     ...timeout(15),
   },

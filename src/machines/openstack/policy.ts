@@ -47,7 +47,7 @@ export interface PolicySpec {
 
 type Scope = RenderContext<PolicySpec>;
 
-export const policyCheckId = 'policy-check';
+const policyCheckId = 'policy-check';
 const secretId = 'policy';
 const fileName = 'policy.yaml';
 
@@ -57,12 +57,17 @@ export const invalidPolicyExitCode = 65;
 const checkScript = asset(import.meta.url, 'scripts/check_policy.py');
 
 /** Returns the lines of `policy.yaml`. They contain only printable ASCII, and no `$` for Kubernetes to expand. */
-export function renderPolicyLines({ policyOverrides = {} }: PolicySpec): string[] {
+function renderPolicyLines({ policyOverrides = {} }: PolicySpec): string[] {
   const escape = (character: string) => `\\U${(character.codePointAt(0) ?? 0).toString(16).padStart(8, '0')}`;
   const quote = (text: string) => `"${text.replaceAll(/[^ -~]|["$\\]/gu, escape)}"`;
   return Object.entries(policyOverrides)
     .map(([name, rule]) => `${quote(name)}: ${quote(rule)}`)
     .sort();
+}
+
+/** Returns the Python arguments of the check. Each rule is one argument, because Linux limits an argument to 128 KiB. */
+export function policyCheckArguments(service: string, spec: PolicySpec): string[] {
+  return ['-c', checkScript, service, ...renderPolicyLines(spec)];
 }
 
 const hasOverrides = ({ cr }: Scope): boolean => Object.keys(cr.spec.policyOverrides ?? {}).length > 0;
@@ -100,8 +105,7 @@ export function policyResources<Spec extends PolicySpec>(options: {
       name: policyCheckId,
       image: options.image(scope),
       user: options.uid,
-      // Each line is a separate argument, because Linux limits one argument to 128 KiB.
-      command: [kollaVenvBinary('python3'), '-c', checkScript, options.service, ...renderPolicyLines(scope.cr.spec)],
+      command: [kollaVenvBinary('python3'), ...policyCheckArguments(options.service, scope.cr.spec)],
       mounts: [{ path: '/tmp', empty: true }],
     }),
   });

@@ -13,10 +13,10 @@ import os
 import sys
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from importlib.metadata import entry_points
 from pathlib import Path
 from typing import Any, Optional
 
+import stevedore
 from oslo_policy import policy
 
 INVALID_POLICY = 65
@@ -32,14 +32,12 @@ class ParseErrors(logging.Handler):
 
 
 def load_defaults(service: str) -> list[Any]:
-    for enforcer in entry_points(group="oslo.policy.enforcer", name=service):
-        # The import registers the service's own kinds of checks, such as Neutron's `field`.
-        enforcer.load()
+    # This import registers the service's own kinds of checks, such as Neutron's `field`.
+    stevedore.DriverManager("oslo.policy.enforcer", service)
+    own_rules = stevedore.DriverManager("oslo.policy.policies", service)
     # Neutron's plugins register their rules in the group `neutron.policies`.
-    providers = [*entry_points(group="oslo.policy.policies", name=service), *entry_points(group=f"{service}.policies")]
-    if not providers:
-        sys.exit(f"The image has no default policy rules for {service}")
-    return [rule for provider in providers for rule in provider.load()()]
+    providers = [*own_rules, *stevedore.ExtensionManager(f"{service}.policies")]
+    return [rule for provider in providers for rule in provider.plugin()]
 
 
 def parse(text: str) -> Any:
@@ -108,8 +106,10 @@ def find_problems(overrides: dict[str, str], defaults: list[Any]) -> Iterator[st
     # oslo.policy applies an override with the former name of a rule to the renamed rule.
     known = {*rules, *(default.deprecated_rule.name for default in defaults if default.deprecated_rule)}
     rules.update({name: parse(text) for name, text in overrides.items()})
-    # The references of a rule that does not parse are unknown, so any additional rule may be in use.
-    used = known | (set(overrides) if None in rules.values() else reachable(known, rules))
+    unparsed = " ".join(text for name, text in overrides.items() if rules[name] is None)
+    # A helper rule also counts as used if the reference to it is in a rule that does not parse.
+    roots = known | {name for name in overrides if f"rule:{name}" in unparsed}
+    used = roots | reachable(roots, rules)
     for name in overrides:
         if rules[name] is None:
             yield f"rule '{name}' does not parse. Check its parentheses, its operators and the colon in each check"

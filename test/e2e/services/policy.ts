@@ -1,0 +1,166 @@
+/** Policy overrides and `extraConfig` with the real services. */
+import { afterAll, describe, expect, it } from 'vitest';
+import { conditionOf } from '../../support/test-cluster.ts';
+import { api, cloudName, namespace } from '../guest/cloud.ts';
+import { getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
+import { patchCloud } from './cloud.ts';
+
+type ServiceFields = { readonly policyOverrides?: object | null; readonly extraConfig?: object[] | null };
+
+const getService = (service: string) => getObject(namespace, service, `${cloudName}-${service}`);
+
+/** Changes a section of the control plane, and returns the service's Ready condition once it is true or has `reason`. */
+async function changeService(service: string, fields: ServiceFields, reason?: string) {
+  const previous = await getService(service);
+  if ((await patchCloud({ [service]: fields })).includes('no change')) return conditionOf(previous, 'Ready');
+  return waitFor(`${service} to report ${reason ?? 'Ready'}`, 420, async () => {
+    const current = await getService(service);
+    const ready = conditionOf(current, 'Ready');
+    const isCurrent =
+      current?.metadata.generation !== previous?.metadata.generation &&
+      ready?.observedGeneration === current?.metadata.generation;
+    return isCurrent && (reason === undefined ? ready?.status === 'True' : ready?.reason === reason) && ready;
+  });
+}
+
+/** Returns the Pods of a service's workloads by component. Terminating Pods are omitted. */
+async function listPods(service: string): Promise<Record<string, string>> {
+  const pods = await listObjects(
+    namespace,
+    'pods',
+    '-l',
+    `app.kubernetes.io/instance=${cloudName}-${service},!job-name`,
+  );
+  const running = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  return Object.fromEntries(
+    running.map(({ metadata }) => [metadata.labels?.['app.kubernetes.io/component'], metadata.name]),
+  );
+}
+
+async function listRestartedComponents(service: string, fields: ServiceFields): Promise<string[]> {
+  const before = await listPods(service);
+  await changeService(service, fields);
+  const after = await listPods(service);
+  return Object.keys(after)
+    .filter((component) => after[component] !== before[component])
+    .sort();
+}
+
+/** Returns the HTTP status of a GET request by the admin user. */
+function statusOf(...[service, path]: [Parameters<typeof api>[0], string]): Promise<number> {
+  return api(service, 'GET', path).then(
+    () => 200,
+    (error: Error) => Number(/HTTP (\d+)/.exec(error.message)?.[1]),
+  );
+}
+
+/** One request for each service, and the rule that authorizes it. No other test needs these requests. */
+const requests = [
+  { service: 'keystone', type: 'identity', path: '/policies', rule: 'identity:list_policies' },
+  { service: 'glance', type: 'image', path: '/tasks', rule: 'tasks_api_access' },
+  { service: 'neutron', type: 'network', path: '/quotas/default/details', rule: 'get_quota' },
+  {
+    service: 'cinder',
+    type: 'volume',
+    path: '/scheduler-stats/get_pools',
+    rule: 'scheduler_extension:scheduler_stats:get_pools',
+  },
+  {
+    service: 'nova',
+    type: 'compute',
+    path: '/os-instance_usage_audit_log',
+    rule: 'os_compute_api:os-instance-usage-audit-log:list',
+  },
+] as const;
+
+describe('Policy overrides', () => {
+  afterAll(async () => {
+    await patchCloud(Object.fromEntries(requests.map(({ service }) => [service, { policyOverrides: null }])));
+  });
+
+  it.each(requests)('change what $service allows', async ({ service, type, path, rule }) => {
+    expect(await statusOf(type, path)).toBe(200);
+    await changeService(service, { policyOverrides: { [rule]: 'rule:auditor', auditor: 'role:auditor' } });
+    await waitFor(`${service} to deny the request`, 60, async () => (await statusOf(type, path)) === 403);
+  });
+
+  it('name an invalid rule, and the Pods keep the previous policy even if they restart', async () => {
+    const { service, type, path, rule } = requests[1];
+    await changeService(service, { policyOverrides: { [rule]: '!', auditor: null } });
+    const pods = await listPods(service);
+    const policyOverrides = { [rule]: '@', get_images: 'role:reader or', get_imagse: '@' };
+    const ready = await changeService(service, { policyOverrides }, 'PolicyInvalid');
+    expect(ready?.message).toContain("'get_images'");
+    expect(ready?.message).toContain("'get_imagse'");
+    expect(conditionOf(await getService(service), 'Available')?.status).toBe('True');
+    expect(await listPods(service)).toEqual(pods);
+    expect([await statusOf(type, path), await statusOf(type, '/images')]).toEqual([403, 200]);
+
+    await kubectl(['delete', '-n', namespace, `pod/${pods['api']}`]);
+    await waitFor('the new Pod to list images', 180, async () => (await statusOf(type, '/images')) === 200);
+    expect(await statusOf(type, path)).toBe(403);
+
+    await changeService(service, { policyOverrides: null });
+    await waitFor('the default policy', 60, async () => (await statusOf(type, path)) === 200);
+  });
+
+  it('reach nova-compute only if it evaluates one of the rules', async () => {
+    const policyOverrides = { 'network:attach_external_network': 'role:admin or role:auditor' };
+    await changeService('nova', { policyOverrides: { [requests[4].rule]: '!', auditor: null } });
+    expect(await listRestartedComponents('nova', { policyOverrides })).toEqual(['api', 'compute-node']);
+    const pod = (await listPods('nova'))['compute-node'] ?? '';
+    const file = await kubectl([
+      'exec',
+      '-n',
+      namespace,
+      pod,
+      '-c',
+      'nova-compute',
+      '--',
+      'cat',
+      '/etc/nova/policy.yaml',
+    ]);
+    expect(file).toContain('role:admin or role:auditor');
+  });
+});
+
+describe('extraConfig', () => {
+  afterAll(async () => void (await patchCloud({ nova: { extraConfig: null }, neutron: { extraConfig: null } })));
+
+  it('restarts only the components that read an option', async () => {
+    await changeService('nova', { policyOverrides: null });
+    const extraConfig = [
+      { file: 'nova.conf', section: 'filter_scheduler', key: 'host_subset_size', value: '2' },
+      { file: 'nova.conf', section: 'quota', key: 'key_pairs', value: '77', components: ['api'] },
+    ];
+    expect(await listRestartedComponents('nova', { extraConfig })).toEqual(['api', 'scheduler']);
+    await waitFor('the new quota', 60, async () => {
+      const result = await api<{ quota_class_set: { key_pairs: number } }>(
+        'compute',
+        'GET',
+        '/os-quota-class-sets/default',
+      );
+      return result.quota_class_set.key_pairs === 77;
+    });
+  });
+
+  it('accepts 128 options', async () => {
+    const option = (section: string, key: string) => ({
+      file: 'neutron.conf',
+      section,
+      key,
+      value: '77',
+      components: ['server'],
+    });
+    const extraConfig = [
+      ...Array.from({ length: 127 }, (_, index) => option('site', `option_${index}`)),
+      option('quotas', 'quota_router'),
+    ];
+    await changeService('neutron', { policyOverrides: null });
+    expect(await listRestartedComponents('neutron', { extraConfig })).toEqual(['server']);
+    await waitFor('the new quota', 60, async () => {
+      const { quota } = await api<{ quota: { router: number } }>('network', 'GET', '/quotas/default/default');
+      return quota.router === 77;
+    });
+  });
+});
