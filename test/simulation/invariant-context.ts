@@ -182,8 +182,8 @@ export function isDatabaseJob({ plan, managedResources }: KindDefinition, id: st
   return usesDatabase && isJob && !catalogJobIds.includes(id) && !apiOnlyJobId.test(id);
 }
 
-/** These Jobs call only Keystone, RabbitMQ or the Nova API. They do not open the database of the service. */
-const apiOnlyJobId = /^(app-credential-|broker-user-|node-maintenance)/;
+/** These Jobs call at most Keystone, RabbitMQ or the Nova API. They do not open the database of the service. */
+const apiOnlyJobId = /^(app-credential-|broker-user-|node-maintenance|policy-check)/;
 
 const catalogJobIds: readonly string[] = ['endpoint-create', 'endpoint-remove'];
 

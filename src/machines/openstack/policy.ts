@@ -26,7 +26,11 @@ const ruleNamePattern = /^[A-Za-z][\w.:*/-]*$/;
 export const policyOverridesField = z
   .record(
     z.string().max(128).regex(ruleNamePattern),
-    patternStringField(1024, /\S/, "a rule must not be empty. Use '@' to allow every user, or '!' to deny every user"),
+    patternStringField(
+      1024,
+      /^\s*\S[\s\S]*$/,
+      "a rule must not be empty. Use '@' to allow every user, or '!' to deny every user",
+    ),
   )
   .optional()
   .meta({
