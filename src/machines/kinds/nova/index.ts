@@ -117,18 +117,15 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
       }),
       // nova-compute stores its node UUID in this directory, and that UUID must never change.
       { path: '/var/lib/nova', volume: 'data' },
+      ...computePolicyMounts(scope),
     ];
     const server = rpcServerContainer(scope, 'compute', mounts, computeLauncher.env);
     const pod = restrictedPodSpec(scope, {
       ...baseContainer,
       ...server,
       name: 'compute',
-      ...rpcServerContainer(scope, 'compute', [
-        ...configFileMounts(scope, { [novaConfigPath]: 'nova-compute.conf' }),
-        // nova-compute stores its node UUID in this directory, and that UUID must never change.
-        { path: '/var/lib/nova', volume: 'data' },
-        ...computePolicyMounts(scope),
-      ]),
+      command: [...computeLauncher.command, ...server.command],
+      startup: { ...server.startup, exec: { command: computeLauncher.check } },
       scheduling: scope.cr.spec,
     });
     return withFakeChassisSidecar(scope, pod, baseContainer);
