@@ -29,6 +29,19 @@ describe('a restricted Pod', () => {
     expect(container).not.toHaveProperty('args');
   });
 
+  it('shares an emptyDir between containers only if they mount it at the same path', () => {
+    const other = (name: string, path: string) => ({ ...options, name, mounts: [{ path, empty: true as const }] });
+    const { initContainers, containers, volumes } = pod({
+      mounts: [{ path: '/tmp', empty: true }],
+      initContainers: [other('prepare', '/tmp')],
+      sidecars: [other('proxy', '/run')],
+    });
+    const [main, sidecar, init] = [...containers, ...initContainers!].map(({ volumeMounts }) => volumeMounts![0]!.name);
+    expect(init).toBe(main);
+    expect(volumes?.map(({ name }) => name)).toEqual([main, sidecar]);
+    expect(containers[1]?.securityContext).toEqual(container?.securityContext);
+  });
+
   it('runs as the service user, without privilege escalation or an API token', () => {
     expect(pod()).toMatchObject({
       automountServiceAccountToken: false,

@@ -50,7 +50,17 @@ export interface ContainerOptions {
    * docs/configure/resources.md).
    */
   readonly requests?: Partial<ResourceRequests>;
+  /** Containers that must succeed, in this order, before this one starts. */
+  readonly initContainers?: readonly AdditionalContainer[];
+  /** Containers that run next to this one. */
+  readonly sidecars?: readonly AdditionalContainer[];
 }
+
+/**
+ * Another container of a Pod. It runs as the user of the main container. Containers that mount an `emptyDir` at the same
+ * path share that volume.
+ */
+export type AdditionalContainer = Omit<ContainerOptions, 'user' | 'gracePeriodSeconds' | 'initContainers' | 'sidecars'>;
 
 export interface ResourceRequests {
   readonly cpu: string;
@@ -78,9 +88,43 @@ export function restrictedPodSpec<Spec>(
   options: ContainerOptions,
   restartPolicy: 'Always' | 'Never' = 'Always',
 ): V1PodSpec {
-  const { volumes, mounts } = volumesFor(options.mounts);
+  const { initContainers = [], sidecars = [] } = options;
+  const volumes = new Map<string, V1Volume>();
+  const emptyDirNames = new Map<string, string>();
+  const build = (each: AdditionalContainer) =>
+    buildContainer(each, declareVolumes(each.mounts, volumes, emptyDirNames));
+  const containers = [options, ...sidecars].map(build);
   const { sysctls } = scope.podDefaults();
-  const container: V1Container = {
+  return {
+    restartPolicy,
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    terminationGracePeriodSeconds: options.gracePeriodSeconds ?? 30,
+    securityContext: {
+      runAsNonRoot: true,
+      runAsUser: options.user,
+      runAsGroup: options.user,
+      fsGroup: options.user,
+      fsGroupChangePolicy: 'OnRootMismatch',
+      seccompProfile: { type: 'RuntimeDefault' },
+      ...(restartPolicy === 'Always' && sysctls !== undefined ? { sysctls } : {}),
+    },
+    ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
+    ...(options.scheduling?.nodeSelector === undefined ? {} : { nodeSelector: options.scheduling.nodeSelector }),
+    ...(options.scheduling?.tolerations === undefined
+      ? {}
+      : { tolerations: options.scheduling.tolerations as V1Toleration[] }),
+    ...(options.scheduling?.priorityClassName === undefined
+      ? {}
+      : { priorityClassName: options.scheduling.priorityClassName }),
+    ...(initContainers.length === 0 ? {} : { initContainers: initContainers.map(build) }),
+    containers,
+    ...(volumes.size === 0 ? {} : { volumes: [...volumes.values()] }),
+  };
+}
+
+function buildContainer(options: AdditionalContainer, volumeMounts: V1VolumeMount[]): V1Container {
+  return {
     name: options.name,
     image: options.image,
     command: [...options.command],
@@ -105,32 +149,7 @@ export function restrictedPodSpec<Spec>(
       capabilities: { drop: ['ALL'] },
     },
     terminationMessagePolicy: 'FallbackToLogsOnError',
-    volumeMounts: mounts,
-  };
-  return {
-    restartPolicy,
-    automountServiceAccountToken: false,
-    enableServiceLinks: false,
-    terminationGracePeriodSeconds: options.gracePeriodSeconds ?? 30,
-    securityContext: {
-      runAsNonRoot: true,
-      runAsUser: options.user,
-      runAsGroup: options.user,
-      fsGroup: options.user,
-      fsGroupChangePolicy: 'OnRootMismatch',
-      seccompProfile: { type: 'RuntimeDefault' },
-      ...(restartPolicy === 'Always' && sysctls !== undefined ? { sysctls } : {}),
-    },
-    ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
-    ...(options.scheduling?.nodeSelector === undefined ? {} : { nodeSelector: options.scheduling.nodeSelector }),
-    ...(options.scheduling?.tolerations === undefined
-      ? {}
-      : { tolerations: options.scheduling.tolerations as V1Toleration[] }),
-    ...(options.scheduling?.priorityClassName === undefined
-      ? {}
-      : { priorityClassName: options.scheduling.priorityClassName }),
-    containers: [container],
-    ...(volumes.length === 0 ? {} : { volumes }),
+    volumeMounts,
   };
 }
 
@@ -196,9 +215,14 @@ function envVar([name, value]: [string, string | { secret: string; key: string }
   return { name, valueFrom: { secretKeyRef: { name: value.secret, key: value.key } } };
 }
 
-function volumesFor(mounts: readonly ContainerMount[]): { volumes: V1Volume[]; mounts: V1VolumeMount[] } {
-  const volumes = new Map<string, V1Volume>();
-  const volumeMounts = mounts.map((mount, index): V1VolumeMount => {
+/** Returns the mounts of one container. Adds their volumes to `volumes`, and the path of each `emptyDir` to `emptyDirNames`. */
+function declareVolumes(
+  mounts: readonly ContainerMount[],
+  volumes: Map<string, V1Volume>,
+  emptyDirNames: Map<string, string>,
+): V1VolumeMount[] {
+  const suffix = volumes.size === 0 ? '' : `-${volumes.size}`;
+  return mounts.map((mount, index): V1VolumeMount => {
     if ('volume' in mount) {
       return {
         name: mount.volume,
@@ -211,7 +235,8 @@ function volumesFor(mounts: readonly ContainerMount[]): { volumes: V1Volume[]; m
       return { name: mount.claim, mountPath: mount.path };
     }
     if ('empty' in mount) {
-      const name = `empty-${index}`;
+      const name = emptyDirNames.get(mount.path) ?? `empty-${index}${suffix}`;
+      emptyDirNames.set(mount.path, name);
       volumes.set(name, { name, emptyDir: {} });
       return { name, mountPath: mount.path };
     }
@@ -224,7 +249,6 @@ function volumesFor(mounts: readonly ContainerMount[]): { volumes: V1Volume[]; m
       ...('file' in mount ? { subPath: mount.file } : {}),
     };
   });
-  return { volumes: [...volumes.values()], mounts: volumeMounts };
 }
 
 /** Returns an HTTP probe. Kubernetes treats the status codes 200–399 as success. */
