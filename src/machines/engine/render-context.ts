@@ -84,7 +84,14 @@ export type Cached<T extends KubeObject> = T extends { kind: 'Secret' }
  * The keys that the operator reads from user-provided Secrets. The cache limits how many keys it tracks for a Secret,
  * but always includes these.
  */
-export const userSecretKeys = ['password', 'transport_url', 'userKey'] as const;
+export const userSecretKeys = [
+  'password',
+  'transport_url',
+  'userKey',
+  'bindPassword',
+  'clientSecret',
+  'ca.crt',
+] as const;
 
 /** The cache entry for an owned object that exceeds the size limit for reading. */
 export interface OversizedObject extends KubeObject {

@@ -28,8 +28,9 @@ export interface SecretValueRef {
    * - `broker`: a complete oslo.messaging URL as an oslo.config value.
    * - `pem`: a complete key or certificate file.
    * - `cephx`: the base64-encoded key of a Ceph user.
+   * - `apache`: a client secret in double quotes in an Apache configuration file.
    */
-  readonly encoding: 'url' | 'ini' | 'sql' | 'option' | 'json' | 'broker' | 'pem' | 'cephx';
+  readonly encoding: 'url' | 'ini' | 'sql' | 'option' | 'json' | 'broker' | 'pem' | 'cephx' | 'apache';
 }
 
 export function listSecretRefs(template: SecretTemplate): readonly SecretValueRef[] {
@@ -58,6 +59,7 @@ function encode(value: string, { secret, key, encoding }: SecretValueRef): strin
     case 'sql':
       return value.replaceAll('\\', '\\\\').replaceAll("'", "''");
     case 'option':
+    case 'apache':
       return value.replaceAll('\\', '\\\\').replaceAll('"', '\\"');
     case 'json':
       return JSON.stringify(value).slice(1, -1);
@@ -108,6 +110,11 @@ function validateValue(value: string, encoding: SecretValueRef['encoding']): str
   if (/[\r\n\0]/.test(value))
     return 'the value contains a line break or a NUL character, which is not valid in a configuration file. Store the value on one line, for example with printf or echo -n';
   if (encoding === 'ini') return undefined;
+  // Apache substitutes `${name}` and has no escape for it. mod_auth_openidc runs the command that follows `exec:`.
+  if (encoding === 'apache')
+    return /\$\{|^exec:/.test(value)
+      ? "the value contains '${' or starts with 'exec:', which Apache would interpret. Generate another client secret"
+      : undefined;
   if (encoding === 'broker') {
     if (brokerUrlPattern.test(value)) return undefined;
     return (

@@ -52,6 +52,7 @@ export interface ControlPlaneIntegration {
 export interface CloudSettings {
   readonly region: string;
   readonly networkBackend: string;
+  readonly keystone?: { readonly oidc?: object };
 }
 
 /** A kind that deploys an OpenStack API service. */

@@ -423,9 +423,11 @@ export function userSecret<Spec>(options: {
         return { health: 'blocked', completed: false, reason: 'SecretKeyNotFound', message, involvedObject };
       }
       if (live.invalidKeys?.includes(options.key) === true) {
-        const message =
-          `Secret/${name} (spec.${options.field}): the key '${options.key}' is empty or contains a line break. ` +
-          'Store the value without a trailing newline, for example with printf or echo -n';
+        const problem =
+          options.key === 'ca.crt'
+            ? 'is not in PEM format. Store only the certificates, without comments, blank lines or Windows line endings'
+            : 'is empty or contains a line break. Store the value without a trailing newline, for example with printf or echo -n';
+        const message = `Secret/${name} (spec.${options.field}): the key '${options.key}' ${problem}`;
         return { health: 'blocked', completed: false, stalled: true, reason: 'SecretInvalid', message, involvedObject };
       }
       return {

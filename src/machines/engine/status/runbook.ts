@@ -8,6 +8,7 @@ import {
   retryJobCommand,
   type RunbookEntry,
 } from './runbook-entry.ts';
+import { identityRunbook } from './identity-runbook.ts';
 import { storageRunbook } from './storage-runbook.ts';
 
 const certificateRenewal: RunbookEntry = {
@@ -135,6 +136,9 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
 
   // Problems with Ceph and storage locations
   ...storageRunbook,
+
+  // Problems with LDAP directories and OpenID Connect providers
+  ...identityRunbook,
 
   // Problems with access from outside the cluster
   CRDNotInstalled: {

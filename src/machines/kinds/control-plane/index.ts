@@ -177,6 +177,8 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ...copyCondition(getComponent(scope, ovnNetwork, 'ovn'), 'ChassisAvailable'),
         ...copyCondition(getComponent(scope, ovnNetwork, 'ovn'), 'GatewayAvailable'),
         ...copyCondition(getComponent(scope, mariadb, 'mariadb'), 'BackedUp'),
+        ...copyCondition(getComponent(scope, keystone, 'keystone'), 'LDAPAvailable'),
+        ...copyCondition(getComponent(scope, keystone, 'keystone'), 'OIDCAvailable'),
         ...components
           .flatMap((component) => copyCondition(getComponent(scope, component.kind, component.id), 'SchemaConsistent'))
           .slice(0, 1),

@@ -1,28 +1,15 @@
 /** The fields that `spec.ldap` and `spec.oidc` share. */
 
 import { z } from 'zod';
-import type { SecretValueRef } from '../../engine/secret-template.ts';
 import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
 
-/** Returns the schema of a reference to one key of a user-provided Secret. */
-export function secretKeyField(defaultKey: string) {
-  return z.strictObject({
-    name: objectNameField('a Secret in this namespace').describe('Name of the Secret.'),
-    key: patternStringField(
-      63,
-      /^[A-Za-z0-9._-]+$/,
-      'key must contain only letters, digits, dots, underscores and hyphens',
-    )
-      .default(defaultKey)
-      .describe(`Key in the Secret. Defaults to ${defaultKey}.`),
-  });
-}
-
-export type SecretKey = z.output<ReturnType<typeof secretKeyField>>;
-
-export function userSecretValue({ name, key }: SecretKey, encoding: SecretValueRef['encoding']): SecretValueRef {
-  return { secret: name, key, providedBy: 'user', encoding };
-}
+/**
+ * The schema of a reference to a user-provided Secret. The keys are fixed and differ from those of the generated
+ * Secrets, so that a spec cannot send one of the operator's passwords to an external server.
+ */
+export const secretRefField = z.strictObject({
+  name: objectNameField('a Secret in this namespace').describe('Name of the Secret.'),
+});
 
 /** Returns the schema of a name or a value that has no line breaks and no surrounding whitespace. */
 export function singleLineField(name: string, maxLength: number) {
@@ -33,24 +20,18 @@ export function singleLineField(name: string, maxLength: number) {
   );
 }
 
-const defaultDomainMessage =
-  'domain must not be Default, because that domain holds the admin user and the service users. Choose another name, such as corp';
+const domainPattern = /^[a-z0-9]+([._-][a-z0-9]+)*$/;
+const domainMessage =
+  'domain must be a lowercase name such as corp or example.org. It must not be default, which holds the admin user';
 
-/** The name of a Keystone domain for external users. It becomes part of a file name. */
+/** The name of a Keystone domain for external users. Keystone ignores the case, and the name is part of a file name. */
 export const domainNameField = z
   .string()
   .max(64)
-  .regex(/^[A-Za-z0-9]+([._-][A-Za-z0-9]+)*$/)
-  .refine((name) => name.toLowerCase() !== 'default', defaultDomainMessage)
+  .regex(domainPattern, domainMessage)
+  .refine((name) => name !== 'default', domainMessage)
   .meta(
-    celValidations(
-      {
-        rule: "self.matches('^[A-Za-z0-9]+([._-][A-Za-z0-9]+)*$')",
-        message:
-          'domain must consist of letters and digits, optionally separated by dots, underscores or hyphens, such as corp',
-      },
-      { rule: "!self.matches('(?i)^default$')", message: defaultDomainMessage },
-    ),
+    celValidations({ rule: `self.matches('${domainPattern.source}') && self != 'default'`, message: domainMessage }),
   );
 
 /** The fields of a mapping entry that describe the access that it grants. */

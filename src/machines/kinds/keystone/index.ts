@@ -3,7 +3,8 @@
 import { z } from 'zod';
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { resolvePublicUrl } from '../../openstack/api.ts';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
+import { resolvePublicUrl, type ApiEndpointSpec } from '../../openstack/api.ts';
 import {
   databaseJobMutex,
   describeExistingDatabase,
@@ -28,6 +29,19 @@ import { jobResource } from '../../resources/job.ts';
 import type { ContainerMount, ContainerOptions } from '../../resources/pod-spec.ts';
 import { generatedSecret, passwordGenerator, secretDigest, userSecret } from '../../resources/secret.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
+import { identityChecks } from './identity-check.ts';
+import { ldapField } from './ldap-spec.ts';
+import { ldapCheck, ldapConfigSections, ldapFiles, ldapMountedFiles, ldapSecrets, withLoginCheck } from './ldap.ts';
+import { dashboardUrlField, oidcField } from './oidc-spec.ts';
+import {
+  oidcCheck,
+  oidcConfigSections,
+  oidcFiles,
+  oidcMountedFiles,
+  oidcRules,
+  oidcSecrets,
+  withOidcProxy,
+} from './oidc.ts';
 import { keystoneRestrictedOptions } from './restricted-options.ts';
 
 /**
@@ -62,9 +76,16 @@ const fields = {
     .max(8760)
     .default(24)
     .describe('Interval between rotations of the Fernet token keys, in hours. Defaults to 24.'),
+  ldap: ldapField,
+  oidc: oidcField,
+  dashboardEndpoint: dashboardUrlField
+    .optional()
+    .describe("Public URL of the control plane's Horizon. It is trusted in addition to `oidc.dashboardURLs`."),
 };
 
 type Spec = ServiceSpec<typeof fields>;
+
+const checks = identityChecks<Spec>([ldapCheck, oidcCheck]);
 
 const bootstrapScript = withKeystoneClient(asset(import.meta.url, 'scripts/bootstrap.py'));
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
@@ -92,7 +113,7 @@ export const keystone = defineOpenStackService({
           'Identifier of the Keystone database. The identifier changes when the database is replaced. The operator then registers the users and endpoints of the other OpenStack services in Keystone again.',
         ),
     },
-    rules: [immutableRegionRule],
+    rules: [immutableRegionRule, ...oidcRules],
     extraConfigRules: [
       extraConfigRule(
         "!(self.key in ['expiration', 'allow_expired_window'] && self.section.matches('(?i)^token$')) || !has(self.value) || self.value.matches('^[0-9]{1,7}$')",
@@ -110,7 +131,11 @@ export const keystone = defineOpenStackService({
     // Keystone is not thread-safe, and must never run with more than one thread per process.
     processModel: 'singleThreaded',
     preload: loadPolicyScript + filterLogScript,
-    container: (scope, base) => ({ ...withKeyMounts(scope, base), requests: { ...base.requests, memory: '384Mi' } }),
+    mountedFiles: ({ cr }) => ({ ...ldapMountedFiles(cr.spec), ...oidcMountedFiles(cr.spec) }),
+    container: (scope, base) => {
+      const api = { ...base, ...withKeyMounts(scope, base), requests: { ...base.requests, memory: '384Mi' } };
+      return withOidcProxy(scope, withLoginCheck(scope, api));
+    },
   },
   database: {
     sync: ['keystone-manage', 'db_sync'],
@@ -147,6 +172,8 @@ export const keystone = defineOpenStackService({
       findDependentData: describeExistingDatabase,
       encryptsData: true,
     }),
+    ...ldapSecrets,
+    ...oidcSecrets,
   ],
   config: {
     '/etc/keystone/keystone.conf': (scope) => ({
@@ -157,9 +184,16 @@ export const keystone = defineOpenStackService({
       },
       credential: { key_repository: '/etc/keystone/credential-keys' },
       cache: cacheConfigSection(scope),
+      ...ldapConfigSections(scope.cr.spec),
+      ...oidcConfigSections(scope.cr.spec),
     }),
   },
-  files: () => ({ 'bootstrap.py': [bootstrapScript] }),
+  files: (scope) => ({
+    'bootstrap.py': [bootstrapScript],
+    ...ldapFiles(scope.cr.spec),
+    ...oidcFiles(scope),
+    ...checks.files(scope),
+  }),
   restrictedOptions: [keystoneRestrictedOptions],
   stepDescriptions: {
     SecretsReady: 'The Secrets that contain the passwords, the Fernet keys and the configuration exist.',
@@ -173,7 +207,8 @@ export const keystone = defineOpenStackService({
       // Start the bootstrap Job as soon as the database schema exists, in parallel with the API Pods. Both take about
       // as long to load, and the Job calls the API only at the end of its run.
       order: { after: 'DBSynced' },
-      resources: [
+      resources: checks.after(
+        standard.Deployed.resources,
         jobResource<Spec>({
           id: 'bootstrap',
           mutex: databaseJobMutex,
@@ -214,9 +249,10 @@ export const keystone = defineOpenStackService({
             };
           },
         }),
-      ],
+      ),
     },
   }),
+  conditions: checks.conditions,
   status: (scope) => {
     const dataID = getDatabaseInstanceID(scope);
     return dataID === undefined ? {} : { dataID };
@@ -226,7 +262,17 @@ export const keystone = defineOpenStackService({
     // Run three Pods so that two remain after a node failure. If the failed node also ran Memcached, the services
     // validate every token with Keystone, which is too much load for one Pod.
     haReplicas: 3,
-    managedFields: { region: ({ cr }) => cr.spec.region },
+    managedFields: {
+      region: ({ cr }) => cr.spec.region,
+      dashboardEndpoint: (scope) => {
+        if (scope.cr.spec.keystone?.oidc === undefined) return undefined;
+        const horizon: StoredResource<ApiEndpointSpec> | undefined = scope.getCustomResource(
+          'Horizon',
+          managedResourceName(scope, 'horizon'),
+        );
+        return horizon?.spec?.publicEndpoint;
+      },
+    },
   },
 });
 

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { patternStringField } from '../../resources/field-validation.ts';
-import { domainNameField, grantFields, secretKeyField, singleLineField } from './external-identity-spec.ts';
+import { domainNameField, grantFields, secretRefField, singleLineField } from './external-identity-spec.ts';
 
 /** The ID of the identity provider in Keystone. */
 export const oidcIdentityProviderId = 'oidc';
@@ -17,6 +17,13 @@ const claimField = (name: string) =>
     `${name} must be the name of a top-level claim, such as groups or email`,
   );
 
+/** The schema of the base URL of a dashboard. */
+export const dashboardUrlField = patternStringField(
+  255,
+  /^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$/,
+  'a dashboard URL must be the base URL of Horizon without a trailing slash, such as https://horizon.example.org',
+);
+
 /** The field `spec.oidc`. */
 export const oidcField = z
   .strictObject({
@@ -30,10 +37,10 @@ export const oidcField = z
       /^[A-Za-z0-9][A-Za-z0-9._:@/-]*$/,
       'clientID must start with a letter or digit and contain only letters, digits and the characters . _ : @ / -',
     ).describe('ID of the client that is registered for Keystone at the provider.'),
-    clientSecretRef: secretKeyField('clientSecret').describe('Secret that contains the client secret.'),
-    caSecretRef: secretKeyField('ca.crt')
+    clientSecretRef: secretRefField.describe('Secret that contains the client secret in the key `clientSecret`.'),
+    caSecretRef: secretRefField
       .optional()
-      .describe("Secret that contains the provider's CA certificates in PEM format. Defaults to the CAs of the image."),
+      .describe("Secret that contains the provider's CA in the key `ca.crt`. Defaults to the CAs of the image."),
     displayName: singleLineField('displayName', 64)
       .optional()
       .describe('Name of the provider on the sign-in page of Horizon.'),
@@ -68,21 +75,16 @@ export const oidcField = z
         'Rules that grant roles in projects. A user gets the roles of every matching entry, and cannot sign in if no entry matches.',
       ),
     dashboardURLs: z
-      .array(
-        patternStringField(
-          300,
-          /^https?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?(\/[A-Za-z0-9._~-]+)*$/,
-          'each dashboard URL must be the base URL of Horizon without a trailing slash, such as https://horizon.example.org',
-        ),
-      )
+      .array(dashboardUrlField)
       .max(8)
       .optional()
       .describe(
         'Base URLs of the dashboards to which Keystone may send a token after a browser sign-in. A control plane also trusts the public URL of its own Horizon.',
       ),
   })
+  .optional()
   .describe(
     'OpenID Connect provider whose users can sign in. The OIDCAvailable condition reports whether the provider responds and the mapping is applied.',
   );
 
-export type OidcSpec = z.output<typeof oidcField>;
+export type OidcSpec = NonNullable<z.output<typeof oidcField>>;

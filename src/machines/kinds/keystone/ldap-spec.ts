@@ -1,0 +1,109 @@
+/** The field `spec.ldap` of Keystone. */
+
+import { z } from 'zod';
+import { celValidations, patternStringField } from '../../resources/field-validation.ts';
+import { domainNameField, grantFields, secretRefField, singleLineField } from './external-identity-spec.ts';
+
+const distinguishedNameField = (name: string) =>
+  patternStringField(
+    255,
+    /^[A-Za-z][A-Za-z0-9-]*=[^\x00-\x1f]*[^\x00-\x20,]$/,
+    `${name} must be a distinguished name, such as ou=people,dc=example,dc=org`,
+  );
+
+/** Returns the schema of an attribute name or an object class. */
+function schemaNameField(description: string, defaultName: string) {
+  return patternStringField(64, /^[A-Za-z][A-Za-z0-9-]*$/, `must be one LDAP name, such as ${defaultName}`)
+    .default(defaultName)
+    .describe(`${description} Defaults to ${defaultName}.`);
+}
+
+/** Returns the fields that locate the users or the groups. */
+function searchFields(objectClass: string, attribute: string) {
+  return {
+    baseDN: distinguishedNameField('baseDN').describe('Entry whose subtree is searched.'),
+    objectClass: schemaNameField('Object class of the entries.', objectClass),
+    filter: patternStringField(
+      1024,
+      /^\([^\x00-\x1f]+\)$/,
+      'filter must be an LDAP filter in parentheses, such as (memberOf=cn=cloud,dc=example,dc=org)',
+    )
+      .optional()
+      .describe('Additional LDAP filter that the entries must match.'),
+    idAttribute: schemaNameField(
+      'Attribute from which Keystone derives the ID. Changing it changes all IDs.',
+      attribute,
+    ),
+    nameAttribute: schemaNameField('Attribute that holds the name.', attribute),
+  };
+}
+
+const ldapDomain = z
+  .strictObject({
+    domain: domainNameField.describe('Keystone domain of the users and groups. The operator creates it.'),
+    urls: z
+      .array(
+        patternStringField(
+          255,
+          /^ldaps?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?$/,
+          'each URL must have the form ldaps://HOST or ldap://HOST, with an optional port and without a path',
+        ),
+      )
+      .min(1)
+      .max(4)
+      .describe('URLs of the directory servers, in order of preference.'),
+    caSecretRef: secretRefField
+      .optional()
+      .describe(
+        "Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.",
+      ),
+    bindDN: singleLineField('bindDN', 255).describe('Account with which Keystone searches the directory.'),
+    bindPasswordSecretRef: secretRefField.describe('Secret that contains its password in the key `bindPassword`.'),
+    users: z
+      .strictObject({
+        ...searchFields('inetOrgPerson', 'uid'),
+        mailAttribute: schemaNameField('Attribute that holds the email address.', 'mail'),
+      })
+      .describe('Location and attributes of the users.'),
+    groups: z
+      .strictObject({
+        ...searchFields('groupOfNames', 'cn'),
+        memberAttribute: schemaNameField('Attribute that lists the members.', 'member'),
+        membership: z
+          .enum(['DN', 'ID', 'NestedDN'])
+          .default('DN')
+          .describe(
+            'How members are listed. Use ID for posixGroup, and NestedDN for nested groups in Active Directory. Defaults to DN.',
+          ),
+      })
+      .describe('Location and attributes of the groups.'),
+    mapping: z
+      .array(z.strictObject({ group: singleLineField('group', 255).describe('Name of the group.'), ...grantFields }))
+      .max(64)
+      .optional()
+      .describe('Roles that the members of directory groups get in projects. Removing an entry revokes its roles.'),
+  })
+  .meta(
+    celValidations(
+      {
+        rule: "self.urls.all(u, u.startsWith('ldaps:')) || self.urls.all(u, u.startsWith('ldap:'))",
+        message: 'urls must all use the same scheme, either ldaps or ldap',
+      },
+      {
+        rule: "has(self.caSecretRef) || self.urls.all(u, u.startsWith('ldap:'))",
+        message: 'caSecretRef must be set for ldaps URLs, because Keystone has no default CA for LDAP',
+      },
+    ),
+  );
+
+/** The field `spec.ldap`. The exit code of the LDAP check can identify at most ten entries. */
+export const ldapField = z
+  .array(ldapDomain)
+  .max(8)
+  .optional()
+  .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['domain'] })
+  .describe(
+    'Read-only Keystone domains whose users are in an LDAP directory. The LDAPAvailable condition reports whether the directories respond and the mappings are applied.',
+  );
+
+export type LdapDomain = z.output<typeof ldapDomain>;

@@ -1,0 +1,179 @@
+/** The configuration, the Secrets and the checks of Keystone's LDAP domains. */
+
+import { asset } from '../../engine/asset.ts';
+import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { iniTemplate, type IniSections, type SecretValueRef } from '../../engine/secret-template.ts';
+import { getDatabaseInstanceID } from '../../openstack/database.ts';
+import { kollaVenvBinary } from '../../openstack/service-container.ts';
+import type { ContainerOptions } from '../../resources/pod-spec.ts';
+import { userSecret } from '../../resources/secret.ts';
+import { jsonWithSecret, type IdentityCheck } from './identity-check.ts';
+import type { LdapDomain } from './ldap-spec.ts';
+
+interface LdapSpec {
+  readonly ldap?: readonly LdapDomain[] | undefined;
+}
+
+const domainConfigDirectory = '/etc/keystone/domains';
+/** All domains share one CA file, because Keystone sets the CA file once for the whole process. */
+const caFile = { key: 'ldap-ca.pem', path: '/etc/keystone/ldap-ca.pem' };
+/** A short limit for each LDAP request. A request blocks one of the few API processes, which local users need too. */
+const timeoutSeconds = 5;
+
+const loginCheckScript = asset(import.meta.url, 'scripts/check_login.py');
+
+const listDomains = ({ ldap = [] }: LdapSpec) => ldap;
+const configFileName = ({ domain }: LdapDomain): string => `keystone.${domain}.conf`;
+const listCASecrets = (spec: LdapSpec) => [
+  ...new Set(listDomains(spec).flatMap((each) => each.caSecretRef?.name ?? [])),
+];
+const usesStartTls = ({ urls, caSecretRef }: LdapDomain): boolean =>
+  caSecretRef !== undefined && urls.every((url) => url.startsWith('ldap:'));
+
+function bindPasswordRef(domain: LdapDomain, encoding: SecretValueRef['encoding']): SecretValueRef {
+  return { secret: domain.bindPasswordSecretRef.name, key: 'bindPassword', providedBy: 'user', encoding };
+}
+
+/** Declares the user-provided Secret that `field` names in each domain. */
+function secretPerDomain(
+  id: string,
+  field: 'bindPasswordSecretRef' | 'caSecretRef',
+  key: 'bindPassword' | 'ca.crt',
+): ManagedResource<LdapSpec> {
+  return {
+    ...userSecret<LdapSpec>({ id, name: () => undefined, key, field: 'ldap' }),
+    instances: ({ cr }) =>
+      listDomains(cr.spec).map((domain, index) =>
+        userSecret({ id: `${id}-${index}`, name: () => domain[field]?.name, key, field: `ldap[${index}].${field}` }),
+      ),
+  };
+}
+
+export const ldapSecrets = [
+  secretPerDomain('ldap-password', 'bindPasswordSecretRef', 'bindPassword'),
+  secretPerDomain('ldap-ca', 'caSecretRef', 'ca.crt'),
+];
+
+/** Returns the sections of `keystone.conf` that enable the domain files. */
+export function ldapConfigSections(spec: LdapSpec): IniSections {
+  if (listDomains(spec).length === 0) return {};
+  return { identity: { domain_specific_drivers_enabled: true, domain_config_dir: domainConfigDirectory } };
+}
+
+/** Returns the domain files and the CA file, for the `-config` Secret. */
+export function ldapFiles(spec: LdapSpec): FileTemplates {
+  const domainFiles = listDomains(spec).map((domain) => [configFileName(domain), renderDomainConfig(domain)]);
+  return { ...Object.fromEntries(domainFiles), ...caFiles(spec) };
+}
+
+function caFiles(spec: LdapSpec): FileTemplates {
+  const certificates = listCASecrets(spec).flatMap((secret) => [
+    { secret, key: 'ca.crt', providedBy: 'user', encoding: 'pem' } as const,
+    '\n',
+  ]);
+  return certificates.length === 0 ? {} : { [caFile.key]: certificates };
+}
+
+/** Maps the mount paths of `ldapFiles` to their keys. */
+export function ldapMountedFiles(spec: LdapSpec): Record<string, string> {
+  const domainFiles = listDomains(spec).map(configFileName);
+  return {
+    ...Object.fromEntries(domainFiles.map((file) => [`${domainConfigDirectory}/${file}`, file])),
+    ...(listCASecrets(spec).length > 0 && { [caFile.path]: caFile.key }),
+  };
+}
+
+function renderDomainConfig(domain: LdapDomain) {
+  const { urls, bindDN, caSecretRef, users, groups } = domain;
+  const searchOptions = (prefix: string, search: typeof users | typeof groups) => ({
+    [`${prefix}_tree_dn`]: search.baseDN,
+    [`${prefix}_objectclass`]: search.objectClass,
+    ...(search.filter !== undefined && { [`${prefix}_filter`]: search.filter }),
+    [`${prefix}_id_attribute`]: search.idAttribute,
+    [`${prefix}_name_attribute`]: search.nameAttribute,
+  });
+  return iniTemplate({
+    identity: { driver: 'ldap' },
+    ldap: {
+      url: urls.join(','),
+      use_tls: usesStartTls(domain),
+      ...(caSecretRef && { tls_cacertfile: caFile.path }),
+      user: bindDN,
+      password: [bindPasswordRef(domain, 'ini')],
+      query_scope: 'sub',
+      // Active Directory returns at most 1,000 entries without paging, and adds referrals that need other credentials.
+      page_size: 500,
+      chase_referrals: false,
+      pool_connection_timeout: timeoutSeconds,
+      pool_retry_max: 1,
+      ...searchOptions('user', users),
+      user_mail_attribute: users.mailAttribute,
+      ...searchOptions('group', groups),
+      group_member_attribute: groups.memberAttribute,
+      group_members_are_ids: groups.membership === 'ID',
+      group_ad_nesting: groups.membership === 'NestedDN',
+    },
+  });
+}
+
+/**
+ * Adds an init container that creates the domains and then logs in as a local user. Keystone loads the domain files at
+ * the first login, and an error in one file fails every login while the probes pass. The init container fails instead,
+ * so the rollout stops and the old Pods keep serving.
+ */
+export function withLoginCheck(scope: RenderContext<LdapSpec>, api: ContainerOptions): ContainerOptions {
+  const domains = listDomains(scope.cr.spec).map(({ domain }) => domain);
+  if (domains.length === 0) return api;
+  const loginCheck = {
+    name: 'login-check',
+    image: api.image,
+    command: [kollaVenvBinary('python3'), '-c', loginCheckScript, ...domains],
+    // The script does not read this variable. It restarts the Pods, because a restored database can lack the domains.
+    env: { DATABASE_ID: getDatabaseInstanceID(scope) ?? '' },
+    mounts: api.mounts,
+    scheduling: scope.cr.spec as {},
+  };
+  return {
+    ...api,
+    // Keystone's connection pool has no connect timeout, but libldap reads this variable.
+    env: { ...api.env, LDAPNETWORK_TIMEOUT: String(timeoutSeconds) },
+    initContainers: [...(api.initContainers ?? []), loginCheck],
+  };
+}
+
+/** The check behind the `LDAPAvailable` condition. */
+export const ldapCheck: IdentityCheck<LdapSpec> = {
+  type: 'ldap',
+  conditionType: 'LDAPAvailable',
+  availableMessage: 'The LDAP directories respond, and their mappings are applied',
+  sources: (spec) =>
+    listDomains(spec).map((domain) => {
+      const { caSecretRef, bindPasswordSecretRef: _, ...settings } = domain;
+      const tls = { caFile: caSecretRef && caFile.path, startTLS: usesStartTls(domain) };
+      return jsonWithSecret({ ...settings, ...tls }, bindPasswordRef(domain, 'json'));
+    }),
+  caFile: { ...caFile, render: caFiles },
+  describeProblem: (spec, cause, index) => {
+    const { domain, urls = [], bindDN, bindPasswordSecretRef } = listDomains(spec)[index] ?? {};
+    const field = `spec.ldap[${index}]`;
+    return {
+      unreachable: {
+        reason: 'LDAPUnreachable',
+        message: `Users of the domain ${domain} cannot sign in, because Keystone cannot connect to ${urls.join(' or ')}. Check the directory, ${field}.urls and ${field}.caSecretRef`,
+      },
+      rejected: {
+        reason: 'LDAPBindRejected',
+        message: `Users of the domain ${domain} cannot sign in, because the directory rejects the bind as ${bindDN}. Check ${field}.bindDN and Secret/${bindPasswordSecretRef?.name}`,
+      },
+      misconfigured: {
+        reason: 'LDAPSearchFailed',
+        message: `Keystone cannot find the users or groups of the domain ${domain}. Check ${field}.users, ${field}.groups and the read permissions of ${bindDN}`,
+      },
+      mappingFailed: {
+        reason: 'IdentityMappingFailed',
+        message: `The mapping of the domain ${domain} is not fully applied. Check ${field}.mapping`,
+      },
+    }[cause];
+  },
+};

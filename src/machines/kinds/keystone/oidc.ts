@@ -1,0 +1,259 @@
+/**
+ * The configuration, the Secrets and the proxy of Keystone's OpenID Connect provider.
+ *
+ * Keystone has no OpenID Connect client. uWSGI forwards only the federation URLs to an Apache sidecar with
+ * mod_auth_openidc, which authenticates the request and sends it back with the claims (ADR 47).
+ */
+
+import { asset, shellCommand } from '../../engine/asset.ts';
+import type { CelValidationRule } from '../../engine/kind.ts';
+import type { FileTemplates } from '../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { IniSections, SecretTemplate, SecretValueRef } from '../../engine/secret-template.ts';
+import { ownServiceUrl, type ApiEndpointSpec } from '../../openstack/api.ts';
+import { keystoneApiPort } from '../../openstack/identity.ts';
+import { auxiliaryImage } from '../../openstack/images.ts';
+import { desiredRelease, type ImageSpec } from '../../openstack/releases.ts';
+import { minimalResourceRequests, type ContainerOptions } from '../../resources/pod-spec.ts';
+import { generatedSecret, passwordGenerator, userSecret } from '../../resources/secret.ts';
+import { jsonWithSecret, type IdentityCheck } from './identity-check.ts';
+import { oidcIdentityProviderId, oidcProtocol, type OidcSpec } from './oidc-spec.ts';
+
+interface Spec extends ApiEndpointSpec, ImageSpec {
+  readonly oidc?: OidcSpec | undefined;
+  readonly dashboardEndpoint?: string | undefined;
+}
+
+const proxyConfigFile = { key: 'oidc-proxy.conf', path: '/etc/keystone/oidc-proxy.conf' };
+const caFile = { key: 'oidc-ca.pem', path: '/etc/keystone/oidc-ca.pem' };
+const callbackPageFile = { key: 'sso-callback.html', path: '/etc/keystone/sso-callback.html' };
+
+const proxyAddress = '127.0.0.1:5080';
+/** The socket on which uWSGI accepts claims. It is not a TCP port, which a port forward or a mesh proxy could reach. */
+const claimsSocket = '/tmp/oidc.sock';
+const pidFile = '/tmp/oidc-proxy.pid';
+
+const federationPath = `identity_providers/${oidcIdentityProviderId}/protocols/${oidcProtocol}`;
+const browserPathPrefix = '/v3/auth/OS-FEDERATION';
+const redirectPath = `${browserPathPrefix}/callback`;
+const browserPaths = `${redirectPath}|${browserPathPrefix}/${federationPath}/websso`;
+const bearerPath = `/v3/OS-FEDERATION/${federationPath}/auth`;
+
+const startProxyScript = asset(import.meta.url, 'scripts/start_oidc_proxy.sh');
+
+/** The page that hands the token to the dashboard. Keystone substitutes `$host` and `$token`. */
+const callbackPage = `<!doctype html>
+<title>Signing in</title>
+<form method="post" action="$host"><input type="hidden" name="token" value="$token"><button>Continue</button></form>
+<script>document.forms[0].submit()</script>
+`;
+
+export const oidcRules: readonly CelValidationRule[] = [
+  {
+    rule: '!has(self.oidc) || !has(self.ldap) || self.ldap.all(each, each.domain != self.oidc.domain)',
+    message: 'oidc.domain must differ from every LDAP domain, because LDAP domains are read-only',
+  },
+  {
+    rule: "!has(self.oidc) || !has(self.publicEndpoint) || self.publicEndpoint.matches('^https?://[^/]+$')",
+    message: 'publicEndpoint must not have a path when oidc is set. Give Keystone its own hostname',
+  },
+  {
+    rule: 'has(self.oidc) || !has(self.dashboardEndpoint)',
+    message: 'dashboardEndpoint must not be set without oidc, because only single sign-on uses it',
+  },
+];
+
+export const oidcSecrets = [
+  userSecret<Spec>({
+    id: 'oidc-client-secret',
+    name: ({ oidc }) => oidc?.clientSecretRef.name,
+    key: 'clientSecret',
+    field: 'oidc.clientSecretRef',
+  }),
+  userSecret<Spec>({
+    id: 'oidc-ca',
+    name: ({ oidc }) => oidc?.caSecretRef?.name,
+    key: 'ca.crt',
+    field: 'oidc.caSecretRef',
+  }),
+  // This key encrypts the cookies of a sign-in in progress, so that any replica can complete it.
+  generatedSecret<Spec>({
+    id: 'oidc-cookie-key',
+    keys: { password: passwordGenerator(48) },
+    isUnused: ({ oidc }) => oidc === undefined,
+  }),
+];
+
+function clientSecretRef(oidc: OidcSpec, encoding: SecretValueRef['encoding']): SecretValueRef {
+  return { secret: oidc.clientSecretRef.name, key: 'clientSecret', providedBy: 'user', encoding };
+}
+
+const discoveryUrl = ({ issuer }: OidcSpec): string => `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
+const publicOrigin = (scope: RenderContext<Spec>): string =>
+  scope.cr.spec.publicEndpoint ?? ownServiceUrl(scope, 'api', keystoneApiPort);
+
+/** Returns the sections of `keystone.conf` for single sign-on. */
+export function oidcConfigSections({ oidc, dashboardEndpoint }: Spec): IniSections {
+  if (oidc === undefined) return {};
+  const dashboards = [dashboardEndpoint ?? [], oidc.dashboardURLs ?? []].flat();
+  return {
+    federation: {
+      trusted_dashboard: { each: dashboards.map((url) => `${url}/auth/websso/`) },
+      sso_callback_template: callbackPageFile.path,
+    },
+  };
+}
+
+/** Returns the files of the proxy and the callback page, for the `-config` Secret. */
+export function oidcFiles(scope: RenderContext<Spec>): FileTemplates {
+  const { spec } = scope.cr;
+  if (spec.oidc === undefined) return {};
+  return {
+    [proxyConfigFile.key]: renderProxyConfig(scope, spec.oidc),
+    [callbackPageFile.key]: [callbackPage],
+    ...caFiles(spec),
+  };
+}
+
+function caFiles({ oidc }: Spec): FileTemplates {
+  const secret = oidc?.caSecretRef?.name;
+  return secret === undefined ? {} : { [caFile.key]: [{ secret, key: 'ca.crt', providedBy: 'user', encoding: 'pem' }] };
+}
+
+/** Maps the mount paths of `oidcFiles` to their keys. */
+export function oidcMountedFiles({ oidc }: Spec): Record<string, string> {
+  const files = oidc === undefined ? [] : [proxyConfigFile, callbackPageFile, ...(oidc.caSecretRef ? [caFile] : [])];
+  return Object.fromEntries(files.map(({ path, key }) => [path, key]));
+}
+
+function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTemplate {
+  const { clientID, scopes, caSecretRef } = oidc;
+  const modules = 'mpm_event unixd authn_core authz_core authz_user env headers proxy proxy_uwsgi auth_openidc';
+  const secret = clientSecretRef(oidc, 'apache');
+  const cookieKey = {
+    secret: managedResourceName(scope, 'oidc-cookie-key'),
+    key: 'password',
+    encoding: 'apache',
+  } as const;
+  const lines: (string | SecretTemplate)[] = [
+    // Some distributions compile modules into the server. The start script sets MODULE_DIRECTORY.
+    ...modules
+      .split(' ')
+      .flatMap((name) => [
+        `<IfModule !${name}_module>`,
+        `LoadModule ${name}_module \${MODULE_DIRECTORY}/mod_${name}.so`,
+        '</IfModule>',
+      ]),
+    `Listen ${proxyAddress}`,
+    `ServerName ${publicOrigin(scope)}`,
+    'DefaultRuntimeDir /tmp',
+    `PidFile ${pidFile}`,
+    'ErrorLog /dev/stderr',
+    'ServerTokens Prod',
+    'StartServers 1',
+    'MaxRequestWorkers 50',
+    // The cookies and the bearer tokens of a user with many groups are large.
+    'LimitRequestFieldSize 32768',
+    ...['Proto', 'Host', 'Port'].map((name) => `RequestHeader unset X-Forwarded-${name} early`),
+    'OIDCCacheType file',
+    'OIDCCacheDir /tmp',
+    'OIDCHTTPTimeoutLong 10',
+    ...(caSecretRef ? [`OIDCCABundlePath ${caFile.path}`] : []),
+    // Environment variables cannot be forged by a client, unlike headers. Keystone splits lists at semicolons.
+    'OIDCPassClaimsAs environment',
+    'OIDCClaimPrefix OIDC-',
+    'OIDCClaimDelimiter ;',
+    `OIDCProviderMetadataURL ${discoveryUrl(oidc)}`,
+    `OIDCClientID ${clientID}`,
+    ['OIDCClientSecret "', secret, '"'],
+    ['OIDCCryptoPassphrase "', cookieKey, '"'],
+    `OIDCRedirectURI ${publicOrigin(scope)}${redirectPath}`,
+    `OIDCScope "${[...new Set(['openid', ...scopes])].join(' ')}"`,
+    'OIDCPKCEMethod S256',
+    `OIDCCookiePath ${browserPathPrefix}`,
+    'OIDCSessionType client-cookie',
+    // The session is needed only for the redirect after the callback. A longer one would outlast a sign-out.
+    'OIDCSessionMaxDuration 30',
+    `OIDCOAuthServerMetadataURL ${discoveryUrl(oidc)}`,
+    `OIDCOAuthClientID ${clientID}`,
+    ['OIDCOAuthClientSecret "', secret, '"'],
+    'OIDCOAuthTokenIntrospectionInterval 60',
+    'SetEnv OIDC_PROXY 1',
+    `ProxyPass / unix:${claimsSocket}|uwsgi://localhost/`,
+    '<Location />',
+    'Require all denied',
+    '</Location>',
+    `<LocationMatch "^(${browserPaths})$">`,
+    'AuthType openid-connect',
+    'Require valid-user',
+    '</LocationMatch>',
+    `<LocationMatch "^${bearerPath}$">`,
+    'AuthType oauth20',
+    // Any one of these lines admits the request. They reject tokens that the provider issued for other applications.
+    ...['aud', 'azp', 'client_id'].map((claim) => `Require claim ${claim}:${clientID}`),
+    '</LocationMatch>',
+  ];
+  return lines.flatMap((line) => [line, '\n'].flat());
+}
+
+/** Adds the Apache sidecar, and the uWSGI options that route the federation URLs through it. */
+export function withOidcProxy(scope: RenderContext<Spec>, api: ContainerOptions): ContainerOptions {
+  if (scope.cr.spec.oidc === undefined) return api;
+  const routing = [
+    ['--socket', claimsSocket],
+    // A thread relays the request, so that no API process waits for the provider.
+    ['--offload-threads', '1'],
+    // Keystone would treat REMOTE_USER, which holds the `sub` claim, as the name of a local user.
+    ['--route-if', 'equal:${OIDC_PROXY};1 addvar:REMOTE_USER='],
+    ['--route-if', 'equal:${OIDC_PROXY};1 last:'],
+    // The query string contains the authorization code.
+    ['--route', `^${redirectPath}$ donotlog:`],
+    ['--route', `^(${browserPaths}|${bearerPath})$ http:${proxyAddress},${publicOrigin(scope).split('/')[2]}`],
+  ];
+  const proxy = {
+    name: 'oidc-proxy',
+    // Kolla moved Apache from the keystone image to the httpd image.
+    image: desiredRelease(scope) < '2026.1' ? api.image : auxiliaryImage(scope, 'keystone', 'httpd'),
+    command: shellCommand(startProxyScript, proxyConfigFile.path, pidFile),
+    mounts: api.mounts.filter(({ path }) => ['/tmp', proxyConfigFile.path, caFile.path].includes(path)),
+    startup: { exec: { command: ['test', '-s', pidFile] }, periodSeconds: 1, timeoutSeconds: 5, failureThreshold: 120 },
+    // Keep running while the API still receives new connections.
+    preStop: ['sleep', '8'],
+    requests: minimalResourceRequests,
+  };
+  return { ...api, command: [...api.command, ...routing.flat()], sidecars: [...(api.sidecars ?? []), proxy] };
+}
+
+/** The check behind the `OIDCAvailable` condition. */
+export const oidcCheck: IdentityCheck<Spec> = {
+  type: 'oidc',
+  conditionType: 'OIDCAvailable',
+  availableMessage: 'The OpenID Connect provider responds, and the mapping is applied',
+  sources: ({ oidc }) => {
+    if (oidc === undefined) return [];
+    const { issuer, clientID, domain, usernameClaim, mapping, caSecretRef } = oidc;
+    const ids = { identityProvider: oidcIdentityProviderId, protocol: oidcProtocol };
+    const connection = { issuer, discoveryURL: discoveryUrl(oidc), clientID, caFile: caSecretRef && caFile.path };
+    return [jsonWithSecret({ ...ids, ...connection, domain, usernameClaim, mapping }, clientSecretRef(oidc, 'json'))];
+  },
+  caFile: { ...caFile, render: caFiles },
+  describeProblem: ({ oidc }, cause) =>
+    ({
+      unreachable: {
+        reason: 'OIDCUnreachable',
+        message: `Federated users cannot sign in, because Keystone cannot connect to ${oidc?.issuer}. Check the provider, spec.oidc.issuer and spec.oidc.caSecretRef`,
+      },
+      rejected: {
+        reason: 'OIDCClientRejected',
+        message: `Federated users cannot sign in, because the provider rejects the client ${oidc?.clientID}. Check spec.oidc.clientID and Secret/${oidc?.clientSecretRef.name}`,
+      },
+      misconfigured: {
+        reason: 'OIDCIssuerInvalid',
+        message: `Federated users cannot sign in, because the provider publishes no metadata for the issuer ${oidc?.issuer}. Check spec.oidc.issuer`,
+      },
+      mappingFailed: {
+        reason: 'IdentityMappingFailed',
+        message: 'The mapping of the OpenID Connect provider is not fully applied. Check spec.oidc.mapping',
+      },
+    })[cause],
+};
