@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|ceph|capture|physical-network|go]...
+# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|ceph|capture|physical-network|ldap|go]...
 # Installs the missing Debian packages for the given targets. Defaults to cluster.
 . "$(dirname "$0")/env.sh"
 
@@ -12,6 +12,7 @@ list_packages() {
     ceph) echo ceph-mon ceph-mgr ceph-osd ceph-common python3-rados python3-rbd jq;;
     capture) echo tcpdump;;
     physical-network) echo ethtool iputils-ping;;
+    ldap) echo slapd openssl;;
     go) echo golang-go;;
     release) echo skopeo jq;;
     python) echo python3-venv util-linux;;
@@ -32,6 +33,8 @@ done
 [ "$(id -u)" = 0 ] || die "root is required to install: ${missing[*]}"
 echo "installing ${missing[*]}"
 export DEBIAN_FRONTEND=noninteractive
+# Without a configuration, the slapd package starts no daemon.
+[[ " ${missing[*]} " != *" slapd "* ]] || echo 'slapd slapd/no_configuration boolean true' | debconf-set-selections
 for attempt in 1 2 3; do
   if apt-get -qq -o Acquire::Retries=3 update \
     && apt-get -qq -y -o Acquire::Retries=3 -o DPkg::Lock::Timeout=120 install --no-install-recommends "${missing[@]}" >/dev/null; then
