@@ -85,6 +85,7 @@ export default defineConfig({
           page('Configure storage and Pod scheduling', '/configure/storage-and-scheduling'),
           page('Use Ceph', '/configure/ceph'),
           page('Override OpenStack configuration', '/configure/openstack-configuration'),
+          page('Override API policies', '/configure/policy'),
           page('Use an external RabbitMQ', '/configure/external-rabbitmq'),
           page('Enable Cinder', '/configure/cinder'),
           page('Enable Barbican', '/configure/barbican'),

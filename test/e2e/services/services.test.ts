@@ -9,4 +9,4 @@ beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dump
 
 // Each module registers its tests.
 await import('./horizon.ts');
-import './policy.ts';
+await import('./policy.ts');
