@@ -40,7 +40,7 @@ const mistakes = [
 
 const validRules = [
   '!',
-  'role:größe or role:😀 or role:$(HOME) or role:a\\b',
+  'role:größe or role:😀 or role:$(HOME)x or role:a\\b',
   'not (role:a AND roles:b)\n  or user_id:%(user_id)s\n',
   "'public':%(visibility)s",
 ];
