@@ -28,7 +28,7 @@ export const policyOverridesField = z
     z.string().max(128).regex(ruleNamePattern),
     patternStringField(
       1024,
-      /^\s*\S[\s\S]*$/,
+      /^\s*[!-~][^\x00]*$/,
       "a rule must not be empty. Use '@' to allow every user, or '!' to deny every user",
     ),
   )
