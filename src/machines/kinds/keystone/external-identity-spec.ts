@@ -22,16 +22,16 @@ export function singleLineField(name: string, maxLength: number) {
 
 const domainPattern = /^[a-z0-9]+([._-][a-z0-9]+)*$/;
 const domainMessage =
-  'domain must be a lowercase name such as corp or example.org. It must not be default, which holds the admin user';
+  'domain must be a lowercase name such as corp or example.org. The names default and federated are reserved';
 
 /** The name of a Keystone domain for external users. Keystone ignores the case, and the name is part of a file name. */
 export const domainNameField = z
   .string()
   .max(64)
   .regex(domainPattern, domainMessage)
-  .refine((name) => name !== 'default', domainMessage)
+  .refine((name) => name !== 'default' && name !== 'federated', domainMessage)
   .meta(
-    celValidations({ rule: `self.matches('${domainPattern.source}') && self != 'default'`, message: domainMessage }),
+    celValidations({ rule: `self.matches('${domainPattern.source}') && !(self in ['default', 'federated'])`, message: domainMessage }),
   );
 
 /** The fields of a mapping entry that describe the access that it grants. */

@@ -102,7 +102,7 @@ function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {
         name: id,
         image: imageFor(scope, 'keystone'),
         user: keystoneUid,
-        command: [kollaVenvBinary('python3'), '-u', '-c', checkScript, check.type, settingsPath],
+        command: [kollaVenvBinary('python3'), '-u', '-Wignore', '-c', checkScript, check.type, settingsPath],
         env: {
           OS_AUTH_URL: `${ownServiceUrl(scope, 'api', keystoneApiPort)}/v3`,
           OS_PASSWORD: adminPassword(scope),

@@ -86,11 +86,11 @@ const ldapDomain = z
   .meta(
     celValidations(
       {
-        rule: "self.urls.all(u, u.startsWith('ldaps:')) || self.urls.all(u, u.startsWith('ldap:'))",
+        rule: "self.urls.all(u, u.matches('^ldaps:')) || self.urls.all(u, u.matches('^ldap:'))",
         message: 'urls must all use the same scheme, either ldaps or ldap',
       },
       {
-        rule: "has(self.caSecretRef) || self.urls.all(u, u.startsWith('ldap:'))",
+        rule: "has(self.caSecretRef) || self.urls.all(u, u.matches('^ldap:'))",
         message: 'caSecretRef must be set for ldaps URLs, because Keystone has no default CA for LDAP',
       },
     ),

@@ -1,12 +1,13 @@
 /** The configuration, the Secrets and the checks of Keystone's LDAP domains. */
 
+import { omitUndefined } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { iniTemplate, type IniSections, type SecretValueRef } from '../../engine/secret-template.ts';
 import { getDatabaseInstanceID } from '../../openstack/database.ts';
 import { kollaVenvBinary } from '../../openstack/service-container.ts';
-import type { ContainerOptions } from '../../resources/pod-spec.ts';
+import type { ContainerOptions, PodScheduling } from '../../resources/pod-spec.ts';
 import { userSecret } from '../../resources/secret.ts';
 import { jsonWithSecret, type IdentityCheck } from './identity-check.ts';
 import type { LdapDomain } from './ldap-spec.ts';
@@ -122,17 +123,18 @@ function renderDomainConfig(domain: LdapDomain) {
  * the first login, and an error in one file fails every login while the probes pass. The init container fails instead,
  * so the rollout stops and the old Pods keep serving.
  */
-export function withLoginCheck(scope: RenderContext<LdapSpec>, api: ContainerOptions): ContainerOptions {
+export function withLoginCheck(scope: RenderContext<LdapSpec & PodScheduling>, api: ContainerOptions): ContainerOptions {
   const domains = listDomains(scope.cr.spec).map(({ domain }) => domain);
   if (domains.length === 0) return api;
   const loginCheck = {
     name: 'login-check',
     image: api.image,
-    command: [kollaVenvBinary('python3'), '-c', loginCheckScript, ...domains],
+    command: [kollaVenvBinary('python3'), '-Wignore', '-c', loginCheckScript, ...domains],
     // The script does not read this variable. It restarts the Pods, because a restored database can lack the domains.
     env: { DATABASE_ID: getDatabaseInstanceID(scope) ?? '' },
     mounts: api.mounts,
-    scheduling: scope.cr.spec as {},
+    ...omitUndefined({ requests: api.requests }),
+    scheduling: scope.cr.spec,
   };
   return {
     ...api,

@@ -45,8 +45,8 @@ export const oidcField = z
       .optional()
       .describe('Name of the provider on the sign-in page of Horizon.'),
     domain: domainNameField
-      .default('federated')
-      .describe('Keystone domain of the users. The operator creates it. Defaults to federated.'),
+      .default('sso')
+      .describe('Keystone domain of the users. The operator creates it. Defaults to sso.'),
     scopes: z
       .array(patternStringField(128, /^[A-Za-z0-9._:/-]+$/, 'each scope must be one word, such as groups'))
       .max(16)

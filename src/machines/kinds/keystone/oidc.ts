@@ -150,8 +150,10 @@ function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTe
     `PidFile ${pidFile}`,
     'ErrorLog /dev/stderr',
     'ServerTokens Prod',
+    // One process with 25 threads.
     'StartServers 1',
-    'MaxRequestWorkers 50',
+    'MaxRequestWorkers 25',
+    'MinSpareThreads 1',
     // The cookies and the bearer tokens of a user with many groups are large.
     'LimitRequestFieldSize 32768',
     ...['Proto', 'Host', 'Port'].map((name) => `RequestHeader unset X-Forwarded-${name} early`),

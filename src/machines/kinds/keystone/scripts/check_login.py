@@ -6,6 +6,7 @@ The script loads Keystone into its own process, so it needs no running API and n
 a directory, because an outage of a directory must not keep Keystone from starting.
 """
 
+import logging
 import secrets
 import sys
 import uuid
@@ -17,6 +18,8 @@ from keystone.identity.backends.sql_model import LocalUser
 from keystone.server import wsgi
 from werkzeug.test import Client
 
+# The status quotes the end of the log.
+logging.disable(logging.WARNING)
 # Keystone parses the command line.
 domain_names, sys.argv[1:] = sys.argv[1:], []
 application = wsgi.initialize_public_application()
