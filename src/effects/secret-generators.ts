@@ -39,7 +39,8 @@ export async function generateSecretData(
       // Create the same initial Fernet keys as `keystone-manage fernet_setup`: key 0 is staged and key 1 is primary.
       data['0'] = encodeBase64(generateKey(fernetKeyBytes, random));
       data['1'] = encodeBase64(generateKey(fernetKeyBytes, random));
-    } else data[name] = encodeBase64(await generateValue(generator, data, random, sourceData));
+    } else if (generator.generate !== 'none')
+      data[name] = encodeBase64(await generateValue(generator, data, random, sourceData));
   }
   return data;
 }
@@ -68,7 +69,8 @@ export async function buildSecretRotationPatch(
       const existingKeys = numbers.filter((number) => number > 0).sort((a, b) => a - b);
       for (const number of existingKeys.slice(0, Math.max(0, existingKeys.length + 2 - generator.keep)))
         patch[String(number)] = null;
-    } else patch[name] = encodeBase64(await generateValue(generator, patch, random, sourceData));
+    } else if (generator.generate === 'none') patch[name] = null;
+    else patch[name] = encodeBase64(await generateValue(generator, patch, random, sourceData));
   }
   return patch;
 }
@@ -78,7 +80,7 @@ export async function buildSecretRotationPatch(
  * use its private key.
  */
 function generateValue(
-  generator: Exclude<SecretGenerator, { generate: 'fernet' }>,
+  generator: Exclude<SecretGenerator, { generate: 'fernet' | 'none' }>,
   generated: Readonly<Record<string, string | null>>,
   random: Random,
   sourceData: SourceSecretData,

@@ -3,6 +3,8 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { barbican } from '../../src/machines/kinds/barbican/index.ts';
+import { projectKeysScript } from '../../src/machines/kinds/barbican/kek.ts';
 import { glance } from '../../src/machines/kinds/glance/index.ts';
 import { runSubprocess } from './subprocess.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
@@ -53,5 +55,69 @@ describe('the readiness endpoint', () => {
     await new Promise<void>((resolve) => unresponsiveServer.listen(0, '127.0.0.1', resolve));
     expect(await readinessStatus((unresponsiveServer.address() as AddressInfo).port)).toBe(503);
     unresponsiveServer.close();
+  });
+});
+
+describe("Barbican's project keys", () => {
+  const python = process.env['TEST_PYTHON'] ?? '';
+  const [oldKey = '', newKey = '', lostKey = ''] = [1, 2, 3].map(
+    (byte) => `${Buffer.alloc(32, byte).toString('base64url')}=`,
+  );
+
+  /** Replaces the project keys with one for each given KEK. The project of the first one is `project0`. */
+  async function storeProjectKeys(...keks: string[]): Promise<void> {
+    const encrypt =
+      'import sys; from cryptography.fernet import Fernet; print(*(Fernet(k).encrypt(b"x").decode() for k in sys.argv[1:]))';
+    const tokens = (await runSubprocess([python, '-c', encrypt, ...keks])).stdout.trim().split(' ');
+    await server.query(`CREATE OR REPLACE DATABASE barbican; GRANT ALL ON barbican.* TO barbican@'%' IDENTIFIED BY 'pw'; USE barbican;
+      CREATE TABLE projects AS SELECT seq AS id, CONCAT('project', seq) AS external_id FROM seq_0_to_9;
+      CREATE TABLE kek_data (id INT, project_id INT, deleted BOOL, plugin_meta TEXT);
+      INSERT INTO kek_data VALUES (9, 9, 0, NULL), ${tokens.map((token, id) => `(${id}, ${id}, 0, '${token}')`).join(', ')}`);
+  }
+
+  async function writeConfig(keys: Record<string, string>): Promise<void> {
+    const secrets = {
+      'barbican-db-password': { password: 'pw' },
+      'barbican-service-password': { password: 'x', 'cache-key': 'x' },
+      'barbican-kek': keys,
+    };
+    const rewrite = (text: string) => server.rewriteForHost(text.replaceAll('/etc/barbican', folder));
+    const files = await renderConfigFiles({ kind: barbican, name: 'barbican', secrets }, rewrite);
+    for (const [file, text] of Object.entries({ ...files, ...keys })) writeFileSync(join(folder, file), text);
+  }
+
+  async function runProbe(keys: Record<string, string>) {
+    await writeConfig(keys);
+    return runSubprocess([python, '-c', probe], '', { PYTHONPATH: folder });
+  }
+
+  async function rewrap() {
+    await writeConfig({ kek: newKey, 'old-kek': oldKey });
+    return runSubprocess([python, '-c', projectKeysScript, folder, '--config-file', join(folder, 'barbican.conf')]);
+  }
+
+  it('stop the API if no configured key decrypts one of them, or if a key is malformed', async () => {
+    await storeProjectKeys(newKey, oldKey);
+    expect(await runProbe({ kek: newKey, 'old-kek': oldKey })).toMatchObject({ code: 0, stdout: '204\n' });
+    expect(await runProbe({ kek: newKey })).toEqual({
+      code: 22,
+      stdout: '',
+      stderr: expect.stringMatching(/1 of 2 .* project1\b/),
+    });
+    expect(await runProbe({ kek: 'ab'.repeat(32) })).toMatchObject({
+      code: 22,
+      stderr: expect.stringContaining('base64'),
+    });
+  });
+
+  it('need only the new key after a re-encryption that resumes an interrupted one', async () => {
+    await storeProjectKeys(newKey, oldKey, oldKey);
+    expect(await rewrap()).toMatchObject({ code: 0, stderr: '' });
+    expect(await runProbe({ kek: newKey })).toMatchObject({ code: 0, stdout: '204\n' });
+  });
+
+  it('fail the re-encryption if neither key decrypts one of them', async () => {
+    await storeProjectKeys(oldKey, lostKey, oldKey);
+    expect(await rewrap()).toMatchObject({ code: 1, stderr: expect.stringMatching(/1 of 3 .* project1\b/) });
   });
 });

@@ -371,6 +371,8 @@ export type SecretGenerator =
     }
   /** A copy of a value from another Secret. */
   | { readonly generate: 'copy'; readonly privateKey: SecretVersionRef; readonly key: string }
+  /** No value. A rotation removes the entry from the Secret. */
+  | { readonly generate: 'none' }
   /** A literal value that is not secret. */
   | { readonly generate: 'text'; readonly text: string }
   /**

@@ -149,7 +149,7 @@ type IniValue = string | number | boolean | SecretTemplate;
 
 /** An option that is repeated once for each value. */
 interface MultiValuedOption {
-  readonly each: readonly string[];
+  readonly each: readonly IniValue[];
 }
 
 /** The content of an INI file, by section and option name. */

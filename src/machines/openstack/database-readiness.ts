@@ -19,6 +19,11 @@ export interface ReadinessOptions {
    * lazily and without a lock. A half-loaded policy could deny a concurrent request.
    */
   readonly preload?: string | undefined;
+  /**
+   * Python code that defines `find_data_error(connection, conf)`. The function returns a message if the configuration
+   * does not match the stored data. The API container then exits, and the status reports the message.
+   */
+  readonly dataCheck?: string | undefined;
 }
 
 export const readinessPath = '/readyz';
@@ -40,11 +45,11 @@ const readinessScript = asset(import.meta.url, 'scripts/ready.py');
 /** Returns two files for the `-config` Secret: the readiness probe's WSGI application and its settings. */
 export function databaseReadinessFiles<Spec>(
   scope: RenderContext<Spec>,
-  { conf, section = 'database', preload }: ReadinessOptions,
+  { conf, section = 'database', preload, dataCheck }: ReadinessOptions,
 ): FileTemplates {
   const connectTimeoutSeconds = usesClusteredDependency(scope, 'database') ? databaseFailoverTimeoutSeconds : 3;
   return {
     'ready.py': [readinessScript],
-    'ready.json': [JSON.stringify({ conf, section, connectTimeoutSeconds, preload })],
+    'ready.json': [JSON.stringify({ conf, section, connectTimeoutSeconds, preload, dataCheck })],
   };
 }

@@ -58,7 +58,8 @@ interface WorkloadContainerOptions<Spec> {
   readonly container?: ContainerOverrides<Spec>;
 }
 
-interface ApiOptions<Spec> extends ApiEndpoint, WorkloadContainerOptions<Spec>, Pick<ReadinessOptions, 'preload'> {
+interface ApiOptions<Spec>
+  extends ApiEndpoint, WorkloadContainerOptions<Spec>, Pick<ReadinessOptions, 'preload' | 'dataCheck'> {
   /** The WSGI application, such as `placement.wsgi.api:application`. */
   readonly wsgi: string;
   /** A path that responds without authentication, for the startup and liveness probes. */
@@ -111,6 +112,8 @@ interface WorkerOptions<Spec> extends WorkloadContainerOptions<Spec> {
   readonly scaling?: 'single' | 'exclusive' | 'replicated';
   /** Returns false if the spec does not need the worker. By default, the worker always runs. */
   readonly isEnabled?: (spec: Spec) => boolean;
+  /** Set if the API cannot serve requests without this worker. The service is then unavailable while the worker is down. */
+  readonly isEssential?: true;
   /** The worker is ready while it has a connection to one of these ports. If omitted, `container` must set probes. */
   readonly connectsTo?: readonly number[];
 }
@@ -202,6 +205,7 @@ function renderConfigFiles(scope: Scope, options: Options): FileTemplates {
       conf,
       section: database.section ?? 'database',
       preload: api.preload,
+      dataCheck: api.dataCheck,
       startTime: api.needsStartTime === true,
       handlesLargeTransfers: api.hasLongTransfers === true,
       processModel: api.processModel,
@@ -333,7 +337,7 @@ function workerResources(options: Options, files: (scope: Scope) => FileTemplate
       replicas,
       image,
       strategy: scaling === 'exclusive' ? 'Recreate' : undefined,
-      isAuxiliary: true,
+      ...(worker.isEssential ? {} : { isAuxiliary: true }),
       config: (scope) =>
         withPolicyDigest(scope, configSourceDigest(scope, files, ...restartFiles(scope, options, { ...worker, id }))),
       pod: (scope) => {

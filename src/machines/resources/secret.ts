@@ -82,6 +82,8 @@ interface GeneratedSecretOptions<Spec> {
     readonly restarts?: ManagedResource<Spec>['rotationRestarts'];
     /** The keys to regenerate. Defaults to all keys. */
     readonly keys?: readonly string[];
+    /** Set to keep the current value. A rotation then writes the new value to this key, and the caller activates it. */
+    readonly stagesAs?: string;
     /**
      * Keys that are rotated individually. To rotate one, a user puts the key's name in the `openstack.k8s.io/rotate`
      * annotation.
@@ -136,7 +138,7 @@ function observeGeneratedSecret<Spec>(
   const conflict = checkTerminating(live) ?? findOwnershipConflict(scope, resource, live, object);
   if (conflict !== undefined) return conflict;
   const { reason, keys: renewed = keys, requeueAt = Infinity } = options.renewal?.(scope) ?? {};
-  const digestChanges = observeDigestChanges(scope, options.id, keys, name, live);
+  const digestChanges = observeDigestChanges(scope, options, keys, name, live);
   // Report missing or invalid values, unless a pending regeneration of the Secret will repair them.
   const damage =
     (reason === undefined ? findDamagedValue(keys, live) : undefined) ??
@@ -273,10 +275,19 @@ function isGeneratedKey(keys: SecretGenerators, key: string): boolean {
  */
 const rotationMarkerKey = '@rotated';
 
+/**
+ * Returns true if the operator has rotated the Secret since it last saved the digests. A Secret that was restored from a
+ * backup has an earlier rotation time, which does not count.
+ */
+export function hasUnrecordedRotation<Spec>(scope: RenderContext<Spec>, id: string, live: CachedSecret): boolean {
+  const recorded = scope.checkpoint.digests[`${id}/${rotationMarkerKey}`] ?? '';
+  return (live.metadata.annotations?.[Annotation.rotatedAt] ?? '') > recorded;
+}
+
 /** Records the current digests of the Secret, and emits a warning Event if another client changed a value. */
 function observeDigestChanges<Spec>(
   scope: RenderContext<Spec>,
-  id: string,
+  { id, encryptsData }: GeneratedSecretOptions<Spec>,
   keys: SecretGenerators,
   name: string,
   live: CachedSecret,
@@ -297,7 +308,9 @@ function observeDigestChanges<Spec>(
     .map(([key]) => key);
   const rotatedAt = live.metadata.annotations?.[Annotation.rotatedAt];
   const markerPath = `${id}/${rotationMarkerKey}`;
-  const isRotatedByOperator = rotatedAt !== scope.checkpoint.digests[markerPath];
+  const isRotatedByOperator = encryptsData
+    ? hasUnrecordedRotation(scope, id, live)
+    : rotatedAt !== scope.checkpoint.digests[markerPath];
   const clearedDigests = Object.fromEntries(recordedDigests.map(([path]) => [path, undefined]));
   return {
     checkpointPatch: { digests: { ...clearedDigests, ...digests, [markerPath]: rotatedAt } },
@@ -325,7 +338,8 @@ function planRotation<Spec>(
   if (rotate === undefined) return {};
   const rotateKeys = (selected: readonly string[] | undefined, reason: string) => {
     const selectedKeys = Object.entries(keys).filter(([key]) => selected?.includes(key) !== false);
-    return rotateAction(scope, live, Object.fromEntries(selectedKeys), reason);
+    const targets = selectedKeys.map(([key, generator]) => [rotate.stagesAs ?? key, generator]);
+    return rotateAction(scope, live, Object.fromEntries(targets), reason);
   };
   const request = scope.pendingRequest('rotate') ?? '';
   const target = request.split('=')[0];
@@ -355,7 +369,8 @@ function nextRotationTime({ metadata }: CachedSecret, intervalMs: number, now: n
   return lastRotationTime <= now + intervalMs || intervalMs === Infinity ? lastRotationTime + intervalMs : now;
 }
 
-function rotateAction<Spec>(
+/** Returns the action that replaces the entries `keys` of a Secret in one patch. */
+export function rotateAction<Spec>(
   { namespace, now }: RenderContext<Spec>,
   { metadata }: CachedSecret,
   keys: SecretGenerators,

@@ -100,6 +100,7 @@ const maxPodBytes = 16_384;
  * annotation reaches about a quarter of this limit.
  */
 const maxCertificateAnnotation = 1_024;
+const maxDigestLength = 64;
 /**
  * Limits on the number of keys in one Secret and on the total length of their names. The operator's Secrets have about
  * 12 keys.
@@ -233,7 +234,11 @@ function trimPod(pod: KubeObject & Pick<Pod, 'spec' | 'status'>): CachedPod {
   const { name, namespace, uid, resourceVersion, labels, creationTimestamp, deletionTimestamp } =
     trimMetadata(pod).metadata;
   const certificates = pod.metadata.annotations?.[Annotation.certificates]?.slice(0, maxCertificateAnnotation);
-  const annotations = certificates === undefined ? undefined : { [Annotation.certificates]: certificates };
+  const config = pod.metadata.annotations?.[Annotation.config]?.slice(0, maxDigestLength);
+  const annotations =
+    (certificates ?? config) === undefined
+      ? undefined
+      : omitUndefined({ [Annotation.certificates]: certificates, [Annotation.config]: config });
   const metadata = Object.fromEntries(
     Object.entries({
       name,

@@ -1,12 +1,10 @@
 /** Barbican, the Key Manager service. */
 
 import { asset } from '../../engine/asset.ts';
-import { managedResourceName } from '../../engine/render-context.ts';
 import { ownServiceUrl, resolvePublicUrl } from '../../openstack/api.ts';
-import { describeExistingDatabase } from '../../openstack/database.ts';
 import { defineOpenStackService } from '../../openstack/define-service.ts';
 import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
-import { generatedSecret } from '../../resources/secret.ts';
+import { kekOption, kekSecret, projectKeysScript, withKekRotation } from './kek.ts';
 
 const port = 9311;
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
@@ -22,22 +20,21 @@ export const barbican = defineOpenStackService({
   image: 'barbican-api',
   uid: 42403,
   catalog: { type: 'key-manager' },
-  api: { port, wsgi: 'barbican.api.app:get_api_wsgi_script()', healthPath: '/healthcheck', preload: loadPolicyScript },
+  api: {
+    port,
+    wsgi: 'barbican.api.app:get_api_wsgi_script()',
+    healthPath: '/healthcheck',
+    preload: loadPolicyScript,
+    dataCheck: projectKeysScript,
+  },
   database: { sync: ['barbican-manage', 'db', 'upgrade'], rollback: 'unsupported' },
-  secrets: [
-    generatedSecret({
-      id: 'kek',
-      keys: { kek: { generate: 'key', bytes: 32 } },
-      findDependentData: describeExistingDatabase,
-      encryptsData: true,
-    }),
-  ],
+  secrets: [kekSecret],
   config: {
     '/etc/barbican/barbican.conf': (scope) => ({
       DEFAULT: { host_href: resolvePublicUrl(scope.cr.spec, ownServiceUrl(scope, 'api', port)) },
       queue: { enable: false },
       // Without an explicit key encryption key (KEK), Barbican uses a default key that is published in its source code.
-      simple_crypto_plugin: { kek: [{ secret: managedResourceName(scope, 'kek'), key: 'kek', encoding: 'ini' }] },
+      simple_crypto_plugin: { kek: kekOption(scope) },
     }),
   },
   restrictedOptions: [
@@ -53,4 +50,8 @@ export const barbican = defineOpenStackService({
   stepDescriptions: {
     SecretsReady: 'The Secrets that contain the passwords, the key encryption key (KEK) and the configuration exist.',
   },
+  steps: (standard, { container }) => ({
+    ...standard,
+    ...withKekRotation(standard, (scope, name) => container(scope, name, ['python3'])),
+  }),
 });

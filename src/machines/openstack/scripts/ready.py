@@ -1,11 +1,14 @@
 """WSGI application that responds with 204 while the database is reachable, and with 503 otherwise.
 
 uWSGI loads it after the service's application, in the same interpreter. It reads {conf, section,
-connectTimeoutSeconds, preload} from ready.json in the same directory. `preload` is optional Python source.
+connectTimeoutSeconds, preload, dataCheck} from ready.json in the same directory. `preload` and `dataCheck` are optional
+Python source. See `ReadinessOptions`.
 """
 
+import contextlib
 import gc
 import json
+import os
 import sys
 from pathlib import Path
 from typing import Any, Optional
@@ -37,15 +40,32 @@ url = conf[settings["section"]].connection
 timeouts = {"connect_timeout": settings["connectTimeoutSeconds"], "read_timeout": 3, "write_timeout": 3}
 engine = sqlalchemy.create_engine(url, poolclass=sqlalchemy.pool.NullPool, connect_args=timeouts)
 last_error: Optional[str] = None
+data_check: dict[str, Any] = {"find_data_error": lambda *_: None}
+exec(settings.get("dataCheck", ""), data_check)
+
+
+def exit_with(message: str) -> None:
+    """Exits, because Kubernetes reports the message of an exited container, but not the body of a failed probe."""
+    print(message, file=sys.stderr, flush=True)
+    with contextlib.suppress(OSError), open("/dev/termination-log", "r+", encoding="utf-8") as log:
+        log.write(message)
+    # When a worker exits with this code, uWSGI treats the application as not loadable and stops.
+    os._exit(22)
 
 
 def find_database_error() -> Optional[str]:
     try:
         with engine.connect() as connection:
             connection.execute(sqlalchemy.text("SELECT 1"))
+            if message := data_check["find_data_error"](connection, conf):
+                exit_with(message)
     except Exception as error:
         return str(getattr(error, "orig", None) or type(error).__name__)
     return None
+
+
+if "dataCheck" in settings:
+    find_database_error()
 
 
 def application(environ: Any, start_response: Any) -> list[bytes]:
