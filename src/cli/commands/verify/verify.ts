@@ -31,7 +31,7 @@ export const verifyCommand: CommandDefinition<Flags> = {
   summary: 'Run an end-to-end smoke test of the cloud',
   description:
     'Run a Job that authenticates as the admin user, uploads an image, creates a network and boots an instance. If ' +
-    'an external network exists, it also checks that a router gets a gateway. If the cloud has Cinder, it attaches a volume to the instance. If the cloud has Horizon, it signs in to the dashboard. The Job then deletes everything that it created, even if you interrupt this command.\n\n' +
+    'an external network exists, it also checks that a router gets a gateway. If the cloud has Cinder, it attaches a volume to the instance. With Heat, it creates a stack. With Barbican, it stores and reads a secret. If the cloud has Horizon, it signs in to the dashboard. The Job then deletes everything that it created, even if you interrupt this command.\n\n' +
     'Requires permission to list the custom resources, to get Deployments, to create and list Jobs and to read Pods and their logs.',
   arguments: [
     new Argument(
@@ -72,6 +72,8 @@ const catalogTypeByStep: Readonly<Record<string, string>> = {
   gateway: 'network',
   server: 'compute',
   volume: 'block-storage',
+  stack: 'orchestration',
+  secret: 'key-manager',
 };
 
 async function verify(context: CommandContext, { output: format, timeout: timeoutMs }: Flags): Promise<number> {

@@ -17,6 +17,7 @@ import signal
 import sys
 import time
 from collections.abc import Callable
+from types import SimpleNamespace
 from typing import Any, Optional
 
 import openstack
@@ -246,6 +247,55 @@ def check_sign_in() -> str:
     return f"Signed in to Horizon and listed the flavors. The session cookie has {size} of {MAX_COOKIE_BYTES} bytes"
 
 
+def call_api(service: str, method: str, path: str, **kwargs: Any) -> Any:
+    """Skips version discovery, because Barbican's version document links to the public endpoint."""
+    url = cloud.session.get_endpoint(service_type=service, interface="internal")
+    return cloud.session.request(url + path, method, **kwargs)
+
+
+def list_stacks() -> list[Any]:
+    return [SimpleNamespace(name=stack["stack_name"], **stack) for stack in call_api("orchestration", "GET", "/stacks").json()["stacks"]]
+
+
+def wait_for_stack(stack_id: str, status: str) -> None:
+    deadline = time.monotonic() + 120
+    while (stack := call_api("orchestration", "GET", f"/stacks/{stack_id}?resolve_outputs=false").json()["stack"])["stack_status"] != status:
+        if stack["stack_status"].endswith("FAILED") or time.monotonic() > deadline:
+            raise CheckError(f"The stack is in status {stack['stack_status']}: {stack['stack_status_reason']}")
+        time.sleep(1)
+
+
+def check_stack() -> str:
+    """A wait condition handle needs the engine, a trust, the stack domain and the stack user role."""
+    template = {"heat_template_version": "2021-04-16", "resources": {"handle": {"type": "OS::Heat::WaitConditionHandle"}}}
+    stack = call_api("orchestration", "POST", "/stacks", json={"stack_name": name, "template": template}).json()["stack"]
+    wait_for_stack(stack["id"], "CREATE_COMPLETE")
+    return "Created a stack with a wait condition handle"
+
+
+def delete_stack(stack: Any) -> None:
+    call_api("orchestration", "DELETE", f"/stacks/{stack.name}/{stack.id}")
+    wait_for_stack(stack.id, "DELETE_COMPLETE")
+
+
+def list_secrets() -> list[Any]:
+    secrets = call_api("key-manager", "GET", "/v1/secrets?limit=100&sort=created:desc").json()["secrets"]
+    return [SimpleNamespace(name=secret["name"], path=secret_path(secret)) for secret in secrets]
+
+
+def secret_path(secret: Any) -> str:
+    return "/v1/secrets/" + str(secret["secret_ref"]).rpartition("/")[2]
+
+
+def check_secret() -> str:
+    payload = os.urandom(16).hex()
+    body = {"name": name, "payload": payload, "payload_content_type": "text/plain"}
+    path = secret_path(call_api("key-manager", "POST", "/v1/secrets", json=body).json())
+    if call_api("key-manager", "GET", path + "/payload", headers={"Accept": "text/plain"}).text != payload:
+        raise CheckError("The secret that Barbican returned differs from the stored secret")
+    return "Stored and read a secret"
+
+
 def is_test_resource(resource: Any) -> bool:
     """Returns true if the resource belongs to this run, or to an earlier run that can no longer be active."""
     if not (resource.name or "").startswith(NAME_PREFIX):
@@ -272,6 +322,8 @@ def clean_up() -> str:
     registered = list_service_types()
     # Dependents come first. The lambdas defer the access to a service, which fails if it is not in the catalog.
     resource_types: list[tuple[str, Callable[[], Any], Callable[[Any], Any]]] = [
+        ("orchestration", list_stacks, delete_stack),
+        ("key-manager", list_secrets, lambda secret: call_api("key-manager", "DELETE", secret.path)),
         ("compute", lambda: cloud.compute.servers(all_projects=True), delete_server),
         ("compute", lambda: cloud.compute.flavors(is_public=None), lambda flavor: cloud.compute.delete_flavor(flavor)),
         ("block-storage", lambda: cloud.block_storage.volumes(), delete_volume),
@@ -309,6 +361,10 @@ try:
             run_step("server", check_server, "compute")
         if "block-storage" in list_service_types():
             run_step("volume", check_volume, "block-storage")
+        if "orchestration" in list_service_types():
+            run_step("stack", check_stack, "orchestration")
+        if "key-manager" in list_service_types():
+            run_step("secret", check_secret, "key-manager")
         if "dashboard" in settings:
             run_step("sign-in", check_sign_in)
 finally:
