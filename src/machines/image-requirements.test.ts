@@ -69,6 +69,16 @@ const requiredOptions: Readonly<Record<string, Readonly<Record<string, string>>>
   },
   'placement-config/placement.conf': { placement_database: 'connection', keystone_authtoken: authtoken, cache },
   'barbican-config/barbican.conf': { keystone_authtoken: authtoken },
+  'heat-config/heat.conf': {
+    DEFAULT: 'transport_url auth_encryption_key stack_user_domain_name stack_domain_admin stack_domain_admin_password',
+    database: 'connection',
+    keystone_authtoken: authtoken,
+    trustee: 'auth_type auth_url username password user_domain_name',
+    ec2authtoken: `${authOptions} endpoint_override`,
+    clients: 'endpoint_type',
+    clients_heat: 'endpoint_type',
+    ...messagingOptions,
+  },
   'cinder-config/cinder.conf': {
     DEFAULT: 'host transport_url state_path enabled_backends default_volume_type glance_catalog_info backup_driver',
     database: 'connection',
@@ -214,6 +224,7 @@ describe('every Pod of every kind', () => {
         ['image', 'glance', ['service'], 'http://glance-api.default.svc:9292'],
         ['key-manager', 'barbican', ['service'], 'http://barbican-api.default.svc:9311'],
         ['network', 'neutron', ['admin', 'service'], 'http://neutron-server.default.svc:9696'],
+        ['orchestration', 'heat', ['service'], 'http://heat-api.default.svc:8004/v1/%(project_id)s'],
         ['placement', 'placement', ['service'], 'http://placement-api.default.svc:8778'],
       ]),
     );

@@ -2,6 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { heat } from '../../src/machines/kinds/heat/index.ts';
 import { keystone as keystoneKind } from '../../src/machines/kinds/keystone/index.ts';
 import { placement } from '../../src/machines/kinds/placement.ts';
 import { FakeKeystoneServer } from './fake-keystone.ts';
@@ -150,6 +151,52 @@ describe('the catalog entry of a service', () => {
     expect(keystone.users.map(({ name }) => name)).toEqual(['admin']);
     expect(keystone.services.map(({ type }) => type)).toEqual(['identity']);
     expect(keystone.endpoints).toHaveLength(2);
+  });
+});
+
+describe('the catalog entry of Heat', () => {
+  const buildFixture = (password = 'pw'): ResourceFixture => ({
+    kind: heat,
+    name: 'heat',
+    spec: { publicEndpoint: 'https://heat.example.org', messageQueue: { secretName: 'broker' } },
+    secrets: {
+      'heat-db-password': { password: 'x' },
+      'heat-service-password': { password: 'x', 'cache-key': 'x' },
+      'heat-domain-password': { password },
+      'heat-encryption-key': { key: 'x' },
+      broker: { transport_url: 'rabbit://user:password@host:5672/' },
+      'mariadb-admin-password': { password: adminPassword },
+    },
+  });
+
+  beforeEach(() => {
+    keystone.bootstrap(adminPassword, `http://${keystone.address}/v3`, 'RegionOne');
+    keystone.projects.push({ id: 'service', name: 'service', domain_id: 'default' });
+  });
+
+  it('has both APIs, the stack domain with its administrator, and the stack user role until it is removed', async () => {
+    for (const password of ['old', hostilePassword])
+      expect(await runJob(buildFixture(password), 'endpoint-create')).toMatchObject({ code: 0, stderr: '' });
+    expect(keystone.endpoints.slice(2).map(({ url }) => url)).toEqual([
+      'http://heat-api.ns.svc:8004/v1/%(project_id)s',
+      'https://heat.example.org/v1/%(project_id)s',
+      'http://heat-api.ns.svc:8004/cfn/v1',
+      'https://heat.example.org/cfn/v1',
+    ]);
+    expect(keystone.users.slice(2)).toMatchObject([
+      { name: 'heat_admin', domain_id: keystone.domains[0]?.id, password: hostilePassword },
+    ]);
+    expect([...keystone.grants].slice(1)).toEqual(['service/heat/service', 'heat/heat_admin/admin']);
+    expect(keystone.roles.map(({ name }) => name)).toContain('heat_stack_user');
+    expect(await runJob(buildFixture(), 'endpoint-remove')).toMatchObject({ code: 0 });
+    expect([keystone.domains, keystone.users, keystone.services].map(({ length }) => length)).toEqual([0, 1, 1]);
+  });
+
+  it('uses an existing domain, and does not delete it', async () => {
+    keystone.domains.push({ id: 'existing', name: 'heat', description: 'Stack users' });
+    for (const id of ['endpoint-create', 'endpoint-remove'])
+      expect(await runJob(buildFixture(), id)).toMatchObject({ code: 0 });
+    expect(keystone.domains).toEqual([{ id: 'existing', name: 'heat', description: 'Stack users' }]);
   });
 });
 

@@ -16,6 +16,7 @@ const errorBody = (text: string) => ({ error: { message: text } });
 export class FakeKeystoneServer {
   readonly users: Entry[] = [];
   readonly projects: Entry[] = [];
+  readonly domains: Entry[] = [];
   readonly roles: Entry[] = [];
   readonly services: Entry[] = [];
   readonly endpoints: Entry[] = [];
@@ -104,10 +105,10 @@ export class FakeKeystoneServer {
     return [204];
   }
 
-  /** Grants a role to a user on a project. */
+  /** Grants a role to a user on a project or a domain. */
   #grantRole(method: string | undefined, project?: string, user?: string, role?: string): Reply {
     const nameById = (entries: readonly Entry[], id?: string) => entries.find((entry) => entry.id === id)?.['name'];
-    const projectAndUser = `${String(nameById(this.projects, project))}/${String(nameById(this.users, user))}`;
+    const projectAndUser = `${String(nameById([...this.projects, ...this.domains], project))}/${String(nameById(this.users, user))}`;
     const grant = `${projectAndUser}/${String(nameById(this.roles, role))}`;
     if (grant.includes('undefined')) return [404, errorBody('not found')];
     if (method !== 'PUT') return [405, errorBody('method not allowed')];
@@ -120,11 +121,12 @@ export class FakeKeystoneServer {
     const { auth } = body as {
       auth: {
         identity: { password: { user: { name: string; password: string } } };
-        scope: { project: { name: string } };
+        scope: { project?: { name: string }; domain?: { id: string } };
       };
     };
     const { name, password } = auth.identity.password.user;
-    const project = auth.scope.project.name;
+    const project =
+      auth.scope.project?.name ?? String(this.domains.find(({ id }) => id === auth.scope.domain?.id)?.['name']);
     const user = this.users.find((entry) => entry['name'] === name && entry['password'] === password);
     const isMember = [...this.grants].some((grant) => grant.startsWith(`${project}/${name}/`));
     if (user === undefined || !isMember) return [401, errorBody('The request you have made requires authentication.')];

@@ -10,7 +10,8 @@ import {
 } from '../support/options.ts';
 import { type PackageOptionList, listPackageOptions, type OsloOptionName } from './package-options.ts';
 
-const packageOf = (kind: string): string => (kind === 'Placement' ? 'openstack-placement' : kind.toLowerCase());
+const packageOf = (kind: string): string =>
+  (['Heat', 'Placement'].includes(kind) ? 'openstack-' : '') + kind.toLowerCase();
 const optionsByFile = new Map<string, PackageOptionList>();
 
 beforeAll(async () => {

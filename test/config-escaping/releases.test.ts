@@ -22,6 +22,7 @@ const packageByConfigFile: Readonly<Record<string, string>> = {
   'nova-compute.conf': 'nova',
   'barbican.conf': 'barbican',
   'cinder.conf': 'cinder',
+  'heat.conf': 'openstack-heat',
 };
 
 /** Files under /etc that the service images must contain, because the services read them. */
@@ -30,6 +31,7 @@ const requiredEtcFiles = [
   'neutron/api-paste.ini',
   'glance/glance-api-paste.ini',
   'barbican/barbican-api-paste.ini',
+  'heat/api-paste.ini',
   'cinder/api-paste.ini',
   'cinder/resource_filters.json',
   ...['nova', 'neutron'].map((name) => `${name}/rootwrap.conf`),

@@ -136,9 +136,9 @@ export function firstContainerImage(object: KubeObject): string | undefined {
   return containers?.[0]?.image;
 }
 
-/** Replaces the component in a Cinder, Nova, Neutron or OVN image name with `*`, as in `nova-*:TAG`. */
+/** Replaces the component in a Cinder, Heat, Nova, Neutron or OVN image name with `*`, as in `nova-*:TAG`. */
 export function normalizeServiceImage(image: string): string {
-  return image.replace(/(^|\/)(cinder|nova|neutron|ovn)-[a-z-]+(?=[:@]|$)/, '$1$2-*');
+  return image.replace(/(^|\/)(cinder|heat|nova|neutron|ovn)-[a-z-]+(?=[:@]|$)/, '$1$2-*');
 }
 
 /**

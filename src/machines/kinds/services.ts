@@ -7,6 +7,7 @@ export { barbican } from './barbican/index.ts';
 export { cinder } from './cinder/index.ts';
 export { glance } from './glance/index.ts';
 export { horizon } from './horizon/index.ts';
+export { heat } from './heat/index.ts';
 export { keystone } from './keystone/index.ts';
 export { neutron } from './neutron/index.ts';
 export { nova } from './nova/index.ts';

@@ -26,7 +26,21 @@ export interface CatalogEntry<Spec> {
    */
   readonly roles: readonly string[];
   readonly url: (scope: RenderContext<Spec>) => string;
+  /** Further catalog services on the same host and port. */
+  readonly otherApis?: readonly { readonly type: string; readonly name: string; readonly path: string }[];
+  /**
+   * A Keystone domain in which the service creates users. The user `admin` administers the domain, with the password from
+   * the Secret `-domain-password`. `roles` are created if they do not exist.
+   */
+  readonly domain?: { readonly name: string; readonly admin: string; readonly roles: readonly string[] };
 }
+
+/** The managed resource ID of the Secret that holds the password of a service's domain administrator. */
+export const domainPasswordSecretId = 'domain-password';
+
+/** Returns the IDs of the Secrets whose passwords the registration Job sets in Keystone. */
+const passwordSecretIds = ({ domain }: Pick<CatalogEntry<unknown>, 'domain'>): readonly string[] =>
+  domain === undefined ? ['service-password'] : ['service-password', domainPasswordSecretId];
 
 /** Returns the files that the catalog Jobs read from the `-config` Secret. They contain no passwords. */
 export function catalogJobFiles<Spec extends ApiEndpointSpec>(
@@ -41,6 +55,11 @@ export function catalogJobFiles<Spec extends ApiEndpointSpec>(
     roles: entry.roles,
     url: entry.url(scope),
     public: resolvePublicUrl(scope.cr.spec, entry.url(scope)),
+    other_apis: entry.otherApis?.map(({ type, name, path }) => {
+      const url = new URL(entry.url(scope)).origin + path;
+      return { type, name, url, public: resolvePublicUrl(scope.cr.spec, url) };
+    }),
+    domain: entry.domain,
     // Record which custom resource owns the catalog entry. Without an owner, two resources that manage the same entry
     // would overwrite each other's changes forever.
     owner: `${scope.kind} ${scope.namespace}/${scope.name}`,
@@ -56,10 +75,13 @@ export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: Cata
   return jobResource<Spec>({
     id: 'endpoint-create',
     inputs: (scope) => {
-      const password = secretDigest(scope, { secret: managedResourceName(scope, 'service-password'), key: 'password' });
+      const [password, domainPassword] = passwordSecretIds(entry).map((id) =>
+        secretDigest(scope, { secret: managedResourceName(scope, id), key: 'password' }),
+      );
       // Wait for the Secrets that the Job's Pod mounts. The Job can start before the provisioning step that creates
       // them has completed.
       if (password === undefined) return blockedOnSecret(scope, 'service-password');
+      if (entry.domain && domainPassword === undefined) return blockedOnSecret(scope, domainPasswordSecretId);
       if (!hasOwnedSecret(scope, 'config')) return blockedOnSecret(scope, 'config');
       const [keystone, region] = [scope.dependency('identity').name, getKeystoneRegion(scope)];
       const { publicEndpoint } = scope.cr.spec;
@@ -70,16 +92,18 @@ export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: Cata
         ...(publicEndpoint === undefined ? {} : { public: publicEndpoint }),
         user: entry.name,
         password,
+        ...(domainPassword === undefined ? {} : { domainPassword }),
       };
     },
     checkpointOnSuccess: (scope) => ({ jobOutputs: { 'endpoint-create': getKeystoneDataID(scope) } }),
     container: (scope) => {
       const container = catalogContainer(scope, 'create');
-      const password = {
-        path: '/etc/catalog/service-password',
-        secret: managedResourceName(scope, 'service-password'),
-      };
-      return { ...container, mounts: [...container.mounts, { ...password, file: 'password' }] };
+      const passwords = passwordSecretIds(entry).map((id) => ({
+        path: `/etc/catalog/${id}`,
+        secret: managedResourceName(scope, id),
+        file: 'password',
+      }));
+      return { ...container, mounts: [...container.mounts, ...passwords] };
     },
   });
 }

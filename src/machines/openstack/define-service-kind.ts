@@ -15,7 +15,13 @@ import { withMigrationBudget } from '../resources/migration-job.ts';
 import { ingressNetworkPolicy } from '../resources/network-policy.ts';
 import { apiCertificateResources, certificateExpiryConditions } from '../tls/api-certificate.ts';
 import { apiEndpointColumn, apiStatusFields, buildApiStatus, ownServiceUrl } from './api.ts';
-import { catalogJobFiles, catalogRegistrationJob, catalogRemovalJob, onKeystoneDataReplaced } from './catalog.ts';
+import {
+  catalogJobFiles,
+  catalogRegistrationJob,
+  catalogRemovalJob,
+  onKeystoneDataReplaced,
+  type CatalogEntry,
+} from './catalog.ts';
 import type { CephClient } from './ceph/client.ts';
 import { configSecret } from './config-secret.ts';
 import { applicationCredential } from './credentials/application-credential.ts';
@@ -101,7 +107,10 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   /** The UID of the service user. Source: `kolla/common/users.py`. */
   readonly uid: number;
   /** The catalog entry. `roles` defaults to `['service']`. `path` is appended to the URL, such as `/v3`. */
-  readonly catalog: { readonly type: string; readonly roles?: readonly string[]; readonly path?: string };
+  readonly catalog: Pick<CatalogEntry<Spec>, 'type' | 'otherApis' | 'domain'> & {
+    readonly roles?: readonly string[];
+    readonly path?: string;
+  };
   /**
    * Service-specific options that `spec.extraConfig` must not set. Options of the shared OpenStack libraries are always
    * restricted.
@@ -197,7 +206,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
       `Invalid kind definition in the operator's source code: the kind name '${kind}' must have at most ${MAX_SERVICE_NAME_LENGTH} characters`,
     );
   const url = (scope: RenderContext<BaseServiceSpec>) => ownServiceUrl(scope, workload, port) + (catalog.path ?? '');
-  const entry = { name, type: catalog.type, roles: catalog.roles ?? ['service'], url };
+  const entry = { ...catalog, name, roles: catalog.roles ?? ['service'], url };
   const isKeystoneClient = catalog.type !== identityCatalogType;
   const { keystoneRef: _, leastPrivilege: __, ...identityServiceFields } = commonServiceFields;
   const { identity, ...dataStores } = commonServiceDependencies;
@@ -286,7 +295,7 @@ function withCephCheckAndUpgrade(
 
 /** Inputs for building a service's standard reconcile steps, such as its catalog entry and its dependencies. */
 interface DerivedServiceParts {
-  readonly entry: Parameters<typeof catalogRegistrationJob<BaseServiceSpec>>[0];
+  readonly entry: CatalogEntry<BaseServiceSpec>;
   /** False only for Keystone, which has no catalog Job and no service user. */
   readonly isKeystoneClient: boolean;
   readonly messaging: ReturnType<typeof messagingIntegration>;

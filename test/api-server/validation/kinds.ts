@@ -193,6 +193,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
   },
   Glance: { fields: { replicas: oneReplica, ...glanceStorageCases } },
   Cinder: { minimal: { ceph: testCeph }, fields: { image: multiImageFieldCases('cinder-api'), ...cinderStorageCases } },
+  Heat: { fields: { image: multiImageFieldCases('heat-api') } },
   Horizon: {
     fields: {
       publicEndpoint: stringFieldCases(

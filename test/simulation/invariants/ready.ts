@@ -61,6 +61,11 @@ const requiredObjectsByKind: Readonly<Record<string, RequiredObjects>> = {
     [Builtin.Service, '-api'],
     [Builtin.Secret, ...serviceSecretSuffixes],
   ],
+  Heat: [
+    [Builtin.Deployment, '-api', '-engine'],
+    [Builtin.Service, '-api'],
+    [Builtin.Secret, ...serviceSecretSuffixes, '-encryption-key', '-domain-password'],
+  ],
   Horizon: [
     [Builtin.Deployment, '-web'],
     [Builtin.Service, '-web'],
@@ -101,11 +106,12 @@ const haDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>> = 
  */
 const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
 
-/** Jobs that run only after a release upgrade, the cordon or removal of a compute node, or the loss of OVN's data. */
+/** Jobs that run only after a release upgrade, a key rotation, the cordon or removal of a compute node, or the loss of OVN's data. */
 const conditionalJobIds: readonly string[] = [
   'compute-versions',
   'db-contract',
   'deregister-hosts',
+  'kek-rewrap',
   'node-maintenance',
   'ovn-sync',
 ];

@@ -302,7 +302,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   SecretLost: {
     description:
-      'A Secret with a password or an encryption key was deleted, and the operator cannot safely regenerate it. Restore the Secret from a backup. If you have no backup, the data that Barbican or Keystone encrypted with the deleted key is lost. In that case, create the Secret yourself, with new values for the entries that the condition message lists. To generate a Keystone encryption key, run `openssl rand -base64 32 | tr -- +/ -_`. Then run `kubectl openstack adopt` so that the operator accepts your Secret and applies any new passwords.',
+      'A Secret with a password or an encryption key was deleted, and the operator cannot safely regenerate it. Restore the Secret from a backup. If you have no backup, the data that Barbican, Heat or Keystone encrypted with the deleted key is lost. In that case, create the Secret yourself, with new values for the entries that the condition message lists. To generate a Keystone or Barbican key, run `openssl rand -base64 32 | tr -- +/ -_`. For Heat, run `openssl rand -hex 16`. Then run `kubectl openstack adopt` so that the operator accepts your Secret and applies any new passwords.',
     commands: ['kubectl -n $NS get secrets', 'kubectl openstack adopt -n $NS $RESOURCE'],
   },
   KeyReplaced: {

@@ -7,63 +7,116 @@ Usage: catalog.py create|remove
 
 import json
 import sys
+from pathlib import Path
+from typing import Any
 
 from keystone_client import Keystone, create_session, read_file
 from keystoneauth1 import exceptions
+from keystoneauth1.identity import v3
 
 OWNER_PREFIX = "openstack-operator: "
+ENTRY_FILE = Path("/etc/catalog/catalog.json")
 
-entry = json.loads(read_file("/etc/catalog/catalog.json"))
-name, service_type, owner = entry["name"], entry["type"], OWNER_PREFIX + entry["owner"]
+entry = json.loads(read_file(str(ENTRY_FILE)))
+name, owner = entry["name"], OWNER_PREFIX + entry["owner"]
+apis = [entry, *entry.get("other_apis", [])]
 keystone = Keystone(entry["auth_url"], read_file("/etc/catalog/admin-password"))
-service = keystone.find_one("service", "type=" + service_type)
-description = service.get("description", "") if service else ""
-other_owner = description[len(OWNER_PREFIX) :] if description.startswith(OWNER_PREFIX) and description != owner else ""
+services = [service for api in apis if (service := keystone.find_one("service", "type=" + api["type"]))]
+conflicts = [
+    f"The catalog service of type {service['type']} is managed by {description[len(OWNER_PREFIX) :]}."
+    for service in services
+    if (description := service.get("description") or "").startswith(OWNER_PREFIX) and description != owner
+]
+
+
+def ensure_user(user_name: str, domain_id: str, password: str) -> Any:
+    options = {"ignore_password_expiry": True}
+    desired = {"name": user_name, "domain_id": domain_id, "password": password, "enabled": True, "options": options}
+    return keystone.ensure("user", f"name={user_name}&domain_id={domain_id}", desired)
+
+
+def grant_role(scope_path: str, user: Any, role_name: str) -> None:
+    role = keystone.find_one("role", "name=" + role_name)
+    if role is None:
+        sys.exit(f"Keystone has no role '{role_name}'")
+    keystone.request("PUT", f"{scope_path}/users/{user['id']}/roles/{role['id']}")
+
+
+def ensure_password(user: Any, password: str, session: Any) -> None:
+    try:
+        session.get_token()
+    except exceptions.Unauthorized:
+        # Setting the password revokes all tokens of the user, so set it only if it differs.
+        keystone.request("PATCH", f"/users/{user['id']}", user={"password": password})
+        print("Updated the password of user", user["name"])
+
+
+def create_domain(desired: Any) -> None:
+    query = "name=" + desired["name"]
+    # An existing domain keeps its description, so that `remove_domain` does not delete it.
+    ownership = {} if keystone.find_one("domain", query) else {"description": owner}
+    domain_id = keystone.ensure("domain", query, {"name": desired["name"], "enabled": True, **ownership})["id"]
+    for role_name in desired["roles"]:
+        keystone.ensure("role", "name=" + role_name, {"name": role_name})
+    password = read_file(str(ENTRY_FILE.with_name("domain-password")))
+    user = ensure_user(desired["admin"], domain_id, password)
+    grant_role("/domains/" + domain_id, user, "admin")
+    session = create_session(entry["auth_url"], user["name"], password, "")
+    session.auth = v3.Password(
+        entry["auth_url"], username=user["name"], password=password, user_domain_id=domain_id, domain_id=domain_id
+    )
+    ensure_password(user, password, session)
 
 
 def create() -> None:
-    if other_owner:
-        sys.exit(
-            f"The catalog service of type {service_type} is already managed by {other_owner}. "
-            "Use a different Keystone, or delete that resource and its catalog entry."
-        )
+    if conflicts:
+        sys.exit(f"{conflicts[0]} Use a different Keystone, or delete that resource and its catalog entry.")
     password = read_file("/etc/catalog/service-password")
     project = keystone.find_one("project", "name=service&domain_id=default")
     if project is None:
         sys.exit("Keystone has no project 'service'")
-    options = {"ignore_password_expiry": True}
-    desired_user = {"name": name, "domain_id": "default", "password": password, "enabled": True, "options": options}
-    user = keystone.ensure("user", f"name={name}&domain_id=default", desired_user)
-    roles_path = f"/projects/{project['id']}/users/{user['id']}/roles"
+    user = ensure_user(name, "default", password)
     for role_name in entry["roles"]:
-        role = keystone.find_one("role", "name=" + role_name)
-        if role is None:
-            sys.exit(f"Keystone has no role '{role_name}'")
-        keystone.request("PUT", f"{roles_path}/{role['id']}")
-    try:
-        create_session(entry["auth_url"], name, password, "service").get_token()
-    except exceptions.Unauthorized:
-        # Setting the password revokes all tokens of the user, so set it only if it differs.
-        keystone.request("PATCH", f"/users/{user['id']}", user={"password": password})
-        print("Updated the password of user", name)
-    desired_service = {"type": service_type, "name": name, "description": owner, "enabled": True}
-    service_id = keystone.ensure("service", "type=" + service_type, desired_service)["id"]
-    keystone.ensure_endpoints(service_id, entry["region"], {"internal": entry["url"], "public": entry["public"]})
+        grant_role("/projects/" + project["id"], user, role_name)
+    ensure_password(user, password, create_session(entry["auth_url"], name, password, "service"))
+    if "domain" in entry:
+        create_domain(entry["domain"])
+    for api in apis:
+        desired_service = {"type": api["type"], "name": api["name"], "description": owner, "enabled": True}
+        service_id = keystone.ensure("service", "type=" + api["type"], desired_service)["id"]
+        keystone.ensure_endpoints(service_id, entry["region"], {"internal": api["url"], "public": api["public"]})
+
+
+def remove_user(user_name: str, domain_id: str) -> None:
+    if user := keystone.find_one("user", f"name={user_name}&domain_id={domain_id}"):
+        keystone.request("DELETE", "/users/" + user["id"])
+        print("Deleted user", user_name)
+
+
+def remove_domain(desired: Any) -> None:
+    domain = keystone.find_one("domain", "name=" + desired["name"])
+    if domain is None:
+        return
+    remove_user(desired["admin"], domain["id"])
+    if domain.get("description") == owner:
+        keystone.request("PATCH", "/domains/" + domain["id"], domain={"enabled": False})
+        keystone.request("DELETE", "/domains/" + domain["id"])
+        print("Deleted domain", desired["name"])
 
 
 def remove() -> None:
-    if other_owner:
+    if conflicts:
         # Keep the user too, because the other resource uses the same user name.
-        print(f"The catalog service of type {service_type} is managed by {other_owner}. Skipping its removal.")
+        print(conflicts[0], "Skipping its removal.")
         return
-    if service:
+    if "domain" in entry:
+        remove_domain(entry["domain"])
+    for service in services:
         for endpoint in keystone.request("GET", f"/endpoints?service_id={service['id']}")["endpoints"]:
             keystone.request("DELETE", "/endpoints/" + endpoint["id"])
         keystone.request("DELETE", "/services/" + service["id"])
-        print("Deleted service", name)
-    if user := keystone.find_one("user", f"name={name}&domain_id=default"):
-        keystone.request("DELETE", "/users/" + user["id"])
-        print("Deleted user", name)
+        print("Deleted service", service["type"])
+    remove_user(name, "default")
 
 
 {"create": create, "remove": remove}[sys.argv[1]]()

@@ -138,7 +138,7 @@ const failureAfterRejectionScenario: WorkflowScenario = {
 };
 
 export const upgradeScenarios: readonly WorkflowScenario[] = [
-  ...['Keystone', 'Glance', 'Cinder', 'Placement', 'Nova', 'Barbican'].map(serviceScenario),
+  ...['Keystone', 'Glance', 'Cinder', 'Placement', 'Nova', 'Barbican', 'Heat'].map(serviceScenario),
   withNetworkNodes(serviceScenario('Neutron')),
   contractScenario('Keystone', 'keystone'),
   {
@@ -153,7 +153,7 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
   { ...withNetworkNodes(upgradeAndRollback('OVNNetwork')), statusOnlyMutants: alwaysActive('UpgradingOVS') },
   {
     ...upgradeAndRollback(controlPlane),
-    specs: { [controlPlane]: { release: oldRelease, barbican: {}, cinder: {}, horizon: {}, ceph: testCeph } },
+    specs: { [controlPlane]: { release: oldRelease, barbican: {}, cinder: {}, heat: {}, horizon: {}, ceph: testCeph } },
   },
   rollbackDuringNovaMigration(controlPlane),
   failureAfterRejectionScenario,

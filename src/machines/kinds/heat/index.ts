@@ -1,0 +1,148 @@
+/** Heat, the Orchestration service: its API, which also serves the CloudFormation API, and its engine. */
+
+import { asset } from '../../engine/asset.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { iniTemplate, type IniSections } from '../../engine/secret-template.ts';
+import { domainPasswordSecretId } from '../../openstack/catalog.ts';
+import { describeExistingDatabase } from '../../openstack/database.ts';
+import type { BaseServiceSpec } from '../../openstack/define-service-kind.ts';
+import { defineOpenStackService } from '../../openstack/define-service.ts';
+import { middlewareSections } from '../../openstack/component-config.ts';
+import { getKeystoneRegion, keystoneAuthOptions, keystoneDependencyUrl } from '../../openstack/identity.ts';
+import { imageTagRequiredRules } from '../../openstack/images.ts';
+import { messagingProbePorts, type MessagingSpec } from '../../openstack/messaging.ts';
+import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
+import { tcpConnectedProbes } from '../../openstack/service-container.ts';
+import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
+import { apiCAFileOption } from '../../tls/api-tls.ts';
+
+const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+
+/** Heat creates a project in this domain for each stack, and a user for each resource that receives signals. */
+const stackDomain = { name: 'heat', admin: 'heat_admin', roles: ['heat_stack_user'] };
+const cfnPath = '/cfn';
+const pasteFile = 'combined-paste.ini';
+/** How long a terminating engine can finish its running resource operations. */
+const engineShutdownSeconds = 300;
+
+/** Serves both applications of the image's paste configuration on one port, so that they share one public hostname. */
+const pasteConfig = iniTemplate({
+  'composite:heat-api': {
+    use: 'egg:Paste#urlmap',
+    '/': 'config:api-paste.ini#heat-api',
+    [cfnPath]: 'config:api-paste.ini#heat-api-cfn',
+  },
+});
+
+function heatSections(scope: RenderContext<BaseServiceSpec>): IniSections {
+  const secretValue = (id: string, key: string) =>
+    [{ secret: managedResourceName(scope, id), key, encoding: 'ini' }] as const;
+  const domainPassword = secretValue(domainPasswordSecretId, 'password');
+  const keystoneUrl = keystoneDependencyUrl(scope);
+  const { cafile } = apiCAFileOption(scope);
+  return {
+    DEFAULT: {
+      // Without an explicit key, Heat uses a default key that is published in its source code.
+      auth_encryption_key: secretValue('encryption-key', 'key'),
+      num_engine_workers: 1,
+      graceful_shutdown_timeout: engineShutdownSeconds - 10,
+      region_name_for_services: getKeystoneRegion(scope),
+      server_keystone_endpoint_type: 'public',
+      stack_user_domain_name: stackDomain.name,
+      stack_domain_admin: stackDomain.admin,
+      stack_domain_admin_password: domainPassword,
+    },
+    // A trustee cannot use an application credential or a project scope. The domain administrator is the trustee, so that
+    // the Pods do not need the password of the service user.
+    trustee: {
+      auth_type: 'password',
+      auth_url: keystoneUrl,
+      username: stackDomain.admin,
+      password: domainPassword,
+      user_domain_name: stackDomain.name,
+    },
+    // Heat appends /v3 to this endpoint, so it cannot use the URL from the catalog.
+    ec2authtoken: { ...keystoneAuthOptions(scope, 'heat'), endpoint_override: keystoneUrl },
+    clients: { endpoint_type: 'internalURL', ...(cafile && { ca_file: cafile }) },
+    // Heat builds the signal URLs for instances from this endpoint.
+    clients_heat: { endpoint_type: 'publicURL' },
+    clients_keystone: { auth_uri: keystoneUrl },
+    paste_deploy: { api_paste_config: pasteFile },
+  };
+}
+
+/** The Heat kind. Heat is the OpenStack Orchestration service, which creates stacks of resources from templates. */
+export const heat = defineOpenStackService({
+  kind: 'Heat',
+  description: 'Heat deploys the OpenStack Orchestration service, which creates stacks of resources from templates.',
+  image: 'heat-api',
+  uid: 42418,
+  catalog: {
+    type: 'orchestration',
+    path: '/v1/%(project_id)s',
+    otherApis: [{ type: 'cloudformation', name: 'heat-cfn', path: `${cfnPath}/v1` }],
+    domain: stackDomain,
+  },
+  crd: { rules: imageTagRequiredRules('heat-api') },
+  messaging: {},
+  api: {
+    port: 8004,
+    wsgi: 'heat.wsgi.api:application',
+    healthPath: '/healthcheck',
+    preload: loadPolicyScript,
+    mountedFiles: () => ({ [`/etc/heat/${pasteFile}`]: pasteFile }),
+    // The query string of a signal URL is a credential, so it must not appear in the access log.
+    container: (_, { command }) => ({ command: [...command, '--route', `^${cfnPath}/ donotlog:`] }),
+  },
+  workers: {
+    engine: {
+      command: ['heat-engine'],
+      image: 'heat-engine',
+      scaling: 'replicated',
+      isEssential: true,
+      container: (scope, { mounts }) => {
+        const sslWorkaround = opensslErrorWorkaround(scope, 'heat');
+        return {
+          ...tcpConnectedProbes(...messagingProbePorts(scope as typeof scope & RenderContext<MessagingSpec>)),
+          env: sslWorkaround.env,
+          mounts: [...mounts, ...sslWorkaround.mounts],
+          gracePeriodSeconds: engineShutdownSeconds,
+        };
+      },
+    },
+  },
+  database: { sync: ['heat-manage', 'db_sync'], rollback: 'unsupported' },
+  secrets: [
+    generatedSecret({
+      id: 'encryption-key',
+      keys: { key: passwordGenerator(32) },
+      findDependentData: describeExistingDatabase,
+      encryptsData: true,
+    }),
+    generatedSecret({
+      id: domainPasswordSecretId,
+      keys: { password: passwordGenerator(32) },
+      rotate: { target: domainPasswordSecretId, restarts: 'self' },
+    }),
+  ],
+  config: { '/etc/heat/heat.conf': heatSections },
+  optionReaders: { [middlewareSections]: ['api'] },
+  files: () => ({ [pasteFile]: pasteConfig, ...opensslErrorWorkaroundFiles }),
+  restrictedOptions: [
+    {
+      credential: 'auth_encryption_key stack_domain_admin_password',
+      destination: `
+        allowed_auth_uris clients_heat/url ec2authtoken/clouds heat_metadata_server_url heat_waitcondition_server_url
+        multi_cloud`,
+      access: `
+        allow_trusts_redelegation deferred_auth_method heat_stack_user_role paste_deploy/flavor token_response`,
+      code: 'cloud_backend environment_dir keystone_backend plugin_dirs template_dir',
+      wiring: 'stack_domain_admin stack_user_domain stack_user_domain_id stack_user_domain_name',
+    },
+  ],
+  stepDescriptions: {
+    SecretsReady: 'The Secrets that contain the passwords, the encryption key and the configuration exist.',
+    Deployed: 'The Heat API is ready, and the engine is connected to RabbitMQ.',
+  },
+  controlPlane: { calls: ['block-storage', 'compute', 'image', 'key-manager', 'network'] },
+});
