@@ -202,6 +202,11 @@ export async function api<Result = unknown>(
   return (text === '' ? undefined : JSON.parse(text)) as Result;
 }
 
+/** Returns the body of a response that is not JSON. */
+export async function apiText(service: keyof typeof endpoints, path: string): Promise<string> {
+  return (await send(service, 'GET', path, undefined, await (adminToken ??= issueToken()))).text();
+}
+
 const collectionOf = (type: string): string => `/${type.replaceAll('_', '-')}s`;
 
 /** Creates a Neutron resource, such as a `port`. */

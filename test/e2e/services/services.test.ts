@@ -10,3 +10,5 @@ beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dump
 // Each module registers its tests.
 await import('./horizon.ts');
 await import('./policy.ts');
+await import('./heat.ts');
+await import('./barbican.ts');

@@ -205,6 +205,10 @@ probes = [
     ("neutron", 0.5, create_list_probe("network", "/v2.0/networks", "networks")),
     ("nova", 0.5, create_list_probe("compute", "/servers", "servers")),
 ]
+if "orchestration" in session["urls"]:
+    probes.append(("heat", 0.5, create_list_probe("orchestration", "/stacks", "stacks")))
+if "key-manager" in session["urls"]:
+    probes.append(("barbican", 0.5, create_list_probe("key-manager", "/v1/secrets", "secrets")))
 if "writes" in sys.argv:
     flavor = {"id": NAME, "name": NAME, "vcpus": 1, "ram": 64, "disk": 0}
     call("POST", session["urls"]["compute"] + "/flavors", [200, 409], session["token"], json={"flavor": flavor})
