@@ -3,7 +3,9 @@
  * suffix of its Deployment. It gets its own copy of a configuration file only if an entry is limited to it.
  */
 
+import { Builtin } from '../../kube/object.ts';
 import type { FileTemplates } from '../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import type { IniSections } from '../engine/secret-template.ts';
 import { renderOsloConfig, type ExtraConfigEntry } from './oslo-config.ts';
 
@@ -37,6 +39,8 @@ export function entriesForComponent(
   return extraConfig.filter((entry) => componentsOf(entry, readers)?.includes(component) !== false);
 }
 
+const ownConfigKey = (file: string, component: string): string => `${component}.${file}`;
+
 /** Returns the key of the `-config` Secret that a component mounts as `file`. */
 export function componentConfigKey(
   file: string,
@@ -45,24 +49,34 @@ export function componentConfigKey(
   component = '',
 ): string {
   const isLimited = (entry: ExtraConfigEntry) => componentsOf(entry, readers)?.includes(component) === true;
-  return extraConfig.some((entry) => entry.file === file && isLimited(entry)) ? `${component}.${file}` : file;
+  return extraConfig.some((entry) => entry.file === file && isLimited(entry)) ? ownConfigKey(file, component) : file;
 }
 
-/** Renders the shared copy of an oslo.config file, and the copies of the `components` that need their own. */
+/**
+ * Renders the shared copy of an oslo.config file, and the copies of the `components` that need their own. An obsolete
+ * copy is kept while a Deployment mounts it, because the update of that Deployment can be postponed.
+ */
 export function renderComponentConfigs(
+  scope: RenderContext<{ readonly extraConfig: readonly ExtraConfigEntry[] }>,
   file: string,
-  extraConfig: readonly ExtraConfigEntry[],
   readers: OptionReaders,
   components: readonly string[],
   sections: IniSections,
 ): FileTemplates {
-  const componentByKey = new Map(
-    ['', ...components].map((component) => [componentConfigKey(file, extraConfig, readers, component), component]),
-  );
-  return Object.fromEntries(
-    [...componentByKey].map(([key, component]) => [
-      key,
-      renderOsloConfig(file, entriesForComponent(extraConfig, readers, component), sections),
-    ]),
-  );
+  const { extraConfig } = scope.cr.spec;
+  const render = (component?: string) =>
+    renderOsloConfig(file, entriesForComponent(extraConfig, readers, component), sections);
+  const ownCopies = components.flatMap((component) => {
+    const key = ownConfigKey(file, component);
+    const isNeeded =
+      componentConfigKey(file, extraConfig, readers, component) === key || isMounted(scope, component, key);
+    return isNeeded ? [[key, render(component)]] : [];
+  });
+  return { [file]: render(), ...Object.fromEntries(ownCopies) };
+}
+
+function isMounted(scope: RenderContext<unknown>, component: string, key: string): boolean {
+  const ref = { namespace: scope.namespace, name: managedResourceName(scope, component) };
+  const [container] = scope.lookup.get(Builtin.Deployment, ref)?.spec?.template.spec?.containers ?? [];
+  return container?.volumeMounts?.some(({ subPath }) => subPath === key) === true;
 }

@@ -192,9 +192,8 @@ function renderConfigFiles(scope: Scope, options: Options): FileTemplates {
   const conf = mainConfigPath(options);
   const osloFiles = Object.entries(config).flatMap(([path, render]) => {
     const sections = path === conf ? withStandardSections(scope, options, render(scope)) : render(scope);
-    const { extraConfig } = scope.cr.spec;
     return Object.entries(
-      renderComponentConfigs(fileNameOf(path), extraConfig, optionReaders, listComponents(options), sections),
+      renderComponentConfigs(scope, fileNameOf(path), optionReaders, listComponents(options), sections),
     );
   });
   return {

@@ -7,15 +7,16 @@ import {
   keystoneStack,
   namespace,
 } from '../../../test/support/test-cluster.ts';
-import { Builtin } from '../../kube/object.ts';
+import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { Annotation, Label } from '../engine/annotations.ts';
 import { invalidPolicyExitCode } from './policy.ts';
 
 const problem = "rule 'identity:list_users' does not parse";
+const isCheckPod = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'policy-check';
 
 async function startKeystone() {
   const cluster = await createReadyCluster(keystoneStack);
-  const operator = await cluster.start();
+  let operator = await cluster.start();
   onTestFinished(() => {
     operator.kill();
     cluster.world.stop();
@@ -36,11 +37,15 @@ async function startKeystone() {
     waitFor,
     change,
     secret,
+    restartOperator: async () => {
+      operator.kill();
+      operator = await cluster.start();
+    },
     job: (id = 'policy-check') => cluster.get(Builtin.Job, `keystone-${id}`),
     template: () => cluster.get(Builtin.Deployment, 'keystone-api')?.spec?.template,
     policyFile: () => atob(secret()?.data?.['policy.yaml'] ?? ''),
     failChecks: (exitCode = invalidPolicyExitCode) =>
-      cluster.world.overridePodBehavior((pod) => pod.metadata.labels?.[Label.component] === 'policy-check', {
+      cluster.world.overridePodBehavior(isCheckPod, {
         exitCode,
         log: problem,
       }),
@@ -101,6 +106,21 @@ describe('policy overrides', () => {
     await waitFor(() => isReady(keystone()));
   });
 
+  it('are checked again if the operator must withhold the output of the rejection', async () => {
+    const { cluster, keystone, change, failChecks, waitFor, job, restartOperator } = await startKeystone();
+    failChecks();
+    await change(override('role:a or'), 'PolicyInvalid');
+    const failedJob = job()?.metadata.uid;
+    const keys = () => cluster.get(Builtin.Secret, 'keystone-fernet-keys')?.metadata.resourceVersion;
+    const oldKeys = keys();
+    await cluster.apply('Keystone', 'keystone', { ...override('role:a or'), fernetKeyRotationInterval: 1 });
+    await cluster.clock.advance(3_600_000);
+    await waitFor(() => keys() !== oldKeys);
+    await restartOperator();
+    await waitFor(() => ![undefined, failedJob].includes(job()?.metadata.uid));
+    await waitFor(() => conditionOf(keystone(), 'Ready')?.message.includes(problem) === true);
+  });
+
   it('stop an upgrade before the database migration if the new release rejects them', async () => {
     const { cluster, change, template, job, failChecks } = await startKeystone();
     await change({ ...override('role:a'), release: '2026.1' });
@@ -155,6 +175,15 @@ it('restarts only the components that read a changed option or rule', async () =
   expect(await listRestarts({ neutron: { extraConfig: [debug] } })).toEqual(['c-neutron-periodic-workers']);
   expect(mountedConfig('c-neutron-periodic-workers')).toContain('debug = 1');
   expect(mountedConfig('c-neutron-server')).not.toContain('debug = 1');
+
+  // While a rejected rule postpones the update of the worker, its Pod must be able to restart.
+  const repair = cloud.world.overridePodBehavior(isCheckPod, { exitCode: invalidPolicyExitCode, log: problem });
+  await cloud.change({ neutron: { extraConfig: [], policyOverrides: { get_port: 'or' } } });
+  await cloud.waitFor(() => conditionOf(cloud.controlPlane(), 'Ready')?.message.includes(problem) === true);
+  expect(mountedConfig('c-neutron-periodic-workers')).toContain('[database]');
+  repair();
+  expect(await listRestarts({ neutron: { policyOverrides: null } })).toEqual(['c-neutron-periodic-workers']);
+  expect(cloud.get(Builtin.Secret, 'c-neutron-config')?.data).not.toHaveProperty(['periodic-workers.neutron.conf']);
 
   const addNovaRule = (name: string) => listRestarts({ nova: { policyOverrides: { [name]: '@' } } });
   expect(await addNovaRule('os_compute_api:servers:index')).toEqual(['c-nova-api']);

@@ -132,13 +132,14 @@ function explainRejection(scope: Scope, observation: Observation): Observation {
   const exit = listComponentPods(scope, policyCheckId)
     .flatMap(({ status }) => status?.containerStatuses ?? [])
     .find(({ name }) => name === policyCheckId)?.state?.terminated;
-  if (exit?.exitCode !== invalidPolicyExitCode) return observation;
+  // The operator withholds the output of a Pod that is older than a Secret (ADR 33). A retry then names the rule again.
+  if (exit?.exitCode !== invalidPolicyExitCode || exit.message?.startsWith("rule '") !== true) return observation;
   const { action, requeueAt: _, ...rest } = observation;
   return {
     ...rest,
     ...(action && scope.pendingRequest('retry') !== undefined && { action }),
     reason: 'PolicyInvalid',
-    message: `spec.policyOverrides is invalid, so the operator does not update the Pods: ${exit.message?.trim()}`,
+    message: `spec.policyOverrides is invalid, so the operator does not update the Pods: ${exit.message.trim()}`,
     stalled: true,
   };
 }

@@ -113,7 +113,7 @@ function computeConfigFiles(spec: NovaConfigSpec, sections: IniSections): FileTe
 export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): FileTemplates {
   const database = getServiceDatabase(scope, novaDatabaseNames);
   const actualDatabaseName = (name: string): string => database.names[novaDatabaseNames.indexOf(name)] ?? name;
-  const { extraConfig: extra, virtType } = scope.cr.spec;
+  const { virtType } = scope.cr.spec;
   const neutron = scope.dependency('network').name;
   const metadataSecret: SecretTemplate = [
     {
@@ -148,7 +148,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
     transport_url: messagingTransportUrl(scope, novaBrokerAccess),
   };
   return {
-    ...renderComponentConfigs('nova.conf', extra, novaOptionReaders, novaControlComponents, {
+    ...renderComponentConfigs(scope, 'nova.conf', novaOptionReaders, novaControlComponents, {
       DEFAULT: { ...defaultSection, allow_resize_to_same_host: true },
       api_database: databaseConfigSection(database, actualDatabaseName(databases.api)),
       database: databaseConfigSection(database, actualDatabaseName(databases.cell)),
