@@ -13,8 +13,9 @@ if [ ! -f "$venv/complete" ]; then
   log_step "creating $venv" >&2
   rm -rf "$venv"
   "$uv" venv --quiet --no-project --python /usr/bin/python3 "$venv" >&2
+  # Builds use the pinned setuptools, because some source packages import pkg_resources, which newer versions lack.
   for attempt in 1 2 3; do
-    if "$uv" pip install --quiet --python "$venv/bin/python" --no-deps --requirement "$requirements" >&2; then touch "$venv/complete"; break; fi
+    if "$uv" pip install --quiet --python "$venv/bin/python" --no-deps --build-constraints "$requirements" --requirement "$requirements" >&2; then touch "$venv/complete"; break; fi
     [ "$attempt" = 3 ] && die "could not install $requirements"
   done
 fi
