@@ -81,7 +81,6 @@ function buildPodSpec(scope: Scope): V1PodSpec {
   const settingsFiles = ['__init__.py', 'local_settings.py', 'settings.json'];
   const shared = {
     image: imageFor(scope, service.image),
-    user: service.uid,
     env: { PYTHONPATH: configDirectory, HOME: '/tmp' },
     mounts: [
       ...configFileMounts(
@@ -93,19 +92,17 @@ function buildPodSpec(scope: Scope): V1PodSpec {
     requests: { ...server.requests, memory: '384Mi' },
     scheduling: scope.cr.spec,
   };
-  const build = restrictedPodSpec(scope, {
-    ...shared,
-    name: 'static-files',
-    command: [kollaVenvBinary('python3'), '-c', buildStaticFilesScript],
-  });
-  const pod = restrictedPodSpec(scope, {
+  return restrictedPodSpec(scope, {
     ...server,
     ...shared,
     name: service.name,
+    user: service.uid,
     command: [...server.command, '--static-map', `/static=${staticDirectory}`],
     mounts: [...shared.mounts, ...server.mounts],
+    initContainers: [
+      { ...shared, name: 'static-files', command: [kollaVenvBinary('python3'), '-c', buildStaticFilesScript] },
+    ],
   });
-  return { ...pod, initContainers: build.containers };
 }
 
 const kind = defineKind(

@@ -243,6 +243,8 @@ def check_sign_in() -> str:
         raise CheckError(f"{url} rejected the sign-in of the admin user, although Keystone accepts the password")
     if (size := len(cookies["sessionid"])) > MAX_COOKIE_BYTES:
         raise CheckError(f"The session cookie has {size} bytes, which browsers reject. The catalog has too many entries")
+    if send("/project/api_access/").is_redirect:
+        raise CheckError(f"{url} does not accept its own session cookie")
     send("/api/nova/flavors/", **{"X-Requested-With": "XMLHttpRequest"})
     return f"Signed in to Horizon and listed the flavors. The session cookie has {size} of {MAX_COOKIE_BYTES} bytes"
 

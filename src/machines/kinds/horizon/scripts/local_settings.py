@@ -10,14 +10,14 @@ from pathlib import Path
 from openstack_dashboard import defaults
 from openstack_dashboard.local import enabled
 
-_input = json.loads(Path(__file__).with_name("settings.json").read_text(encoding="utf-8"))
-globals().update(_input["settings"])
+inputs = json.loads(Path(__file__).with_name("settings.json").read_text(encoding="utf-8"))
+globals().update(inputs["settings"])
 
 # The key with the highest number signs. Key 0 is the next one, so old Pods accept the cookies of new Pods.
-_key_files = sorted(Path(_input["keyDirectory"]).glob("[0-9]*"), key=lambda path: int(path.name), reverse=True)
-SECRET_KEY, *SECRET_KEY_FALLBACKS = (path.read_text(encoding="utf-8") + _input["keySuffix"] for path in _key_files)
+key_files = sorted(Path(inputs["keyDirectory"]).glob("[0-9]*"), key=lambda path: int(path.name), reverse=True)
+SECRET_KEY, *SECRET_KEY_FALLBACKS = (path.read_text(encoding="utf-8") + inputs["keySuffix"] for path in key_files)
 
-if _input["hasHeatPanels"]:
+if inputs["hasHeatPanels"]:
     try:
         import heat_dashboard.enabled
     except ImportError as error:
@@ -26,9 +26,12 @@ if _input["hasHeatPanels"]:
 
     # Plugins are normally copied into this package, but the file system is read-only.
     enabled.__path__ = [*enabled.__path__, *heat_dashboard.enabled.__path__]
-    _policies = Path(heat_dashboard.__file__).with_name("conf")
-    POLICY_FILES = {**defaults.POLICY_FILES, "orchestration": str(_policies / "heat_policy.yaml")}
+    policies = Path(heat_dashboard.__file__).with_name("conf")
+    POLICY_FILES = {**defaults.POLICY_FILES, "orchestration": str(policies / "heat_policy.yaml")}
     DEFAULT_POLICY_FILES = {
         **defaults.DEFAULT_POLICY_FILES,
-        "orchestration": str(_policies / "default_policies/heat.yaml"),
+        "orchestration": str(policies / "default_policies/heat.yaml"),
     }
+
+# Horizon imports all names of this module. The name `enabled` would replace its own list of dashboards.
+__all__ = [name for name in dir() if name.isupper()]
