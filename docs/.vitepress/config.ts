@@ -89,6 +89,7 @@ export default defineConfig({
           page('Use an external RabbitMQ', '/configure/external-rabbitmq'),
           page('Enable Cinder', '/configure/cinder'),
           page('Enable Barbican', '/configure/barbican'),
+          page('Enable the Horizon dashboard', '/configure/horizon'),
           page('Enable Heat', '/configure/heat'),
         ],
       },

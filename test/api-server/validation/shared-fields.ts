@@ -336,6 +336,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
   glanceRef: referenceCases('glanceRef', 'glance'),
   neutronRef: referenceCases('neutronRef', 'neutron'),
   cinderRef: referenceCases('cinderRef', 'cinder'),
+  heatRef: referenceCases('heatRef', 'heat'),
   ovnRef: referenceCases('ovnRef', 'ovn'),
   database: objectFieldCases('database', { secretName: secretNameCases('database.secretName') }, [
     {

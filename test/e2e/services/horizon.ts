@@ -5,9 +5,10 @@ import type { Page, Response } from 'playwright-core';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { toolCacheDir } from '../../support/tools.ts';
 import { api, cloudName, namespace } from '../guest/cloud.ts';
-import { readSecretData } from '../support/cluster.ts';
-import { kubectl, kubectlTimeoutFlag, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
+import { readSecretData, waitForCondition } from '../support/cluster.ts';
+import { getObject, kubectl, kubectlTimeoutFlag, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
 import { dashboardUrl, ensureHorizon, horizonName, openPage, signIn, signOut } from './browser.ts';
+import { patchCloud } from './cloud.ts';
 
 const deployment = `deployment/${horizonName}-web`;
 const listPods = async () =>
@@ -105,6 +106,19 @@ describe('Horizon', () => {
     await signOut(page);
     await saveScreenshot(page, 'signed-out');
     expect(await isSignedIn(page)).toBe(false);
+  });
+
+  it('shows the panels of Cinder and Heat', async () => {
+    if ((await getObject(namespace, 'heat', `${cloudName}-heat`)) === undefined)
+      await replacePods(() => patchCloud({ heat: {} }));
+    await waitForCondition(namespace, `heat/${cloudName}-heat`, 'Ready', 420);
+    const page = await openAsAdmin();
+    for (const panel of ['volumes', 'stacks']) {
+      expect((await page.goto(`${dashboardUrl}/project/${panel}/`))?.status()).toBe(200);
+      await page.locator(`table#${panel}`).waitFor();
+      expect(await page.locator('.messages .alert-danger').allInnerTexts()).toEqual([]);
+      await saveScreenshot(page, panel);
+    }
   });
 
   it('rejects a wrong password', async () => {

@@ -28,8 +28,9 @@ async function startHorizon() {
     const isRolledOut = () => deployment()?.metadata.generation !== before && isReady(resource());
     expect(await cloud.clock.advanceUntil(isRolledOut, 600_000)).toBe(true);
   };
-  const settings = () => recordAt(JSON.parse(atob(String(secretData('horizon-config')['settings.json']))), 'settings');
-  return { cloud, secretData, deployment, resource, expectRollout, settings };
+  const inputs = (): unknown => JSON.parse(atob(String(secretData('horizon-config')['settings.json'])));
+  const settings = () => recordAt(inputs(), 'settings');
+  return { cloud, secretData, deployment, resource, expectRollout, inputs, settings };
 }
 
 describe('Horizon', () => {
@@ -71,6 +72,35 @@ describe('Horizon', () => {
     expect(settings()['OPENSTACK_CINDER_FEATURES']).toEqual({ enable_backup: false });
     await expectRollout(() => cloud.apply('Cinder', 'cinder', { ceph: testCeph, backup: {} }));
     expect(settings()['OPENSTACK_CINDER_FEATURES']).toEqual({ enable_backup: true });
+  });
+
+  it('loads the Heat panels once its Heat exists', async () => {
+    const { cloud, inputs, expectRollout } = await startHorizon();
+    await cloud.apply('Horizon', 'horizon', { heatRef: 'heat' });
+    expect(inputs()).toMatchObject({ hasHeatPanels: false });
+    await expectRollout(() => cloud.apply('Heat', 'heat'));
+    expect(inputs()).toMatchObject({ hasHeatPanels: true });
+  });
+
+  it('offers single sign-on through the public URL of Keystone', async () => {
+    const { cloud, settings, expectRollout } = await startHorizon();
+    expect(settings()).not.toHaveProperty('WEBSSO_ENABLED');
+    const oidc = {
+      issuer: 'https://sso.example.org',
+      clientID: 'keystone',
+      clientSecretRef: { name: 'sso' },
+      displayName: 'Example "SSO"',
+      mapping: [{ value: 'developers', project: 'development' }],
+    };
+    const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'sso' } } as const;
+    await cloud.admin.create(Builtin.Secret, { ...secret, data: { clientSecret: btoa('secret') } });
+    await expectRollout(() => cloud.apply('Keystone', 'keystone', { oidc, publicEndpoint: 'https://id.example.org' }));
+    expect(settings()).toMatchObject({
+      WEBSSO_CHOICES: [expect.anything(), ['sso', oidc.displayName]],
+      WEBSSO_IDP_MAPPING: { sso: ['oidc', 'mapped'] },
+      WEBSSO_KEYSTONE_URL: 'https://id.example.org/v3',
+      OPENSTACK_KEYSTONE_URL: 'http://keystone-api.default.svc:5000/v3',
+    });
   });
 
   it('keeps its Pods if the image has an unsupported release', async () => {

@@ -128,6 +128,7 @@ const kind = defineKind(
     dependencies: {
       identity: commonServiceDependencies.identity,
       volumes: { kind: 'Cinder', ref: (cr) => cr.cinderRef },
+      orchestration: { kind: 'Heat', ref: (cr) => cr.heatRef },
     },
     steps: {
       SecretsReady: {

@@ -25,6 +25,8 @@ export function renderSettings(scope: Scope): string {
     DEFAULT_SERVICE_REGIONS: { '*': getKeystoneRegion(scope) },
     OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT: true,
     OPENSTACK_CINDER_FEATURES: { enable_backup: cinder?.object?.spec?.backup !== undefined },
+    // Heat uses trusts, so it needs no password. Users of single sign-on have none.
+    OPENSTACK_HEAT_STACK: { enable_user_pass: false },
     CONSOLE_TYPE: 'VNC',
     SESSION_ENGINE: 'django.contrib.sessions.backends.signed_cookies',
     SESSION_TIMEOUT: sessionIdleSeconds,
@@ -48,7 +50,7 @@ export function renderSettings(scope: Scope): string {
     keyDirectory,
     // A session contains the service catalog. End all sessions when the TLS mode changes, because their URLs may close.
     keySuffix: spec.tls?.mode ?? '',
-    hasHeatPanels: false,
+    hasHeatPanels: spec.heatRef !== undefined && scope.dependency('orchestration').object !== undefined,
   });
 }
 

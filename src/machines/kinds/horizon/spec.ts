@@ -11,6 +11,9 @@ export const horizonSpec = z.strictObject({
   cinderRef: optionalRefField('Cinder').describe(
     'Name of a Cinder resource in the same namespace. Horizon shows the panel for volume backups if that resource sets spec.backup.',
   ),
+  heatRef: optionalRefField('Heat').describe(
+    'Name of a Heat resource in the same namespace. Horizon shows the orchestration panels if that resource exists.',
+  ),
   publicEndpoint: patternStringField(
     255,
     /^https?:\/\/[A-Za-z0-9.:[\]-]+$/,
