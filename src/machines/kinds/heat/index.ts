@@ -136,7 +136,7 @@ export const heat = defineOpenStackService({
         multi_cloud`,
       access: `
         allow_trusts_redelegation deferred_auth_method heat_stack_user_role paste_deploy/flavor token_response`,
-      code: 'cloud_backend environment_dir keystone_backend plugin_dirs template_dir',
+      code: 'cloud_backend environment_dir keystone_backend loadbalancer_template plugin_dirs template_dir',
       wiring: 'stack_domain_admin stack_user_domain stack_user_domain_id stack_user_domain_name',
     },
   ],

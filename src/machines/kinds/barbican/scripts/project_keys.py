@@ -37,7 +37,9 @@ def can_decrypt(keys: MultiFernet, token: str) -> bool:
 
 def describe_unreadable_keys(connection: Any, keys: MultiFernet) -> Optional[str]:
     rows = [row for row in connection.execute(SELECT_KEYS) if not row.deleted]
-    verified.update([row.plugin_meta for row in rows if row.plugin_meta not in verified and can_decrypt(keys, row.plugin_meta)])
+    verified.update(
+        [row.plugin_meta for row in rows if row.plugin_meta not in verified and can_decrypt(keys, row.plugin_meta)]
+    )
     projects = [row.external_id for row in rows if row.plugin_meta not in verified]
     if not projects:
         return None
