@@ -540,9 +540,9 @@ spec:
                   additionalProperties:
                     type: string
                     maxLength: 1024
-                    pattern: \S
+                    pattern: ^\s*[!-~][^\x00]*$
                     x-kubernetes-validations:
-                      - rule: self.matches(r'\S')
+                      - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                         message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
               default:
                 replicas: 1

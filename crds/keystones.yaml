@@ -465,6 +465,426 @@ spec:
                   type: integer
                   minimum: 1
                   maximum: 8760
+                ldap:
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - domain
+                  description: Read-only Keystone domains whose users are in an LDAP directory. The LDAPAvailable condition reports whether the directories respond and the mappings are applied.
+                  maxItems: 8
+                  type: array
+                  items:
+                    type: object
+                    x-kubernetes-validations:
+                      - rule: self.urls.all(u, u.matches('^ldaps:')) || self.urls.all(u, u.matches('^ldap:'))
+                        message: urls must all use the same scheme, either ldaps or ldap
+                      - rule: has(self.caSecretRef) || self.urls.all(u, u.matches('^ldap:'))
+                        message: caSecretRef must be set for ldaps URLs, because Keystone has no default CA for LDAP
+                    properties:
+                      domain:
+                        type: string
+                        maxLength: 64
+                        pattern: ^[a-z0-9]+([._-][a-z0-9]+)*$
+                        x-kubernetes-validations:
+                          - rule: self.matches('^[a-z0-9]+([._-][a-z0-9]+)*$') && !(self in ['default', 'federated'])
+                            message: domain must be a lowercase name such as corp or example.org. The names default and federated are reserved
+                        description: Keystone domain of the users and groups. The operator creates it.
+                      urls:
+                        minItems: 1
+                        maxItems: 4
+                        type: array
+                        description: URLs of the directory servers, in order of preference.
+                        items:
+                          type: string
+                          maxLength: 255
+                          pattern: ^ldaps?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^ldaps?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?$')
+                              message: each URL must have the form ldaps://HOST or ldap://HOST, with an optional port and without a path
+                      caSecretRef:
+                        description: Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.
+                        type: object
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                            description: Name of the Secret.
+                        required:
+                          - name
+                      bindDN:
+                        type: string
+                        maxLength: 255
+                        pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                            message: bindDN must be one line of text that does not start or end with a space
+                        description: Account with which Keystone searches the directory.
+                      bindPasswordSecretRef:
+                        type: object
+                        description: Secret that contains its password in the key `bindPassword`.
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                            description: Name of the Secret.
+                        required:
+                          - name
+                      users:
+                        type: object
+                        description: Location and attributes of the users.
+                        properties:
+                          baseDN:
+                            type: string
+                            maxLength: 255
+                            pattern: ^[A-Za-z][A-Za-z0-9-]*=[^\x00-\x1f]*[^\x00-\x20,]$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*=[^\x00-\x1f]*[^\x00-\x20,]$')
+                                message: baseDN must be a distinguished name, such as ou=people,dc=example,dc=org
+                            description: Entry whose subtree is searched.
+                          objectClass:
+                            default: inetOrgPerson
+                            description: Object class of the entries. Defaults to inetOrgPerson.
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                message: must be one LDAP name, such as inetOrgPerson
+                          filter:
+                            description: Additional LDAP filter that the entries must match.
+                            type: string
+                            maxLength: 1024
+                            pattern: ^\([^\x00-\x1f]+\)$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^\([^\x00-\x1f]+\)$')
+                                message: filter must be an LDAP filter in parentheses, such as (memberOf=cn=cloud,dc=example,dc=org)
+                          idAttribute:
+                            default: uid
+                            description: Attribute from which Keystone derives the ID. Changing it changes all IDs. Defaults to uid.
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                message: must be one LDAP name, such as uid
+                          nameAttribute:
+                            default: uid
+                            description: Attribute that holds the name. Defaults to uid.
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                message: must be one LDAP name, such as uid
+                          mailAttribute:
+                            default: mail
+                            description: Attribute that holds the email address. Defaults to mail.
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                message: must be one LDAP name, such as mail
+                        required:
+                          - baseDN
+                      groups:
+                        type: object
+                        description: Location and attributes of the groups.
+                        properties:
+                          baseDN:
+                            type: string
+                            maxLength: 255
+                            pattern: ^[A-Za-z][A-Za-z0-9-]*=[^\x00-\x1f]*[^\x00-\x20,]$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*=[^\x00-\x1f]*[^\x00-\x20,]$')
+                                message: baseDN must be a distinguished name, such as ou=people,dc=example,dc=org
+                            description: Entry whose subtree is searched.
+                          objectClass:
+                            default: groupOfNames
+                            description: Object class of the entries. Defaults to groupOfNames.
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                message: must be one LDAP name, such as groupOfNames
+                          filter:
+                            description: Additional LDAP filter that the entries must match.
+                            type: string
+                            maxLength: 1024
+                            pattern: ^\([^\x00-\x1f]+\)$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^\([^\x00-\x1f]+\)$')
+                                message: filter must be an LDAP filter in parentheses, such as (memberOf=cn=cloud,dc=example,dc=org)
+                          idAttribute:
+                            default: cn
+                            description: Attribute from which Keystone derives the ID. Changing it changes all IDs. Defaults to cn.
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                message: must be one LDAP name, such as cn
+                          nameAttribute:
+                            default: cn
+                            description: Attribute that holds the name. Defaults to cn.
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                message: must be one LDAP name, such as cn
+                          memberAttribute:
+                            default: member
+                            description: Attribute that lists the members. Defaults to member.
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                message: must be one LDAP name, such as member
+                          membership:
+                            default: DN
+                            description: How members are listed. Use ID for posixGroup, and NestedDN for nested groups in Active Directory. Defaults to DN.
+                            type: string
+                            enum:
+                              - DN
+                              - ID
+                              - NestedDN
+                        required:
+                          - baseDN
+                      mapping:
+                        description: Roles that the members of directory groups get in projects. Removing an entry revokes its roles.
+                        maxItems: 64
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            group:
+                              type: string
+                              maxLength: 255
+                              pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                  message: group must be one line of text that does not start or end with a space
+                              description: Name of the group.
+                            project:
+                              type: string
+                              maxLength: 64
+                              pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                  message: project must be one line of text that does not start or end with a space
+                              description: Name of the project. The operator creates the project if it does not exist, and never deletes it.
+                            projectDomain:
+                              description: Name of an existing domain that contains the project. Defaults to the domain of the users.
+                              type: string
+                              maxLength: 64
+                              pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                  message: projectDomain must be one line of text that does not start or end with a space
+                            roles:
+                              default:
+                                - member
+                              description: Names of existing roles that the users get in the project. Defaults to member.
+                              minItems: 1
+                              maxItems: 8
+                              type: array
+                              items:
+                                type: string
+                                maxLength: 64
+                                pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                    message: each role must be one line of text that does not start or end with a space
+                          required:
+                            - group
+                            - project
+                    required:
+                      - domain
+                      - urls
+                      - bindDN
+                      - bindPasswordSecretRef
+                      - users
+                      - groups
+                oidc:
+                  description: OpenID Connect provider whose users can sign in. The OIDCAvailable condition reports whether the provider responds and the mapping is applied.
+                  type: object
+                  properties:
+                    issuer:
+                      type: string
+                      maxLength: 255
+                      pattern: ^https:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?(\/([A-Za-z0-9_~-][A-Za-z0-9._~-]*)?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^https:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?(\/([A-Za-z0-9_~-][A-Za-z0-9._~-]*)?)*$')
+                          message: issuer must be an https URL without the suffix /.well-known/openid-configuration, such as https://sso.example.org/realms/main
+                      description: Issuer URL of the provider. It must equal the `iss` claim exactly, including any trailing slash.
+                    clientID:
+                      type: string
+                      maxLength: 255
+                      pattern: ^[A-Za-z0-9][A-Za-z0-9._:@/-]*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._:@/-]*$')
+                          message: "clientID must start with a letter or digit and contain only letters, digits and the characters . _ : @ / -"
+                      description: ID of the client that is registered for Keystone at the provider.
+                    clientSecretRef:
+                      type: object
+                      description: Secret that contains the client secret in the key `clientSecret`.
+                      properties:
+                        name:
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                          description: Name of the Secret.
+                      required:
+                        - name
+                    caSecretRef:
+                      description: Secret that contains the provider's CA in the key `ca.crt`. Defaults to the CAs of the image.
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                          description: Name of the Secret.
+                      required:
+                        - name
+                    displayName:
+                      description: Name of the provider on the sign-in page of Horizon.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                          message: displayName must be one line of text that does not start or end with a space
+                    domain:
+                      default: sso
+                      description: Keystone domain of the users. The operator creates it. Defaults to sso.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[a-z0-9]+([._-][a-z0-9]+)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-z0-9]+([._-][a-z0-9]+)*$') && !(self in ['default', 'federated'])
+                          message: domain must be a lowercase name such as corp or example.org. The names default and federated are reserved
+                    scopes:
+                      default:
+                        - profile
+                        - email
+                      description: Scopes that a browser sign-in requests in addition to openid. Defaults to profile and email.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 128
+                        pattern: ^[A-Za-z0-9._:/-]+$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[A-Za-z0-9._:/-]+$')
+                            message: each scope must be one word, such as groups
+                    usernameClaim:
+                      default: preferred_username
+                      description: Claim that provides the user name. The `sub` claim identifies the user. Defaults to preferred_username.
+                      type: string
+                      maxLength: 128
+                      pattern: ^[A-Za-z][A-Za-z0-9_:/.-]*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_:/.-]*$')
+                          message: usernameClaim must be the name of a top-level claim, such as groups or email
+                    mapping:
+                      minItems: 1
+                      maxItems: 64
+                      type: array
+                      description: Rules that grant roles in projects. A user gets the roles of every matching entry, and cannot sign in if no entry matches.
+                      items:
+                        type: object
+                        properties:
+                          claim:
+                            default: groups
+                            description: Name of the claim. Defaults to groups.
+                            type: string
+                            maxLength: 128
+                            pattern: ^[A-Za-z][A-Za-z0-9_:/.-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_:/.-]*$')
+                                message: claim must be the name of a top-level claim, such as groups or email
+                          value:
+                            type: string
+                            maxLength: 255
+                            pattern: ^[^\x00-\x20;]([^\x00-\x1f;]*[^\x00-\x20;])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[^\x00-\x20;]([^\x00-\x1f;]*[^\x00-\x20;])?$')
+                                message: value must be one value without a semicolon or surrounding spaces. Add one mapping entry for each value
+                            description: Value that the claim must equal, or contain if the claim is a list.
+                          project:
+                            type: string
+                            maxLength: 64
+                            pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                message: project must be one line of text that does not start or end with a space
+                            description: Name of the project. The operator creates the project if it does not exist, and never deletes it.
+                          projectDomain:
+                            description: Name of an existing domain that contains the project. Defaults to the domain of the users.
+                            type: string
+                            maxLength: 64
+                            pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                message: projectDomain must be one line of text that does not start or end with a space
+                          roles:
+                            default:
+                              - member
+                            description: Names of existing roles that the users get in the project. Defaults to member.
+                            minItems: 1
+                            maxItems: 8
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 64
+                              pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                  message: each role must be one line of text that does not start or end with a space
+                        required:
+                          - value
+                          - project
+                    dashboardURLs:
+                      description: Base URLs of the dashboards to which Keystone may send a token after a browser sign-in. A control plane also trusts the public URL of its own Horizon.
+                      maxItems: 8
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 255
+                        pattern: ^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$')
+                            message: a dashboard URL must be the base URL of Horizon without a trailing slash, such as https://horizon.example.org
+                  required:
+                    - issuer
+                    - clientID
+                    - clientSecretRef
+                    - mapping
+                dashboardEndpoint:
+                  description: Public URL of the control plane's Horizon. It is trusted in addition to `oidc.dashboardURLs`.
+                  type: string
+                  maxLength: 255
+                  pattern: ^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$')
+                      message: a dashboard URL must be the base URL of Horizon without a trailing slash, such as https://horizon.example.org
                 extraConfig:
                   default: []
                   description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
@@ -553,9 +973,9 @@ spec:
                   additionalProperties:
                     type: string
                     maxLength: 1024
-                    pattern: \S
+                    pattern: ^\s*[!-~][^\x00]*$
                     x-kubernetes-validations:
-                      - rule: self.matches(r'\S')
+                      - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                         message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
               default:
                 replicas: 1
@@ -574,6 +994,12 @@ spec:
                   message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
                 - rule: self.region == oldSelf.region
                   message: region must not be changed, because the Keystone catalog already lists the service endpoints under the current region name. Restore the previous value
+                - rule: "!has(self.oidc) || !has(self.ldap) || self.ldap.all(each, each.domain != self.oidc.domain)"
+                  message: oidc.domain must differ from every LDAP domain, because LDAP domains are read-only
+                - rule: "!has(self.oidc) || !has(self.publicEndpoint) || self.publicEndpoint.matches('^https?://[^/]+$')"
+                  message: publicEndpoint must not have a path when oidc is set. Give Keystone its own hostname
+                - rule: has(self.oidc) || !has(self.dashboardEndpoint)
+                  message: dashboardEndpoint must not be set without oidc, because only single sign-on uses it
             status:
               type: object
               description: Observed state of the custom resource. Only the operator updates the status.

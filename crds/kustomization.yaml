@@ -14,4 +14,5 @@ resources:
   - novas.yaml
   - horizons.yaml
   - barbicans.yaml
+  - heats.yaml
   - openstackcontrolplanes.yaml

@@ -100,7 +100,7 @@ spec:
                     - "2026.1"
                     - "2026.2"
                 availability:
-                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
+                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
                   type: string
                   enum:
                     - Single
@@ -147,14 +147,14 @@ spec:
                       x-kubernetes-validations:
                         - rule: has(self.gateway) || has(self.ingress) || has(self.service)
                           message: endpoints.public must set at least one of gateway, ingress and service, to select how the APIs are exposed
-                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'horizon', 'barbican', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
+                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'horizon', 'barbican', 'heat', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
                           message: endpoints.public.hosts must give each API a different hostname when endpoints.public sets gateway, ingress or port, because all APIs then share one port
                         - rule: "!has(self.port) || (has(self.gateway) || has(self.ingress)) || (has(self.service) && self.service.type == 'LoadBalancer')"
                           message: endpoints.public.port must not be set when endpoints.public.service.type is NodePort, because Kubernetes allocates the node ports
-                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'horizon', 'barbican', 'novnc'])"
-                          message: endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are keystone, glance, cinder, placement, neutron, nova, horizon, barbican, novnc
-                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'horizon', 'barbican'] || name == 'novnc')"
-                          message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, glance, cinder, placement, neutron, nova, horizon, barbican, novnc
+                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'horizon', 'barbican', 'heat', 'novnc'])"
+                          message: endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are keystone, glance, cinder, placement, neutron, nova, horizon, barbican, heat, novnc
+                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'horizon', 'barbican', 'heat'] || name == 'novnc')"
+                          message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, glance, cinder, placement, neutron, nova, horizon, barbican, heat, novnc
                         - rule: has(self.domains) || ((has(self.service) && self.service.type == 'LoadBalancer') && !(has(self.gateway) || has(self.ingress))) || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
                           message: each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts
                         - rule: "!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains"
@@ -176,7 +176,7 @@ spec:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                 message: each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
                         hosts:
-                          maxProperties: 9
+                          maxProperties: 10
                           description: Custom hostnames for individual APIs. Each map key is an API name, such as keystone, and each value is a list of hostnames. For that API, the list replaces the hostnames derived from spec.endpoints.public.domains.
                           type: object
                           additionalProperties:
@@ -782,7 +782,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -984,7 +984,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -1175,7 +1175,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1580,11 +1580,13 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                       message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                    - rule: "!has(self.oidc) || !has(self.ldap) || self.ldap.all(each, each.domain != self.oidc.domain)"
+                      message: oidc.domain must differ from every LDAP domain, because LDAP domains are read-only
                   description: Settings for the Keystone custom resource that the control plane creates. Keystone deploys the OpenStack Identity service, which provides authentication and the service catalog.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1760,6 +1762,418 @@ spec:
                       type: integer
                       minimum: 1
                       maximum: 8760
+                    ldap:
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - domain
+                      description: Read-only Keystone domains whose users are in an LDAP directory. The LDAPAvailable condition reports whether the directories respond and the mappings are applied.
+                      maxItems: 8
+                      type: array
+                      items:
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: self.urls.all(u, u.matches('^ldaps:')) || self.urls.all(u, u.matches('^ldap:'))
+                            message: urls must all use the same scheme, either ldaps or ldap
+                          - rule: has(self.caSecretRef) || self.urls.all(u, u.matches('^ldap:'))
+                            message: caSecretRef must be set for ldaps URLs, because Keystone has no default CA for LDAP
+                        properties:
+                          domain:
+                            type: string
+                            maxLength: 64
+                            pattern: ^[a-z0-9]+([._-][a-z0-9]+)*$
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-z0-9]+([._-][a-z0-9]+)*$') && !(self in ['default', 'federated'])
+                                message: domain must be a lowercase name such as corp or example.org. The names default and federated are reserved
+                            description: Keystone domain of the users and groups. The operator creates it.
+                          urls:
+                            minItems: 1
+                            maxItems: 4
+                            type: array
+                            description: URLs of the directory servers, in order of preference.
+                            items:
+                              type: string
+                              maxLength: 255
+                              pattern: ^ldaps?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^ldaps?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?$')
+                                  message: each URL must have the form ldaps://HOST or ldap://HOST, with an optional port and without a path
+                          caSecretRef:
+                            description: Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.
+                            type: object
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 63
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                    message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                                description: Name of the Secret.
+                            required:
+                              - name
+                          bindDN:
+                            type: string
+                            maxLength: 255
+                            pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                message: bindDN must be one line of text that does not start or end with a space
+                            description: Account with which Keystone searches the directory.
+                          bindPasswordSecretRef:
+                            type: object
+                            description: Secret that contains its password in the key `bindPassword`.
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 63
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                    message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                                description: Name of the Secret.
+                            required:
+                              - name
+                          users:
+                            type: object
+                            description: Location and attributes of the users.
+                            properties:
+                              baseDN:
+                                type: string
+                                maxLength: 255
+                                pattern: ^[A-Za-z][A-Za-z0-9-]*=[^\x00-\x1f]*[^\x00-\x20,]$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*=[^\x00-\x1f]*[^\x00-\x20,]$')
+                                    message: baseDN must be a distinguished name, such as ou=people,dc=example,dc=org
+                                description: Entry whose subtree is searched.
+                              objectClass:
+                                default: inetOrgPerson
+                                description: Object class of the entries. Defaults to inetOrgPerson.
+                                type: string
+                                maxLength: 64
+                                pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                    message: must be one LDAP name, such as inetOrgPerson
+                              filter:
+                                description: Additional LDAP filter that the entries must match.
+                                type: string
+                                maxLength: 1024
+                                pattern: ^\([^\x00-\x1f]+\)$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^\([^\x00-\x1f]+\)$')
+                                    message: filter must be an LDAP filter in parentheses, such as (memberOf=cn=cloud,dc=example,dc=org)
+                              idAttribute:
+                                default: uid
+                                description: Attribute from which Keystone derives the ID. Changing it changes all IDs. Defaults to uid.
+                                type: string
+                                maxLength: 64
+                                pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                    message: must be one LDAP name, such as uid
+                              nameAttribute:
+                                default: uid
+                                description: Attribute that holds the name. Defaults to uid.
+                                type: string
+                                maxLength: 64
+                                pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                    message: must be one LDAP name, such as uid
+                              mailAttribute:
+                                default: mail
+                                description: Attribute that holds the email address. Defaults to mail.
+                                type: string
+                                maxLength: 64
+                                pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                    message: must be one LDAP name, such as mail
+                            required:
+                              - baseDN
+                          groups:
+                            type: object
+                            description: Location and attributes of the groups.
+                            properties:
+                              baseDN:
+                                type: string
+                                maxLength: 255
+                                pattern: ^[A-Za-z][A-Za-z0-9-]*=[^\x00-\x1f]*[^\x00-\x20,]$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*=[^\x00-\x1f]*[^\x00-\x20,]$')
+                                    message: baseDN must be a distinguished name, such as ou=people,dc=example,dc=org
+                                description: Entry whose subtree is searched.
+                              objectClass:
+                                default: groupOfNames
+                                description: Object class of the entries. Defaults to groupOfNames.
+                                type: string
+                                maxLength: 64
+                                pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                    message: must be one LDAP name, such as groupOfNames
+                              filter:
+                                description: Additional LDAP filter that the entries must match.
+                                type: string
+                                maxLength: 1024
+                                pattern: ^\([^\x00-\x1f]+\)$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^\([^\x00-\x1f]+\)$')
+                                    message: filter must be an LDAP filter in parentheses, such as (memberOf=cn=cloud,dc=example,dc=org)
+                              idAttribute:
+                                default: cn
+                                description: Attribute from which Keystone derives the ID. Changing it changes all IDs. Defaults to cn.
+                                type: string
+                                maxLength: 64
+                                pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                    message: must be one LDAP name, such as cn
+                              nameAttribute:
+                                default: cn
+                                description: Attribute that holds the name. Defaults to cn.
+                                type: string
+                                maxLength: 64
+                                pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                    message: must be one LDAP name, such as cn
+                              memberAttribute:
+                                default: member
+                                description: Attribute that lists the members. Defaults to member.
+                                type: string
+                                maxLength: 64
+                                pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                    message: must be one LDAP name, such as member
+                              membership:
+                                default: DN
+                                description: How members are listed. Use ID for posixGroup, and NestedDN for nested groups in Active Directory. Defaults to DN.
+                                type: string
+                                enum:
+                                  - DN
+                                  - ID
+                                  - NestedDN
+                            required:
+                              - baseDN
+                          mapping:
+                            description: Roles that the members of directory groups get in projects. Removing an entry revokes its roles.
+                            maxItems: 64
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                group:
+                                  type: string
+                                  maxLength: 255
+                                  pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                                  x-kubernetes-validations:
+                                    - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                      message: group must be one line of text that does not start or end with a space
+                                  description: Name of the group.
+                                project:
+                                  type: string
+                                  maxLength: 64
+                                  pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                                  x-kubernetes-validations:
+                                    - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                      message: project must be one line of text that does not start or end with a space
+                                  description: Name of the project. The operator creates the project if it does not exist, and never deletes it.
+                                projectDomain:
+                                  description: Name of an existing domain that contains the project. Defaults to the domain of the users.
+                                  type: string
+                                  maxLength: 64
+                                  pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                                  x-kubernetes-validations:
+                                    - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                      message: projectDomain must be one line of text that does not start or end with a space
+                                roles:
+                                  default:
+                                    - member
+                                  description: Names of existing roles that the users get in the project. Defaults to member.
+                                  minItems: 1
+                                  maxItems: 8
+                                  type: array
+                                  items:
+                                    type: string
+                                    maxLength: 64
+                                    pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                                    x-kubernetes-validations:
+                                      - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                        message: each role must be one line of text that does not start or end with a space
+                              required:
+                                - group
+                                - project
+                        required:
+                          - domain
+                          - urls
+                          - bindDN
+                          - bindPasswordSecretRef
+                          - users
+                          - groups
+                    oidc:
+                      description: OpenID Connect provider whose users can sign in. The OIDCAvailable condition reports whether the provider responds and the mapping is applied.
+                      type: object
+                      properties:
+                        issuer:
+                          type: string
+                          maxLength: 255
+                          pattern: ^https:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?(\/([A-Za-z0-9_~-][A-Za-z0-9._~-]*)?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^https:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?(\/([A-Za-z0-9_~-][A-Za-z0-9._~-]*)?)*$')
+                              message: issuer must be an https URL without the suffix /.well-known/openid-configuration, such as https://sso.example.org/realms/main
+                          description: Issuer URL of the provider. It must equal the `iss` claim exactly, including any trailing slash.
+                        clientID:
+                          type: string
+                          maxLength: 255
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9._:@/-]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._:@/-]*$')
+                              message: "clientID must start with a letter or digit and contain only letters, digits and the characters . _ : @ / -"
+                          description: ID of the client that is registered for Keystone at the provider.
+                        clientSecretRef:
+                          type: object
+                          description: Secret that contains the client secret in the key `clientSecret`.
+                          properties:
+                            name:
+                              type: string
+                              maxLength: 63
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                  message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                              description: Name of the Secret.
+                          required:
+                            - name
+                        caSecretRef:
+                          description: Secret that contains the provider's CA in the key `ca.crt`. Defaults to the CAs of the image.
+                          type: object
+                          properties:
+                            name:
+                              type: string
+                              maxLength: 63
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                  message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                              description: Name of the Secret.
+                          required:
+                            - name
+                        displayName:
+                          description: Name of the provider on the sign-in page of Horizon.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                              message: displayName must be one line of text that does not start or end with a space
+                        domain:
+                          default: sso
+                          description: Keystone domain of the users. The operator creates it. Defaults to sso.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[a-z0-9]+([._-][a-z0-9]+)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]+([._-][a-z0-9]+)*$') && !(self in ['default', 'federated'])
+                              message: domain must be a lowercase name such as corp or example.org. The names default and federated are reserved
+                        scopes:
+                          default:
+                            - profile
+                            - email
+                          description: Scopes that a browser sign-in requests in addition to openid. Defaults to profile and email.
+                          maxItems: 16
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 128
+                            pattern: ^[A-Za-z0-9._:/-]+$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z0-9._:/-]+$')
+                                message: each scope must be one word, such as groups
+                        usernameClaim:
+                          default: preferred_username
+                          description: Claim that provides the user name. The `sub` claim identifies the user. Defaults to preferred_username.
+                          type: string
+                          maxLength: 128
+                          pattern: ^[A-Za-z][A-Za-z0-9_:/.-]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_:/.-]*$')
+                              message: usernameClaim must be the name of a top-level claim, such as groups or email
+                        mapping:
+                          minItems: 1
+                          maxItems: 64
+                          type: array
+                          description: Rules that grant roles in projects. A user gets the roles of every matching entry, and cannot sign in if no entry matches.
+                          items:
+                            type: object
+                            properties:
+                              claim:
+                                default: groups
+                                description: Name of the claim. Defaults to groups.
+                                type: string
+                                maxLength: 128
+                                pattern: ^[A-Za-z][A-Za-z0-9_:/.-]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_:/.-]*$')
+                                    message: claim must be the name of a top-level claim, such as groups or email
+                              value:
+                                type: string
+                                maxLength: 255
+                                pattern: ^[^\x00-\x20;]([^\x00-\x1f;]*[^\x00-\x20;])?$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[^\x00-\x20;]([^\x00-\x1f;]*[^\x00-\x20;])?$')
+                                    message: value must be one value without a semicolon or surrounding spaces. Add one mapping entry for each value
+                                description: Value that the claim must equal, or contain if the claim is a list.
+                              project:
+                                type: string
+                                maxLength: 64
+                                pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                    message: project must be one line of text that does not start or end with a space
+                                description: Name of the project. The operator creates the project if it does not exist, and never deletes it.
+                              projectDomain:
+                                description: Name of an existing domain that contains the project. Defaults to the domain of the users.
+                                type: string
+                                maxLength: 64
+                                pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                    message: projectDomain must be one line of text that does not start or end with a space
+                              roles:
+                                default:
+                                  - member
+                                description: Names of existing roles that the users get in the project. Defaults to member.
+                                minItems: 1
+                                maxItems: 8
+                                type: array
+                                items:
+                                  type: string
+                                  maxLength: 64
+                                  pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                                  x-kubernetes-validations:
+                                    - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                      message: each role must be one line of text that does not start or end with a space
+                            required:
+                              - value
+                              - project
+                        dashboardURLs:
+                          description: Base URLs of the dashboards to which Keystone may send a token after a browser sign-in. A control plane also trusts the public URL of its own Horizon.
+                          maxItems: 8
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 255
+                            pattern: ^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$')
+                                message: a dashboard URL must be the base URL of Horizon without a trailing slash, such as https://horizon.example.org
+                      required:
+                        - issuer
+                        - clientID
+                        - clientSecretRef
+                        - mapping
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
@@ -1848,9 +2262,9 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                        pattern: \S
+                        pattern: ^\s*[!-~][^\x00]*$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'\S')
+                          - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                 glance:
                   default:
@@ -1871,7 +2285,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2175,9 +2589,9 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                        pattern: \S
+                        pattern: ^\s*[!-~][^\x00]*$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'\S')
+                          - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                 cinder:
                   x-kubernetes-validations:
@@ -2191,7 +2605,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2552,9 +2966,9 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                        pattern: \S
+                        pattern: ^\s*[!-~][^\x00]*$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'\S')
+                          - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                 placement:
                   default:
@@ -2567,7 +2981,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2815,9 +3229,9 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                        pattern: \S
+                        pattern: ^\s*[!-~][^\x00]*$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'\S')
+                          - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                 neutron:
                   default:
@@ -2838,7 +3252,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3214,9 +3628,9 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                        pattern: \S
+                        pattern: ^\s*[!-~][^\x00]*$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'\S')
+                          - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                     ovnRef:
                       description: Name of an existing OVNNetwork resource in the same namespace. Set this field to make Neutron use an OVNNetwork that you manage yourself, instead of one that the control plane creates. Must not be set together with spec.ovnNetwork.
@@ -3254,7 +3668,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3604,9 +4018,9 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                        pattern: \S
+                        pattern: ^\s*[!-~][^\x00]*$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'\S')
+                          - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                 horizon:
                   x-kubernetes-validations:
@@ -3616,7 +4030,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3773,7 +4187,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon and Barbican, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4021,9 +4435,295 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                        pattern: \S
+                        pattern: ^\s*[!-~][^\x00]*$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'\S')
+                          - rule: self.matches(r'^\s*[!-~][^\x00]*$')
+                            message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                heat:
+                  x-kubernetes-validations:
+                    - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                    - rule: "!has(self.image) || !self.image.matches('(^|/)heat-api(:[^/@]*)?@')"
+                      message: image must use a tag instead of a digest, because the operator reuses the tag of the heat-api image to pull the other images of this service
+                  description: Settings for the Heat custom resource that the control plane creates. Heat deploys the OpenStack Orchestration service, which creates stacks of resources from templates.
+                  type: object
+                  properties:
+                    replicas:
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      type: integer
+                      minimum: 0
+                      maximum: 32
+                    image:
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      type: string
+                      maxLength: 255
+                      pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
+                          message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
+                    release:
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      type: string
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
+                    resources:
+                      x-kubernetes-validations:
+                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
+                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
+                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                      type: object
+                      properties:
+                        requests:
+                          description: CPU and memory that Kubernetes reserves for each container.
+                          type: object
+                          properties:
+                            cpu:
+                              description: Amount of CPU in cores, such as "500m" or 2.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                            memory:
+                              description: Amount of memory, such as 512Mi or 2Gi.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                        limits:
+                          description: Maximum CPU and memory that each container can use.
+                          type: object
+                          properties:
+                            cpu:
+                              description: Amount of CPU in cores, such as "500m" or 2.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                            memory:
+                              description: Amount of memory, such as 512Mi or 2Gi.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                    nodeSelector:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                            message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                    tolerations:
+                      description: Tolerations that allow the Pods to run on nodes with matching taints.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
+                            message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
+                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                            message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
+                          - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
+                            message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
+                        properties:
+                          key:
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
+                            type: string
+                            maxLength: 253
+                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                                message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                          operator:
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
+                            type: string
+                            enum:
+                              - Exists
+                              - Equal
+                          value:
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
+                            type: string
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                                message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                          effect:
+                            description: Taint effect that the toleration matches. If omitted, the toleration matches all effects.
+                            type: string
+                            enum:
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                          tolerationSeconds:
+                            description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
+                            type: integer
+                            minimum: 0
+                            maximum: 86400
+                    priorityClassName:
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    topologyKey:
+                      description: Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across failure domains as well as across nodes.
+                      type: string
+                      maxLength: 253
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    database:
+                      description: Credentials that the service uses to connect to its MariaDB database.
+                      default: {}
+                      type: object
+                      properties:
+                        secretName:
+                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    deletionPolicy:
+                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
+                      type: string
+                      enum:
+                        - Retain
+                        - Delete
+                    messageQueue:
+                      description: Connection to an external RabbitMQ that the operator does not manage.
+                      default: {}
+                      type: object
+                      properties:
+                        secretName:
+                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (rabbit://user:password@host:5672/vhost). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    extraConfig:
+                      default: []
+                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - file
+                        - section
+                        - key
+                      items:
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: has(self.value) != has(self.values)
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set either the value field or the values field (a list), but not both'"
+                          - rule: "!has(self.values) || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                          - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url auth_encryption_key stack_domain_admin_password '.contains(' ' + self.key + ' '))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it is a credential that every reader of this resource could see. Remove the option, and use a spec field that references a Secret'"
+                          - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri allowed_auth_uris heat_metadata_server_url heat_waitcondition_server_url multi_cloud '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(clients_heat/url|ec2authtoken/clouds)$'))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                          - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required allow_trusts_redelegation deferred_auth_method heat_stack_user_role token_response '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type|paste_deploy/flavor)$'))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                          - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user cloud_backend environment_dir keystone_backend loadbalancer_template plugin_dirs template_dir '.contains(' ' + self.key + ' '))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                          - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username stack_domain_admin stack_user_domain stack_user_domain_id stack_user_domain_name '.contains(' ' + self.key + ' '))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                          - rule: "!self.key.matches('[A-Z]')"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                        properties:
+                          file:
+                            type: string
+                            enum:
+                              - heat.conf
+                            description: Name of the configuration file in which to set the option.
+                          section:
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][\w.:-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
+                                message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
+                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                          key:
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][\w.]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][\w.]*$')
+                                message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
+                            description: Name of the configuration option, such as debug.
+                          value:
+                            description: Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.
+                            type: string
+                            maxLength: 1024
+                            pattern: ^[^\r\n\x00]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[^\r\n\x00]*$')
+                                message: each value must be a single line without NUL characters
+                          values:
+                            description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
+                            maxItems: 16
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 1024
+                              pattern: ^[^\r\n\x00]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                  message: each value must be a single line without NUL characters
+                          components:
+                            description: Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.
+                            minItems: 1
+                            maxItems: 2
+                            type: array
+                            x-kubernetes-list-type: set
+                            items:
+                              type: string
+                              enum:
+                                - api
+                                - engine
+                        required:
+                          - file
+                          - section
+                          - key
+                    policyOverrides:
+                      maxProperties: 256
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 128 && key.matches(r'^[A-Za-z][\w.:*/-]*$'))
+                          message: "each rule name must start with a letter, and have at most 128 letters, digits and the characters _ . : * / -"
+                      description: Rules that replace the default API policy of the service, by rule name, as in policy.yaml. A Job checks them before any Pod reads them.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                        pattern: ^\s*[!-~][^\x00]*$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
                 deletionPolicy:
                   default: Retain
@@ -4064,6 +4764,8 @@ spec:
                   message: the horizon API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add horizon to endpoints.public.hosts
                 - rule: "!has(self.barbican) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'barbican' in self.endpoints.public.hosts)"
                   message: the barbican API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add barbican to endpoints.public.hosts
+                - rule: "!has(self.heat) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'heat' in self.endpoints.public.hosts)"
+                  message: the heat API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add heat to endpoints.public.hosts
             status:
               type: object
               description: Observed state of the custom resource. Only the operator updates the status.

@@ -17,6 +17,7 @@ spec:
           - barbicans
           - cinders
           - glances
+          - heats
           - horizons
           - keystones
           - mariadbs
@@ -38,6 +39,7 @@ spec:
           'spec.barbican.image': it.?spec.?barbican.?image.orValue(''),
           'spec.cinder.image': it.?spec.?cinder.?image.orValue(''),
           'spec.glance.image': it.?spec.?glance.?image.orValue(''),
+          'spec.heat.image': it.?spec.?heat.?image.orValue(''),
           'spec.horizon.image': it.?spec.?horizon.?image.orValue(''),
           'spec.image': it.?spec.?image.orValue(''),
           'spec.keystone.image': it.?spec.?keystone.?image.orValue(''),

@@ -22,6 +22,7 @@ rules:
       - barbicans
       - cinders
       - glances
+      - heats
       - horizons
       - keystones
       - mariadbs
@@ -44,6 +45,7 @@ rules:
       - barbicans/status
       - cinders/status
       - glances/status
+      - heats/status
       - horizons/status
       - keystones/status
       - mariadbs/status
@@ -62,6 +64,7 @@ rules:
       - barbicans/finalizers
       - cinders/finalizers
       - glances/finalizers
+      - heats/finalizers
       - horizons/finalizers
       - keystones/finalizers
       - mariadbs/finalizers

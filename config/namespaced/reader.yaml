@@ -36,6 +36,7 @@ rules:
       - barbicans.openstack.k8s.io
       - cinders.openstack.k8s.io
       - glances.openstack.k8s.io
+      - heats.openstack.k8s.io
       - horizons.openstack.k8s.io
       - keystones.openstack.k8s.io
       - mariadbs.openstack.k8s.io

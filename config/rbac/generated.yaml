@@ -21,6 +21,7 @@ rules:
       - barbicans
       - cinders
       - glances
+      - heats
       - horizons
       - keystones
       - mariadbs
@@ -43,6 +44,7 @@ rules:
       - barbicans/status
       - cinders/status
       - glances/status
+      - heats/status
       - horizons/status
       - keystones/status
       - mariadbs/status
@@ -61,6 +63,7 @@ rules:
       - barbicans/finalizers
       - cinders/finalizers
       - glances/finalizers
+      - heats/finalizers
       - horizons/finalizers
       - keystones/finalizers
       - mariadbs/finalizers
@@ -273,6 +276,7 @@ rules:
       - barbicans.openstack.k8s.io
       - cinders.openstack.k8s.io
       - glances.openstack.k8s.io
+      - heats.openstack.k8s.io
       - horizons.openstack.k8s.io
       - keystones.openstack.k8s.io
       - mariadbs.openstack.k8s.io

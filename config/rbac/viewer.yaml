@@ -13,6 +13,7 @@ rules:
       - barbicans
       - cinders
       - glances
+      - heats
       - horizons
       - keystones
       - mariadbs
