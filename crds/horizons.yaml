@@ -428,6 +428,14 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: the Cinder name must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as cinder
+                heatRef:
+                  description: Name of a Heat resource in the same namespace. Horizon shows the orchestration panels if that resource exists.
+                  type: string
+                  maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                      message: the Heat name must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as heat
               default:
                 replicas: 1
                 keystoneRef: keystone

@@ -12,7 +12,7 @@ resources:
   - placements.yaml
   - neutrons.yaml
   - novas.yaml
-  - horizons.yaml
   - barbicans.yaml
   - heats.yaml
+  - horizons.yaml
   - openstackcontrolplanes.yaml

@@ -100,7 +100,7 @@ spec:
                     - "2026.1"
                     - "2026.2"
                 availability:
-                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
+                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
                   type: string
                   enum:
                     - Single
@@ -147,14 +147,14 @@ spec:
                       x-kubernetes-validations:
                         - rule: has(self.gateway) || has(self.ingress) || has(self.service)
                           message: endpoints.public must set at least one of gateway, ingress and service, to select how the APIs are exposed
-                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'horizon', 'barbican', 'heat', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
+                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'horizon', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
                           message: endpoints.public.hosts must give each API a different hostname when endpoints.public sets gateway, ingress or port, because all APIs then share one port
                         - rule: "!has(self.port) || (has(self.gateway) || has(self.ingress)) || (has(self.service) && self.service.type == 'LoadBalancer')"
                           message: endpoints.public.port must not be set when endpoints.public.service.type is NodePort, because Kubernetes allocates the node ports
-                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'horizon', 'barbican', 'heat', 'novnc'])"
-                          message: endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are keystone, glance, cinder, placement, neutron, nova, horizon, barbican, heat, novnc
-                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'horizon', 'barbican', 'heat'] || name == 'novnc')"
-                          message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, glance, cinder, placement, neutron, nova, horizon, barbican, heat, novnc
+                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'horizon', 'novnc'])"
+                          message: endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are keystone, glance, cinder, placement, neutron, nova, barbican, heat, horizon, novnc
+                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'horizon'] || name == 'novnc')"
+                          message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, glance, cinder, placement, neutron, nova, barbican, heat, horizon, novnc
                         - rule: has(self.domains) || ((has(self.service) && self.service.type == 'LoadBalancer') && !(has(self.gateway) || has(self.ingress))) || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
                           message: each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts
                         - rule: "!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains"
@@ -782,7 +782,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -984,7 +984,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -1175,7 +1175,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1586,7 +1586,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2285,7 +2285,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2605,7 +2605,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2981,7 +2981,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3252,7 +3252,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3668,7 +3668,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4022,163 +4022,6 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
-                horizon:
-                  x-kubernetes-validations:
-                    - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
-                  description: Settings for the Horizon custom resource that the control plane creates. Horizon deploys the OpenStack Dashboard, the web interface for the users of a cloud.
-                  type: object
-                  properties:
-                    replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
-                      type: integer
-                      minimum: 0
-                      maximum: 32
-                    image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
-                      type: string
-                      maxLength: 255
-                      pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
-                          message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
-                    release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
-                      type: string
-                      enum:
-                        - "2025.1"
-                        - "2025.2"
-                        - "2026.1"
-                        - "2026.2"
-                    resources:
-                      x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
-                      type: object
-                      properties:
-                        requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
-                          type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                        limits:
-                          description: Maximum CPU and memory that each container can use.
-                          type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                    nodeSelector:
-                      maxProperties: 16
-                      x-kubernetes-validations:
-                        - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
-                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
-                      type: object
-                      additionalProperties:
-                        type: string
-                        maxLength: 63
-                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
-                        x-kubernetes-validations:
-                          - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
-                            message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
-                    tolerations:
-                      description: Tolerations that allow the Pods to run on nodes with matching taints.
-                      maxItems: 16
-                      type: array
-                      items:
-                        type: object
-                        x-kubernetes-validations:
-                          - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
-                            message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
-                            message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
-                          - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
-                            message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
-                        properties:
-                          key:
-                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
-                            type: string
-                            maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
-                            x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
-                                message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                          operator:
-                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
-                            type: string
-                            enum:
-                              - Exists
-                              - Equal
-                          value:
-                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
-                            type: string
-                            maxLength: 63
-                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
-                            x-kubernetes-validations:
-                              - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
-                                message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
-                          effect:
-                            description: Taint effect that the toleration matches. If omitted, the toleration matches all effects.
-                            type: string
-                            enum:
-                              - NoSchedule
-                              - PreferNoSchedule
-                              - NoExecute
-                          tolerationSeconds:
-                            description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
-                            type: integer
-                            minimum: 0
-                            maximum: 86400
-                    priorityClassName:
-                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
-                      type: string
-                      maxLength: 63
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                          message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                    topologyKey:
-                      description: Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across failure domains as well as across nodes.
-                      type: string
-                      maxLength: 253
-                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
-                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                    deletionPolicy:
-                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
-                      type: string
-                      enum:
-                        - Retain
-                        - Delete
                 barbican:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
@@ -4187,7 +4030,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4449,7 +4292,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Horizon, Barbican and Heat, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4725,6 +4568,163 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                horizon:
+                  x-kubernetes-validations:
+                    - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                  description: Settings for the Horizon custom resource that the control plane creates. Horizon deploys the OpenStack Dashboard, the web interface for the users of a cloud.
+                  type: object
+                  properties:
+                    replicas:
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      type: integer
+                      minimum: 0
+                      maximum: 32
+                    image:
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      type: string
+                      maxLength: 255
+                      pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
+                          message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
+                    release:
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      type: string
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
+                    resources:
+                      x-kubernetes-validations:
+                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
+                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
+                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                      type: object
+                      properties:
+                        requests:
+                          description: CPU and memory that Kubernetes reserves for each container.
+                          type: object
+                          properties:
+                            cpu:
+                              description: Amount of CPU in cores, such as "500m" or 2.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                            memory:
+                              description: Amount of memory, such as 512Mi or 2Gi.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                        limits:
+                          description: Maximum CPU and memory that each container can use.
+                          type: object
+                          properties:
+                            cpu:
+                              description: Amount of CPU in cores, such as "500m" or 2.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                            memory:
+                              description: Amount of memory, such as 512Mi or 2Gi.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                    nodeSelector:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                            message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                    tolerations:
+                      description: Tolerations that allow the Pods to run on nodes with matching taints.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
+                            message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
+                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                            message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
+                          - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
+                            message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
+                        properties:
+                          key:
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
+                            type: string
+                            maxLength: 253
+                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                                message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                          operator:
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
+                            type: string
+                            enum:
+                              - Exists
+                              - Equal
+                          value:
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
+                            type: string
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                                message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                          effect:
+                            description: Taint effect that the toleration matches. If omitted, the toleration matches all effects.
+                            type: string
+                            enum:
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                          tolerationSeconds:
+                            description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
+                            type: integer
+                            minimum: 0
+                            maximum: 86400
+                    priorityClassName:
+                      description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    topologyKey:
+                      description: Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across failure domains as well as across nodes.
+                      type: string
+                      maxLength: 253
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    deletionPolicy:
+                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
+                      type: string
+                      enum:
+                        - Retain
+                        - Delete
                 deletionPolicy:
                   default: Retain
                   description: Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
@@ -4760,12 +4760,12 @@ spec:
                   message: ceph must not be set unless a service uses it. Set the field rbd of a service, such as glance.rbd
                 - rule: "!has(self.cinder) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'cinder' in self.endpoints.public.hosts)"
                   message: the cinder API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add cinder to endpoints.public.hosts
-                - rule: "!has(self.horizon) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'horizon' in self.endpoints.public.hosts)"
-                  message: the horizon API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add horizon to endpoints.public.hosts
                 - rule: "!has(self.barbican) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'barbican' in self.endpoints.public.hosts)"
                   message: the barbican API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add barbican to endpoints.public.hosts
                 - rule: "!has(self.heat) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'heat' in self.endpoints.public.hosts)"
                   message: the heat API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add heat to endpoints.public.hosts
+                - rule: "!has(self.horizon) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'horizon' in self.endpoints.public.hosts)"
+                  message: the horizon API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add horizon to endpoints.public.hosts
             status:
               type: object
               description: Observed state of the custom resource. Only the operator updates the status.
