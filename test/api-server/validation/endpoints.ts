@@ -105,7 +105,7 @@ export const publicEndpointCases: FieldValidationCases = {
     invalidValueCase('endpoints.public', { ...viaLoadBalancer, gateway }, requiredHostsRule),
     invalidValueCase(
       'endpoints.public',
-      { service: { type: 'LoadBalancer', apiAnnotations: { horizon: {} } } },
+      { service: { type: 'LoadBalancer', apiAnnotations: { octavia: {} } } },
       celRuleMatching('self.service.apiAnnotations.all('),
     ),
     ...[{ gateway }, { service: { type: 'NodePort' } }, { gateway, hosts: { keystone: [domain] } }].map(
@@ -113,7 +113,7 @@ export const publicEndpointCases: FieldValidationCases = {
     ),
     invalidValueCase(
       'endpoints.public',
-      { ...viaGateway, hosts: { horizon: [domain] } },
+      { ...viaGateway, hosts: { octavia: [domain] } },
       celRuleMatching('self.hosts.all(name, name in ['),
     ),
     ...stringFieldCases(listItem('domains[0]'), 190, invalidHosts, {}).invalid,
