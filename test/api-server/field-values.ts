@@ -3,6 +3,7 @@ import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts
 import { getCrdForKind, getKindDefinition, buildCustomResource } from './validation-cases.ts';
 import { type OpenApiSchema, getCrdSchema } from './validation/schema-constraints.ts';
 import { withCephIfUsed } from '../support/ceph.ts';
+import { testDirectory } from '../support/identity.ts';
 
 type Spec = Readonly<Record<string, unknown>>;
 
@@ -39,6 +40,7 @@ const INITIAL_VALUES: Readonly<Record<string, (schema: OpenApiSchema) => unknown
       }),
     },
   ],
+  ldap: () => [testDirectory],
   providerNetworks: () => [{ name: 'physnet1' }],
   vlanRanges: () => [{ start: 1, end: 4094 }],
 };

@@ -19,6 +19,7 @@ import { startApiServerHarness } from './harness.ts';
 import { specsCoveringAllFields } from './field-values.ts';
 import { getKindDefinition } from './validation-cases.ts';
 import { createCephKeySecrets } from '../support/ceph.ts';
+import { createIdentitySecret } from '../support/identity.ts';
 
 let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 
@@ -69,6 +70,7 @@ async function reconcileInSandbox(kind: string, spec: object) {
   const status = { allocatable: { cpu: '1E', memory: '1e30', pods: '1k' } };
   for (const { name } of nodes) await admin.mergePatch(Builtin.Node, { name }, { status }, { subresource: 'status' });
   await createCephKeySecrets(admin, namespace);
+  await createIdentitySecret(admin, namespace);
   const { key, certificate } = await createTestCa();
   const stringData = { 'tls.key': key, 'tls.crt': certificate };
   await admin.create(Builtin.Secret, {

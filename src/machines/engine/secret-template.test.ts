@@ -143,7 +143,7 @@ describe('a secret value', () => {
     );
   });
 
-  it.each(['ini', 'sql', 'option'] as const)('is rejected as %s if it contains a line break or a NUL', (encoding) => {
+  it.each(['ini', 'sql', 'option', 'apache'] as const)('is rejected as %s if it contains a line break or a NUL', (encoding) => {
     fc.assert(
       fc.property(lineBreaks, (value) => {
         expect(() => render(secret(encoding, '', ''), value)).toThrow(TerminalError);
@@ -174,6 +174,8 @@ describe('a secret value', () => {
       symptom: 'fails the login because SQL uses another charset',
     },
     { value: '', encoding: 'sql', expectedError: 'is empty', symptom: 'disables authentication' },
+    { value: 'exec:/bin/id', encoding: 'apache', expectedError: 'starts with exec:', symptom: 'runs a command' },
+    { value: 'a${HOME}', encoding: 'apache', expectedError: 'names a variable', symptom: 'changes the value' },
     { value: '', encoding: 'option', expectedError: 'is empty', symptom: 'disables authentication' },
     {
       value: 'x'.repeat(1025),

@@ -17,6 +17,7 @@ import {
 } from './field-cases.ts';
 import { publicEndpointCases } from './endpoints.ts';
 import { extraConfigCases } from './extra-config.ts';
+import { keystoneIdentityCases } from './identity.ts';
 import {
   controlPlaneNodeGroupCases,
   neutronNetworkCases,
@@ -182,6 +183,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
   },
   Keystone: {
     fields: {
+      ...keystoneIdentityCases,
       fernetKeyRotationInterval: integerFieldCases('fernetKeyRotationInterval', 8760, 1),
       extraConfig: withInvalidCases(
         extraConfigCases('keystone.conf'),

@@ -20,7 +20,7 @@ import {
 } from './node-groups.ts';
 
 /** Returns the cases for an object. The `fieldCases` have paths that are relative to it, and override `base`. */
-const objectCases = (path: string, base: object, fieldCases: readonly InvalidSpecCase[]) => [
+export const objectCases = (path: string, base: object, fieldCases: readonly InvalidSpecCase[]) => [
   invalidValueCase(path, [], 'must be of type object: "array"'),
   unknownFieldCase(path),
   ...nest(path, (fields) => ({ [path]: { ...base, ...fields } }), fieldCases),

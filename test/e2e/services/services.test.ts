@@ -12,3 +12,4 @@ await import('./horizon.ts');
 await import('./policy.ts');
 await import('./heat.ts');
 await import('./barbican.ts');
+await import('./identity.ts');
