@@ -86,6 +86,8 @@ export default defineConfig({
           page('Use Ceph', '/configure/ceph'),
           page('Override OpenStack configuration', '/configure/openstack-configuration'),
           page('Override API policies', '/configure/policy'),
+          page('Connect an LDAP directory', '/configure/ldap'),
+          page('Set up single sign-on', '/configure/oidc'),
           page('Use an external RabbitMQ', '/configure/external-rabbitmq'),
           page('Enable Cinder', '/configure/cinder'),
           page('Enable Barbican', '/configure/barbican'),

@@ -92,7 +92,9 @@ export class RealDirectory {
         ...members(group),
       ]),
     ];
-    return entries.map(([dn, type, ...rest]) => [`dn: ${dn}`, `objectClass: ${type}`, ...rest, ''].join('\n')).join('\n');
+    return entries
+      .map(([dn, type, ...rest]) => [`dn: ${dn}`, `objectClass: ${type}`, ...rest, ''].join('\n'))
+      .join('\n');
   }
 
   /** Starts the server unless it is running, and waits until it accepts connections. */

@@ -143,13 +143,16 @@ describe('a secret value', () => {
     );
   });
 
-  it.each(['ini', 'sql', 'option', 'apache'] as const)('is rejected as %s if it contains a line break or a NUL', (encoding) => {
-    fc.assert(
-      fc.property(lineBreaks, (value) => {
-        expect(() => render(secret(encoding, '', ''), value)).toThrow(TerminalError);
-      }),
-    );
-  });
+  it.each(['ini', 'sql', 'option', 'apache'] as const)(
+    'is rejected as %s if it contains a line break or a NUL',
+    (encoding) => {
+      fc.assert(
+        fc.property(lineBreaks, (value) => {
+          expect(() => render(secret(encoding, '', ''), value)).toThrow(TerminalError);
+        }),
+      );
+    },
+  );
 
   it('round-trips in a JSON string, including line breaks', () => {
     fc.assert(

@@ -11,7 +11,8 @@ import { sharedFieldCases } from './shared-fields.ts';
 import { objectCases } from './storage.ts';
 
 const secret = { name: 'identity' };
-const secretRefCases = (path: string) => objectCases(path, secret, [...required('name'), ...strings('name', 63, ['My'])]);
+const secretRefCases = (path: string) =>
+  objectCases(path, secret, [...required('name'), ...strings('name', 63, ['My'])]);
 const stringListCases = (path: string, maxItems: number, item: string, maxLength: number, invalid: string[]) => [
   ...listCases(path, maxItems, () => item),
   ...stringFieldCases(itemOf(path), maxLength, invalid, {}).invalid,
@@ -72,7 +73,11 @@ const ldapCases: FieldValidationCases = {
         ...searchCases('memberAttribute'),
         ...enumFieldCases('membership', ['DN', 'ID', 'NestedDN']).invalid,
       ]),
-      ...objectListCases('mapping', 64, groupEntry, [...required('group'), ...strings('group', 255, ['']), ...grantCases]),
+      ...objectListCases('mapping', 64, groupEntry, [
+        ...required('group'),
+        ...strings('group', 255, ['']),
+        ...grantCases,
+      ]),
     ]),
     invalidValueCase('ldap', [directory(0), directory(0)], 'Duplicate value', { field: 'spec.ldap[1]' }),
   ],

@@ -34,7 +34,8 @@ async function startFixture(resources = keystoneStack) {
     expect(await cluster.clock.advanceUntil(isDone, 3_600_000), JSON.stringify(keystone()?.status)).toBe(true);
   const waitForReason = (type: string, reason: string) =>
     waitFor(
-      () => condition(type)?.reason === reason && condition(type)?.observedGeneration === keystone()?.metadata.generation,
+      () =>
+        condition(type)?.reason === reason && condition(type)?.observedGeneration === keystone()?.metadata.generation,
     );
   const apply = (spec: object) => cluster.apply('Keystone', 'keystone', spec);
   return {
@@ -49,7 +50,8 @@ async function startFixture(resources = keystoneStack) {
       await waitFor(() => isReady(keystone()));
     },
     deployment: (id: string) => cluster.get(Builtin.Deployment, `keystone-${id}`),
-    readFile: (key: string, name = 'keystone') => atob(cluster.get(Builtin.Secret, `${name}-config`)?.data?.[key] ?? ''),
+    readFile: (key: string, name = 'keystone') =>
+      atob(cluster.get(Builtin.Secret, `${name}-config`)?.data?.[key] ?? ''),
     setSecret: (stringData: object) =>
       cluster.admin.mergePatch(Builtin.Secret, { namespace, name: 'identity' }, { stringData }),
     overridePods: (id: string, behavior: PodBehavior) =>
@@ -67,7 +69,7 @@ describe('LDAP and OpenID Connect', () => {
       { domain: 'corp' },
       { domain: 'lab', secret: identitySecretData.bindPassword },
     ]);
-    expect(JSON.stringify(['api', 'ldap-check', 'oidc-check'].map(deployment))).not.toMatch(/bind\$|client\\"/);
+    expect(JSON.stringify(['api', 'ldap-check', 'oidc-check'].map(deployment))).not.toMatch(/bind\$|sec\\+ret/);
   });
 
   it('report each failure in their own condition while Keystone stays Ready', async () => {
@@ -128,7 +130,7 @@ describe('LDAP and OpenID Connect', () => {
     const repair = cluster.world.overridePodBehavior(hasLoginCheck, { crash: true, neverReady: true });
     await apply(bothSources);
     await waitForReason('Ready', 'CrashLoopBackOff');
-    expect(condition('Available')?.status).toBe('True');
+    expect(deployment('api')?.status).toMatchObject({ replicas: 2, readyReplicas: 1 });
     expect(condition('LDAPAvailable')?.status).toBe('Unknown');
     expect(deployment('ldap-check')).toBeUndefined();
     repair();
@@ -151,7 +153,11 @@ describe('LDAP and OpenID Connect', () => {
     await waitForReason('Ready', 'Ready');
     await waitFor(() => deployment('ldap-check') === undefined && deployment('oidc-check') === undefined);
     expect([condition('LDAPAvailable'), condition('OIDCAvailable')]).toEqual([undefined, undefined]);
-    expect(['keystone.corp.conf', 'oidc-proxy.conf', 'ldap-check.json'].map((key) => readFile(key))).toEqual(['', '', '']);
+    expect(['keystone.corp.conf', 'oidc-proxy.conf', 'ldap-check.json'].map((key) => readFile(key))).toEqual([
+      '',
+      '',
+      '',
+    ]);
   });
 
   it('become available in a new control plane, which makes Keystone trust its Horizon', async () => {
