@@ -19,8 +19,8 @@ interface LdapSpec {
 const domainConfigDirectory = '/etc/keystone/domains';
 /** All domains share one CA file, because Keystone sets the CA file once for the whole process. */
 const caFile = { key: 'ldap-ca.pem', path: '/etc/keystone/ldap-ca.pem' };
-/** A short limit for each LDAP request. A request blocks one of the few API processes, which local users need too. */
-const timeoutSeconds = 5;
+/** The limits are short. A request blocks one of the few API processes, which local users need too. */
+const timeoutSeconds = { connect: 5, request: 10 };
 
 const loginCheckScript = asset(import.meta.url, 'scripts/check_login.py');
 
@@ -106,8 +106,10 @@ function renderDomainConfig(domain: LdapDomain) {
       // Active Directory returns at most 1,000 entries without paging, and adds referrals that need other credentials.
       page_size: 500,
       chase_referrals: false,
-      pool_connection_timeout: timeoutSeconds,
-      pool_retry_max: 1,
+      // With paging, the pool keeps using broken connections for ten minutes after a restart of the directory.
+      use_pool: false,
+      use_auth_pool: false,
+      connection_timeout: timeoutSeconds.connect,
       ...searchOptions('user', users),
       user_mail_attribute: users.mailAttribute,
       ...searchOptions('group', groups),
@@ -123,7 +125,10 @@ function renderDomainConfig(domain: LdapDomain) {
  * the first login, and an error in one file fails every login while the probes pass. The init container fails instead,
  * so the rollout stops and the old Pods keep serving.
  */
-export function withLoginCheck(scope: RenderContext<LdapSpec & PodScheduling>, api: ContainerOptions): ContainerOptions {
+export function withLoginCheck(
+  scope: RenderContext<LdapSpec & PodScheduling>,
+  api: ContainerOptions,
+): ContainerOptions {
   const domains = listDomains(scope.cr.spec).map(({ domain }) => domain);
   if (domains.length === 0) return api;
   const loginCheck = {
@@ -138,8 +143,8 @@ export function withLoginCheck(scope: RenderContext<LdapSpec & PodScheduling>, a
   };
   return {
     ...api,
-    // Keystone's connection pool has no connect timeout, but libldap reads this variable.
-    env: { ...api.env, LDAPNETWORK_TIMEOUT: String(timeoutSeconds) },
+    // Keystone has no option for the timeout of a request, but libldap reads this variable.
+    env: { ...api.env, LDAPTIMEOUT: String(timeoutSeconds.request) },
     initContainers: [...(api.initContainers ?? []), loginCheck],
   };
 }

@@ -23,6 +23,7 @@ import urllib.error
 import urllib.request
 from collections.abc import Callable
 from contextlib import suppress
+from functools import cache
 from http.client import HTTPException
 from pathlib import Path
 from typing import Any, Optional
@@ -105,7 +106,9 @@ def check_directory(source: Source) -> None:
         connection.unbind_s()
 
 
-def request_provider(source: Source, url: str, form: Optional[dict[str, str]] = None, **headers: str) -> tuple[int, Any]:
+def request_provider(
+    source: Source, url: str, form: Optional[dict[str, str]] = None, **headers: str
+) -> tuple[int, Any]:
     """Returns the status and the JSON object of the response. Any other body is returned as an empty object."""
     request = urllib.request.Request(url, urlencode(form).encode() if form else None, headers)
     try:
@@ -164,15 +167,16 @@ def apply_grants(keystone: Keystone, source: Source, domain_id: str, find_group:
     """
     prefix = f"mapping:{domain_id}:"
     desired, missing = set(), []
+    find_named = cache(lambda kind, name: find(keystone, kind, name=name))
     for entry in source.get("mapping", []):
         group = find_group(entry)
-        domain = find(keystone, "domain", name=entry.get("projectDomain", source["domain"]))
+        domain = find_named("domain", entry.get("projectDomain", source["domain"]))
         if group is None or domain is None:
             missing.append(f"the domain {entry['projectDomain']}" if group else f"the group {entry['group']}")
             continue
         project = find_or_create(keystone, "project", "", name=entry["project"], domain_id=domain["id"])
         for name in entry["roles"]:
-            if role := find(keystone, "role", name=name):
+            if role := find_named("role", name):
                 desired.add((project["id"], f"{prefix}{group['id']}:{role['id']}"))
             else:
                 missing.append(f"the role {name}")
@@ -205,7 +209,10 @@ def sync_directory(keystone: Keystone, source: Source) -> None:
     if domain is None:
         raise CheckError(MAPPING_FAILED, "The domain was deleted. Restart the Keystone API Pods to create it again")
     apply_grants(
-        keystone, source, domain["id"], lambda entry: find(keystone, "group", name=entry["group"], domain_id=domain["id"])
+        keystone,
+        source,
+        domain["id"],
+        lambda entry: find(keystone, "group", name=entry["group"], domain_id=domain["id"]),
     )
 
 
@@ -237,12 +244,18 @@ def sync_provider(keystone: Keystone, source: Source) -> None:
     provider_path = f"identity_providers/{provider_id}"
     domain_id = find_or_create(keystone, "domain", "Users of an OpenID Connect provider", name=source["domain"])["id"]
     issuers = {"remote_ids": [source["issuer"]]}
-    provider = put_federation_object(keystone, provider_path, "identity_provider", issuers, domain_id=domain_id, enabled=True)
+    provider = put_federation_object(
+        keystone, provider_path, "identity_provider", issuers, domain_id=domain_id, enabled=True
+    )
     if provider["domain_id"] != domain_id:
-        raise CheckError(MAPPING_FAILED, f"The identity provider {provider_id} has another domain. Restore spec.oidc.domain")
+        raise CheckError(
+            MAPPING_FAILED, f"The identity provider {provider_id} has another domain. Restore spec.oidc.domain"
+        )
 
     entries = {group_name(entry): entry for entry in source["mapping"]}
-    groups = {name: find_or_create(keystone, "group", GROUP_DESCRIPTION, name=name, domain_id=domain_id) for name in entries}
+    groups = {
+        name: find_or_create(keystone, "group", GROUP_DESCRIPTION, name=name, domain_id=domain_id) for name in entries
+    }
     user_claims = [{"type": claim_variable(claim)} for claim in ("sub", source["usernameClaim"])]
     rules = [
         {

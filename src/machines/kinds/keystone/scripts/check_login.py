@@ -73,4 +73,6 @@ except Exception as error:
     sys.exit(f"A local user cannot log in with the new configuration: {type(error).__name__}: {error}")
 for name, domain_id in domain_ids.items():
     if domain_id not in providers.identity_api.domain_configs:
-        sys.exit(f"Keystone ignores the LDAP domain {name}. Remove the [identity] domain options from spec.extraConfig.")
+        sys.exit(
+            f"Keystone ignores the LDAP domain {name}. Remove the [identity] domain options from spec.extraConfig."
+        )
