@@ -1,5 +1,6 @@
 /** The test cases for Keystone's LDAP domains and its OpenID Connect provider. */
 import {
+  celRuleMatching,
   enumFieldCases,
   invalidValueCase,
   stringFieldCases,
@@ -20,7 +21,10 @@ const stringListCases = (path: string, maxItems: number, item: string, maxLength
 const notEmpty = (path: string) => invalidValueCase(path, [], 'at least 1 items');
 
 const notOneLine = ['', 'a ', 'a\nb'];
-const domainCases = strings('domain', 64, ['Corp', '../a', 'default', 'federated']);
+const domainCases = [
+  ...strings('domain', 64, ['Corp', '../a']),
+  ...['default', 'federated'].map((name) => invalidValueCase('domain', name, celRuleMatching('self in'))),
+];
 const grant = { project: 'research', projectDomain: 'Default', roles: ['reader'] };
 const grantCases = [
   ...required('project'),
@@ -134,7 +138,10 @@ export const keystoneIdentityCases = {
   oidc: oidcCases,
   // The control plane sets this field and `publicEndpoint`, so the rules on them are tested here.
   dashboardEndpoint: withInvalidCases(
-    stringFieldCases('dashboardEndpoint', 255, invalidDashboards, { typical: 'https://horizon.example.org' }),
+    stringFieldCases('dashboardEndpoint', 255, invalidDashboards, {
+      typical: 'https://horizon.example.org',
+      boundary: `http://${'a'.repeat(248)}`,
+    }),
     rejectedByRule({ dashboardEndpoint: 'https://a' }, 'self.dashboardEndpoint'),
     rejectedByRule({ oidc: provider, publicEndpoint: 'https://a/identity' }, 'self.publicEndpoint.matches'),
   ),

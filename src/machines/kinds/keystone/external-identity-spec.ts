@@ -21,17 +21,20 @@ export function singleLineField(name: string, maxLength: number) {
 }
 
 const domainPattern = /^[a-z0-9]+([._-][a-z0-9]+)*$/;
-const domainMessage =
-  'domain must be a lowercase name such as corp or example.org. The names default and federated are reserved';
+const domainFormat = 'domain must be a lowercase name, such as corp or example.org';
+const reservedDomain = 'domain must not be default or federated, which Keystone reserves. Use a name such as corp';
 
 /** The name of a Keystone domain for external users. Keystone ignores the case, and the name is part of a file name. */
 export const domainNameField = z
   .string()
   .max(64)
-  .regex(domainPattern, domainMessage)
-  .refine((name) => name !== 'default' && name !== 'federated', domainMessage)
+  .regex(domainPattern, domainFormat)
+  .refine((name) => name !== 'default' && name !== 'federated', reservedDomain)
   .meta(
-    celValidations({ rule: `self.matches('${domainPattern.source}') && !(self in ['default', 'federated'])`, message: domainMessage }),
+    celValidations(
+      { rule: `self.matches(r'${domainPattern.source}')`, message: domainFormat },
+      { rule: "!(self in ['default', 'federated'])", message: reservedDomain },
+    ),
   );
 
 /** The fields of a mapping entry that describe the access that it grants. */

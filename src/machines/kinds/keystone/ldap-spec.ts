@@ -13,7 +13,11 @@ const distinguishedNameField = (name: string) =>
 
 /** Returns the schema of an attribute name or an object class. */
 function schemaNameField(description: string, defaultName: string) {
-  return patternStringField(64, /^[A-Za-z][A-Za-z0-9-]*$/, `must be one LDAP name, such as ${defaultName}`)
+  return patternStringField(
+    64,
+    /^[A-Za-z][A-Za-z0-9-]*$/,
+    'an attribute or object class must be one LDAP name, such as uid or inetOrgPerson',
+  )
     .default(defaultName)
     .describe(`${description} Defaults to ${defaultName}.`);
 }
