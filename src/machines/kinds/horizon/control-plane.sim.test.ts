@@ -8,7 +8,7 @@ const base = { ovnNetwork: {}, nova: { virtType: 'fake' }, horizon: {} };
 const exposedAs = (method: object) => ({ public: { domains: ['example.org'], ...method } });
 
 it('gives Horizon HA, TLS and a network policy, and upgrades it after Nova', async () => {
-  const { cluster, component, controlPlane, deploy, readSecretKey } = await startControlPlaneFixture();
+  const { cluster, component, deploy, readSecretKey } = await startControlPlaneFixture();
   const features = { availability: 'HA', tls: { enabled: true }, networkPolicy: {}, leastPrivilege: true };
   const spec = { ...base, ...features, release: '2025.1' };
   await deploy(spec);
@@ -28,7 +28,7 @@ it('gives Horizon HA, TLS and a network policy, and upgrades it after Nova', asy
   for (const release of ['2026.1', '2026.2']) {
     const availability = new Set<string | undefined>();
     await deploy({ ...spec, release }, () => {
-      availability.add(conditionOf(controlPlane(), 'Available')?.status);
+      availability.add(conditionOf(component('Horizon'), 'Available')?.status);
       if (specRelease(component('Horizon')) === release)
         expect([specRelease(component('Nova')), isReady(component('Nova'))]).toEqual([release, true]);
     });
