@@ -35,6 +35,7 @@ const secretKeysId = 'secret-keys';
 const configDirectory = '/etc/horizon';
 const wsgiModule = 'openstack_dashboard.wsgi';
 const localSettingsScript = asset(import.meta.url, 'scripts/local_settings.py');
+const preloadScript = asset(import.meta.url, 'scripts/preload.py');
 const buildStaticFilesScript = asset(import.meta.url, 'scripts/build_static_files.py');
 
 const service: ServiceDescriptor = {
@@ -59,6 +60,7 @@ function configFiles(scope: Scope): FileTemplates {
     'uwsgi.ini': renderUwsgiConfig(server, scope.cr.spec),
     '__init__.py': ['pass\n'],
     'local_settings.py': [localSettingsScript],
+    'preload.py': [preloadScript],
     'settings.json': [renderSettings(scope)],
   };
 }
@@ -78,7 +80,7 @@ function buildPodSpec(scope: Scope): V1PodSpec {
     hasDatabase: false,
   });
   // Horizon imports its settings from the first package named `local` on the Python path.
-  const settingsFiles = ['__init__.py', 'local_settings.py', 'settings.json'];
+  const settingsFiles = ['__init__.py', 'local_settings.py', 'preload.py', 'settings.json'];
   const shared = {
     image: imageFor(scope, service.image),
     env: { PYTHONPATH: configDirectory, HOME: '/tmp' },
@@ -97,7 +99,7 @@ function buildPodSpec(scope: Scope): V1PodSpec {
     ...shared,
     name: service.name,
     user: service.uid,
-    command: [...server.command, '--static-map', `/static=${staticDirectory}`],
+    command: [...server.command, '--import', 'local.preload', '--static-map', `/static=${staticDirectory}`],
     mounts: [...shared.mounts, ...server.mounts],
     initContainers: [
       { ...shared, name: 'static-files', command: [kollaVenvBinary('python3'), '-c', buildStaticFilesScript] },

@@ -242,7 +242,9 @@ def check_sign_in() -> str:
     if result.headers.get("Location") != "/":
         raise CheckError(f"{url} rejected the sign-in of the admin user, although Keystone accepts the password")
     if (size := len(cookies["sessionid"])) > MAX_COOKIE_BYTES:
-        raise CheckError(f"The session cookie has {size} bytes, which browsers reject. The catalog has too many entries")
+        raise CheckError(
+            f"The session cookie has {size} bytes, which browsers reject. The catalog has too many entries"
+        )
     if send("/project/api_access/").is_redirect:
         raise CheckError(f"{url} does not accept its own session cookie")
     send("/api/nova/flavors/", **{"X-Requested-With": "XMLHttpRequest"})
@@ -256,12 +258,17 @@ def call_api(service: str, method: str, path: str, **kwargs: Any) -> Any:
 
 
 def list_stacks() -> list[Any]:
-    return [SimpleNamespace(name=stack["stack_name"], **stack) for stack in call_api("orchestration", "GET", "/stacks").json()["stacks"]]
+    return [
+        SimpleNamespace(name=stack["stack_name"], **stack)
+        for stack in call_api("orchestration", "GET", "/stacks").json()["stacks"]
+    ]
 
 
 def wait_for_stack(stack_id: str, status: str) -> None:
     deadline = time.monotonic() + 120
-    while (stack := call_api("orchestration", "GET", f"/stacks/{stack_id}?resolve_outputs=false").json()["stack"])["stack_status"] != status:
+    while (stack := call_api("orchestration", "GET", f"/stacks/{stack_id}?resolve_outputs=false").json()["stack"])[
+        "stack_status"
+    ] != status:
         if stack["stack_status"].endswith("FAILED") or time.monotonic() > deadline:
             raise CheckError(f"The stack is in status {stack['stack_status']}: {stack['stack_status_reason']}")
         time.sleep(1)
@@ -269,8 +276,13 @@ def wait_for_stack(stack_id: str, status: str) -> None:
 
 def check_stack() -> str:
     """A wait condition handle needs the engine, a trust, the stack domain and the stack user role."""
-    template = {"heat_template_version": "2021-04-16", "resources": {"handle": {"type": "OS::Heat::WaitConditionHandle"}}}
-    stack = call_api("orchestration", "POST", "/stacks", json={"stack_name": name, "template": template}).json()["stack"]
+    template = {
+        "heat_template_version": "2021-04-16",
+        "resources": {"handle": {"type": "OS::Heat::WaitConditionHandle"}},
+    }
+    stack = call_api("orchestration", "POST", "/stacks", json={"stack_name": name, "template": template}).json()[
+        "stack"
+    ]
     wait_for_stack(stack["id"], "CREATE_COMPLETE")
     return "Created a stack with a wait condition handle"
 

@@ -14,7 +14,8 @@ inputs = json.loads(Path(__file__).with_name("settings.json").read_text(encoding
 globals().update(inputs["settings"])
 
 # The key with the highest number signs. Key 0 is the next one, so old Pods accept the cookies of new Pods.
-key_files = sorted(Path(inputs["keyDirectory"]).glob("[0-9]*"), key=lambda path: int(path.name), reverse=True)
+key_files = [path for path in Path(inputs["keyDirectory"]).iterdir() if path.name.isdigit()]
+key_files.sort(key=lambda path: int(path.name), reverse=True)
 SECRET_KEY, *SECRET_KEY_FALLBACKS = (path.read_text(encoding="utf-8") + inputs["keySuffix"] for path in key_files)
 
 if inputs["hasHeatPanels"]:
