@@ -94,7 +94,7 @@ def find_check_problem(check: Any, rules: dict[str, Any]) -> Optional[str]:
         return "uses an HTTP check, which would send the details of each request to another server"
     # Any other word before the colon is valid syntax, and names an attribute of the token.
     similar = difflib.get_close_matches(check.kind.lower(), ["role", "rule"], n=1, cutoff=0.75)
-    if similar and check.kind not in ("role", "roles"):
+    if similar and check.kind not in ("role", "roles", "True"):
         return f"has the unknown check '{check.kind}:' (the closest check is '{similar[0]}:')"
     if not is_evaluable(check):
         return "has a malformed check. Write a comparison as in project_id:%(project_id)s"
