@@ -12,7 +12,7 @@ export const novaOptionReaders: OptionReaders = {
   'filter_scheduler/enabled_filters scheduler/max_attempts scheduler/max_placement_results': schedulingComponents,
   'filter_scheduler scheduler metrics': ['scheduler'],
   quota: ['api', 'conductor'],
-  conductor: ['conductor'],
+  'conductor image_cache/precache_concurrency': ['conductor'],
   console: ['novncproxy'],
   'libvirt image_cache devices guestfs os_vif_* os_brick DEFAULT/reserved_host_*': ['compute'],
   [middlewareSections]: ['api', 'metadata'],
