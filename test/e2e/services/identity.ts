@@ -58,12 +58,14 @@ async function patchKeystone(section: object): Promise<void> {
   await waitFor('the new spec of Keystone', 60, async () => (await getGeneration()) !== before, 1000);
 }
 
-/** Runs `openstack project list` with these options instead of the admin's credentials. */
-function listProjects(options: string) {
+/** Runs an `openstack` command with these options instead of the admin's credentials. */
+function runAs(options: string, command: string) {
   const script = `unset OS_USERNAME OS_PASSWORD \${!OS_USER_@} \${!OS_PROJECT_@} OS_AUTH_TYPE
-    openstack ${options} project list --my-projects -f value -c Name`;
+    openstack ${options} ${command}`;
   return runOpenStackScript(namespace, script, { keystone: keystoneName });
 }
+
+const listProjects = (options: string) => runAs(options, 'project list --my-projects -f value -c Name');
 
 const asLdapUser = (user: string, domain: string, project: string, password = passwordOf(user)) =>
   `--os-username ${user} --os-password ${password} --os-user-domain-name ${domain} --os-project-name ${project} --os-project-domain-name ${domain}`;
@@ -131,6 +133,12 @@ describe('external identity sources', () => {
   it.each(['alice', 'admin'])('gives the federated user %s the project of the mapping in the CLI', async (user) => {
     const token = await provider.issueAccessToken(user);
     expect(await listProjects(withAccessToken(token))).toEqual({ ok: true, text: 'research\n' });
+  });
+
+  it('lets a federated user create an application credential', async () => {
+    const options = withAccessToken(await provider.issueAccessToken('alice'));
+    const command = 'application credential create "test-$RANDOM" -f value -c roles';
+    expect(await runAs(options, command)).toEqual({ ok: true, text: expect.stringContaining('member') });
   });
 
   it('rejects a federated user without a matching entry, and a token for another client', async () => {

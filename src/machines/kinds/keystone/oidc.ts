@@ -100,6 +100,9 @@ export function oidcConfigSections({ oidc, dashboardEndpoint }: Spec): IniSectio
     federation: {
       trusted_dashboard: { each: dashboards.map((url) => `${url}/auth/websso/`) },
       sso_callback_template: callbackPageFile.path,
+      // Trusts, which Heat needs, and application credentials require stored group memberships. Keep them for as many
+      // minutes as a token is valid.
+      default_authorization_ttl: 1440,
     },
   };
 }

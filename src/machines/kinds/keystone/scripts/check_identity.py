@@ -239,7 +239,7 @@ def put_federation_object(keystone: Keystone, path: str, kind: str, body: Any, *
 
 
 def sync_provider(keystone: Keystone, source: Source) -> None:
-    """Maps each claim value to a group. Unlike a direct assignment, the membership is evaluated at every sign-in."""
+    """Maps each claim value to a group. Unlike a direct assignment, the membership expires."""
     provider_id = source["identityProvider"]
     provider_path = f"identity_providers/{provider_id}"
     domain_id = find_or_create(keystone, "domain", "Users of an OpenID Connect provider", name=source["domain"])["id"]
