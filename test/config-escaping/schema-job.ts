@@ -22,6 +22,9 @@ const secretData = {
   'fernet-keys': { 0: key, 1: key },
   'credential-keys': { 0: key, 1: key },
   kek: { kek: key },
+  'encryption-key': { key: 'A'.repeat(32) },
+  'domain-password': { password: 'secret' },
+  broker: { transport_url: 'rabbit://user:secret@127.0.0.1:9/' },
 };
 
 /**
@@ -35,7 +38,8 @@ export async function prepareSchemaJob(
 ) {
   const name = `r${release.replace('.', '')}`;
   const secrets = Object.fromEntries(Object.entries(secretData).map(([id, data]) => [`${name}-${id}`, data]));
-  const fixture: ResourceFixture = { kind, name, spec: { release }, secrets };
+  const messaging = 'messageQueue' in kind.declaration.spec.shape && { messageQueue: { secretName: `${name}-broker` } };
+  const fixture: ResourceFixture = { kind, name, spec: { release, ...messaging }, secrets };
   const rewriteForHost: HostPathRewriter = (text) =>
     server.rewriteForHost(text).replaceAll(`${kollaVenvPath}/bin`, bin);
 

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { barbican } from '../../src/machines/kinds/barbican/index.ts';
 import { renderTemplate } from '../../src/machines/engine/secret-template.ts';
 import { glance } from '../../src/machines/kinds/glance/index.ts';
+import { heat } from '../../src/machines/kinds/heat/index.ts';
 import { keystone } from '../../src/machines/kinds/keystone/index.ts';
 import { supportedReleases } from '../../src/machines/openstack/releases.ts';
 import { computeVersionCheckScript } from '../../src/machines/kinds/nova/upgrade.ts';
@@ -45,7 +46,7 @@ afterAll(() => server.stop());
 
 describe.each(upgrades)('OpenStack $to', ({ from, to }) => {
   // Neutron and Nova are left to the e2e tests, because their upgrade checks need other running services.
-  it.each(Object.entries({ keystone, glance, placement, barbican }))(
+  it.each(Object.entries({ keystone, glance, placement, barbican, heat }))(
     'runs the upgrade check of %s',
     async (_, kind) => {
       const runJob = await prepareSchemaJob(server, kind, { release: to, bin: dirname(pythonPathForRelease(to)) });
