@@ -26,7 +26,8 @@ export function extraConfigCases(file: string, ...otherFiles: readonly string[])
       file,
       section: 's'.repeat(64),
       key: `o${String(i).padStart(63, '_')}`,
-      value: `größe ${'漢'.repeat(1018)}`,
+      // Only one value has multi-byte characters, so that a control plane fits into a request of 3 MiB.
+      value: `größe ${(i === 0 ? '漢' : 'x').repeat(1018)}`,
     }));
   const valuesItem = {
     path: 'extraConfig[0].values[0]',
