@@ -2,7 +2,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { conditionOf } from '../../support/test-cluster.ts';
 import { api, cloudName, namespace } from '../guest/cloud.ts';
-import { getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
+import { getObject, kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
 import { patchCloud } from './cloud.ts';
 
 type ServiceFields = { readonly policyOverrides?: object | null; readonly extraConfig?: object[] | null };
@@ -73,6 +73,9 @@ const requests = [
   },
 ] as const;
 
+/** Returns overrides that require a role which the admin user does not have. */
+const denying = (rule: string) => ({ [rule]: 'rule:auditor', auditor: 'role:auditor' });
+
 describe('Policy overrides', () => {
   afterAll(async () => {
     await patchCloud(Object.fromEntries(requests.map(({ service }) => [service, { policyOverrides: null }])));
@@ -80,25 +83,31 @@ describe('Policy overrides', () => {
 
   it.each(requests)('change what $service allows', async ({ service, type, path, rule }) => {
     expect(await statusOf(type, path)).toBe(200);
-    await changeService(service, { policyOverrides: { [rule]: 'rule:auditor', auditor: 'role:auditor' } });
+    await changeService(service, { policyOverrides: denying(rule) });
     await waitFor(`${service} to deny the request`, 60, async () => (await statusOf(type, path)) === 403);
   });
 
   it('name an invalid rule, and the Pods keep the previous policy even if they restart', async () => {
-    const { service, type, path, rule } = requests[1];
-    await changeService(service, { policyOverrides: { [rule]: '!', auditor: null } });
+    const { service, type, path, rule } = requests[4];
+    await changeService(service, { policyOverrides: denying(rule) });
     const pods = await listPods(service);
-    const policyOverrides = { [rule]: '@', get_images: 'role:reader or', get_imagse: '@' };
+    const policyOverrides = {
+      [rule]: '@',
+      'os_compute_api:servers:index': 'role:reader or',
+      'os_compute_api:servers:shwo': '@',
+    };
     const ready = await changeService(service, { policyOverrides }, 'PolicyInvalid');
-    expect(ready?.message).toContain("'get_images'");
-    expect(ready?.message).toContain("'get_imagse'");
+    expect(ready?.message).toContain("'os_compute_api:servers:index'");
+    expect(ready?.message).toContain("'os_compute_api:servers:shwo'");
     expect(conditionOf(await getService(service), 'Available')?.status).toBe('True');
     expect(await listPods(service)).toEqual(pods);
-    expect([await statusOf(type, path), await statusOf(type, '/images')]).toEqual([403, 200]);
+    expect([await statusOf(type, path), await statusOf(type, '/servers')]).toEqual([403, 200]);
 
-    await kubectl(['delete', '-n', namespace, `pod/${pods['api']}`]);
-    await waitFor('the new Pod to list images', 180, async () => (await statusOf(type, '/images')) === 200);
-    expect(await statusOf(type, path)).toBe(403);
+    const deployment = ['-n', namespace, `deployment/${cloudName}-${service}-api`];
+    await kubectl(['rollout', 'restart', ...deployment]);
+    await kubectl(['rollout', 'status', ...deployment, kubectlTimeoutFlag(300)]);
+    expect((await listPods(service))['api']).not.toBe(pods['api']);
+    expect([await statusOf(type, path), await statusOf(type, '/servers')]).toEqual([403, 200]);
 
     await changeService(service, { policyOverrides: null });
     await waitFor('the default policy', 60, async () => (await statusOf(type, path)) === 200);
@@ -106,7 +115,7 @@ describe('Policy overrides', () => {
 
   it('reach nova-compute only if it evaluates one of the rules', async () => {
     const policyOverrides = { 'network:attach_external_network': 'role:admin or role:auditor' };
-    await changeService('nova', { policyOverrides: { [requests[4].rule]: '!', auditor: null } });
+    await changeService('nova', { policyOverrides: denying(requests[4].rule) });
     expect(await listRestartedComponents('nova', { policyOverrides })).toEqual(['api', 'compute-node']);
     const pod = (await listPods('nova'))['compute-node'] ?? '';
     const file = await kubectl([
