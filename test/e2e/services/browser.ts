@@ -1,4 +1,5 @@
 /** Drives Horizon in Chromium through the Gateway, as a user outside the cluster does. */
+import { join } from 'node:path';
 import { chromium, type Page } from 'playwright-core';
 import { onTestFinished } from 'vitest';
 import { namespace, cloudName } from '../guest/cloud.ts';
@@ -20,12 +21,13 @@ export async function ensureHorizon(): Promise<void> {
 
 /**
  * Starts Chromium for the current test, and returns a page without cookies. All subdomains of the public domain resolve
- * to the Gateway. `hostRules` take precedence, such as `MAP sso.example.org 127.0.0.1`.
+ * to the Gateway. `hostRules` take precedence, such as `MAP sso.example.org 10.90.0.1:8443`. The
+ * browser can reach only the address of the Gateway.
  */
 export async function openPage(...hostRules: readonly string[]): Promise<Page> {
   const rules = [...hostRules, `MAP *.${publicDomain} ${gatewayAddress}`];
   const browser = await chromium.launch({
-    executablePath: process.env['CHROMIUM'] ?? '/usr/bin/chromium',
+    executablePath: join(import.meta.dirname, 'chromium.sh'),
     args: [
       '--no-sandbox',
       '--disable-gpu',

@@ -48,7 +48,7 @@ async function launchInstance(page: Page, name: string): Promise<void> {
   const openStep = (title: string) =>
     dialog.locator('.nav-pills a', { hasText: new RegExp(`^\\s*${title}\\b`) }).click();
   const allocate = (text: string) =>
-    dialog.locator('.transfer-available tr:visible', { hasText: text }).locator('button:has(.fa-arrow-up)').click();
+    dialog.locator('.transfer-available tr:visible', { hasText: text }).locator('.fa-arrow-up').click();
   await dialog.locator('#name').fill(name);
   await openStep('Source');
   await dialog.locator('label#vol-create', { hasText: 'No' }).click();
