@@ -198,8 +198,11 @@ export async function api<Result = unknown>(
   path: string,
   body?: object,
 ): Promise<Result> {
-  const text = await (await send(service, method, path, body, await (adminToken ??= issueToken()))).text();
-  return (text === '' ? undefined : JSON.parse(text)) as Result;
+  const response = await send(service, method, path, body, await (adminToken ??= issueToken()));
+  const text = await response.text();
+  // Heat acknowledges an update with an HTML page.
+  const isHtml = response.headers.get('Content-Type')?.startsWith('text/html') === true;
+  return (text === '' || isHtml ? undefined : JSON.parse(text)) as Result;
 }
 
 /** Returns the body of a response that is not JSON. */

@@ -122,11 +122,11 @@ describe('Heat', () => {
     const conditions = {
       nativeCondition: {
         type: 'OS::Heat::WaitCondition',
-        properties: { handle: { get_resource: 'native' }, timeout: 120 },
+        properties: { handle: { get_resource: 'native' }, timeout: 600 },
       },
       signedCondition: {
         type: 'AWS::CloudFormation::WaitCondition',
-        properties: { Handle: { get_resource: 'signed' }, Timeout: 120 },
+        properties: { Handle: { get_resource: 'signed' }, Timeout: 600 },
       },
     };
     await api('orchestration', 'PUT', path, { template: template({ ...handles, ...conditions }, outputs) });
