@@ -6,7 +6,7 @@ import { api, cloudName, controlPlane, namespace } from '../guest/cloud.ts';
 import { applyObject, getObject, waitFor } from '../support/kubectl.ts';
 import { runOpenStackScript } from '../support/openstack.ts';
 import { ensureHorizon, openPage, signIn, signOut, startSingleSignOn, waitForSession } from './browser.ts';
-import { patchCloud, publicDomain } from './cloud.ts';
+import { gatewayAddress, patchCloud, publicDomain } from './cloud.ts';
 
 /** The address of the host on the Pod network. */
 const hostAddress = '10.88.0.1';
@@ -89,7 +89,8 @@ describe('external identity sources', () => {
   beforeAll(async () => {
     directory = new RealDirectory(hostAddress, 16360);
     otherDirectory = new RealDirectory(hostAddress, 16370);
-    provider = new RealProvider(hostAddress, 16443, `https://keystone.${publicDomain}`);
+    // The browser can reach only the address of the Gateway.
+    provider = new RealProvider(gatewayAddress, 16380, `https://keystone.${publicDomain}`);
     await Promise.all([directory.start(), otherDirectory.start(), provider.start()]);
     for (const [name, { bindPassword, caCertificate }] of Object.entries({ corp: directory, lab: otherDirectory }))
       await storeSecret(`ldap-${name}`, { bindPassword, 'ca.crt': caCertificate });
