@@ -14,8 +14,10 @@ if [ ! -f "$venv/complete" ]; then
   rm -rf "$venv"
   "$uv" venv --quiet --no-project --python /usr/bin/python3 "$venv" >&2
   # Builds use the pinned setuptools, because some source packages import pkg_resources, which newer versions lack.
+  # python-ldap is omitted, because it needs a compiler and the OpenLDAP headers. Only the images use it.
+  grep -v '^python-ldap==' "$requirements" >"$venv/requirements.txt"
   for attempt in 1 2 3; do
-    if "$uv" pip install --quiet --python "$venv/bin/python" --no-deps --build-constraints "$requirements" --requirement "$requirements" >&2; then touch "$venv/complete"; break; fi
+    if "$uv" pip install --quiet --python "$venv/bin/python" --no-deps --build-constraints "$requirements" --requirement "$venv/requirements.txt" >&2; then touch "$venv/complete"; break; fi
     [ "$attempt" = 3 ] && die "could not install $requirements"
   done
 fi
