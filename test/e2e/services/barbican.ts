@@ -7,7 +7,7 @@ import { enableService, rotateAndWait, waitForReadyCondition } from './optional-
 const kekSecret = `${cloudName}-barbican-kek`;
 const payload = 'correct horse battery staple';
 const runSql = (statement: string) =>
-  runSqlAsRoot(namespace, `${cloudName}-mariadb-0`, `USE ${cloudName}__barbican; ${statement}`);
+  runSqlAsRoot(namespace, `${cloudName}-mariadb-0`, `USE ${cloudName}_barbican__barbican; ${statement}`);
 const patchKekSecret = (patch: object) =>
   kubectl(['patch', '-n', namespace, `secret/${kekSecret}`, '--type=merge', '-p', JSON.stringify(patch)]);
 
