@@ -1,18 +1,22 @@
 /** Policy overrides and `extraConfig` with the real services. */
 import { afterAll, describe, expect, it } from 'vitest';
 import { conditionOf } from '../../support/test-cluster.ts';
-import { api, cloudName, namespace } from '../guest/cloud.ts';
+import { api, cloudName, controlPlane, namespace } from '../guest/cloud.ts';
 import { getObject, kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
 import { patchCloud } from './cloud.ts';
 
 type ServiceFields = { readonly policyOverrides?: object | null; readonly extraConfig?: object[] | null };
 
 const getService = (service: string) => getObject(namespace, service, `${cloudName}-${service}`);
+const readSection = (service: string) =>
+  kubectl(['get', '-n', namespace, controlPlane, '-o', `jsonpath={.spec.${service}}`]);
 
 /** Changes a section of the control plane, and returns the service's Ready condition once it is true or has `reason`. */
 async function changeService(service: string, fields: ServiceFields, reason?: string) {
   const previous = await getService(service);
-  if ((await patchCloud({ [service]: fields })).includes('no change')) return conditionOf(previous, 'Ready');
+  const section = await readSection(service);
+  await patchCloud({ [service]: fields });
+  if ((await readSection(service)) === section) return conditionOf(previous, 'Ready');
   return waitFor(`${service} to report ${reason ?? 'Ready'}`, 420, async () => {
     const current = await getService(service);
     const ready = conditionOf(current, 'Ready');
