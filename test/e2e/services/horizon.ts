@@ -70,6 +70,8 @@ describe('Horizon', () => {
     const page = await openAsAdmin();
     const failures: string[] = [];
     const recordFailure = (response: Response) => {
+      // Horizon fails to list metadata definitions if there are none, which is the case for volumes.
+      if (/metadefs.*OS::Cinder::Volume/.test(response.url())) return;
       const isMissingFile = response.status() === 404 && response.url().startsWith(`${dashboardUrl}/static/`);
       if (response.status() >= 500 || isMissingFile) failures.push(`${response.status()} ${response.url()}`);
     };

@@ -46,6 +46,7 @@ export interface ExposureBackend {
   readonly backends: readonly (readonly [number, number])[];
   /** True if requests must not time out, as for image uploads. */
   readonly hasLongRequests: boolean;
+  readonly isConsoleProxy: boolean;
   /** The labels of the API Pods. */
   readonly selector: Readonly<Record<string, string>>;
 }
@@ -55,13 +56,22 @@ export const endpointUpdatePending: EndpointNotReady = {
   message: 'the HTTPRoute, Ingress or Service of this API is still being updated',
 };
 
+/**
+ * The console proxy requires a browser's scheme to match the console URL. It reads X-Forwarded-Proto before Origin, and
+ * rejects the value `wss`, which Traefik sets for a WebSocket.
+ */
+const removeForwardedProtoFilter = {
+  type: 'RequestHeaderModifier',
+  requestHeaderModifier: { remove: ['X-Forwarded-Proto'] },
+};
+
 export const gatewayExposureMethod: ExposureMethod = {
   field: 'gateway',
   id: 'public-route',
   type: HTTPRoute,
   identity: ({ gateway }) => [gateway?.namespace, gateway?.name, gateway?.sectionName],
   spec: (
-    { hosts: hostnames, service: name, backends, hasLongRequests },
+    { hosts: hostnames, service: name, backends, hasLongRequests, isConsoleProxy },
     { gateway: { backendTLS: _, ...gateway } = { name: '' } },
   ) => ({
     parentRefs: [{ group: HTTPRoute.group, kind: 'Gateway', ...gateway }],
@@ -69,6 +79,7 @@ export const gatewayExposureMethod: ExposureMethod = {
     rules: [
       {
         matches: [{ path: { type: 'PathPrefix', value: '/' } }],
+        ...(isConsoleProxy ? { filters: [removeForwardedProtoFilter] } : {}),
         backendRefs: backends.map(([port, weight]) => ({ group: '', kind: 'Service', name, port, weight })),
         ...(hasLongRequests ? { timeouts: { request: '0s' } } : {}),
       },

@@ -229,6 +229,7 @@ function buildExposureBackend(scope: RenderContext<ControlPlaneTlsSpec>, slot: E
     port: api.port,
     backends: routeBackendWeights(scope, api),
     hasLongRequests: api.hasLongRequests,
+    isConsoleProxy: api.field === 'consoleEndpoint',
     selector: selectorLabels(resource, api.workload),
   };
 }
