@@ -19,7 +19,7 @@ import { configFileMounts, kollaVenvBinary } from '../../openstack/service-conta
 import { findUnsettled, withHold } from '../../resources/hold.ts';
 import { optionalWorkload } from '../../resources/optional-resource.ts';
 import { minimalResourceRequests, restrictedPodSpec } from '../../resources/pod-spec.ts';
-import { findPodFailure, listComponentPods } from '../../resources/pods.ts';
+import { isPodTerminating, listComponentPods } from '../../resources/pods.ts';
 import { secretDigest } from '../../resources/secret.ts';
 import { deploymentResource } from '../../resources/workload.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
@@ -140,9 +140,9 @@ function assessCheck<Spec>(
   if (action !== undefined)
     return { ...unknown, message: 'The check starts when the Keystone API runs with the current settings' };
   if (health === 'ready') return { status: 'True', reason: 'Available', message: check.availableMessage };
-  const pods = listComponentPods(scope, id);
-  const failure = health === 'progressing' ? findPodFailure(pods) : undefined;
-  const pod = pods.find(({ metadata }) => metadata.name === failure?.involvedObject.name);
+  // The script becomes unready only by exiting, so its last exit is the cause. `findPodFailure` would ignore that exit
+  // if a busy kubelet marks the Pod as unready late.
+  const pod = listComponentPods(scope, id).find((each) => each.status?.phase === 'Running' && !isPodTerminating(each));
   const { state, lastState } = pod?.status?.containerStatuses?.find(({ name }) => name === id) ?? {};
   const { exitCode = 0, message: log } = state?.terminated ?? lastState?.terminated ?? {};
   const [, cause] = Object.entries(causes).find(([code]) => Number(code) === Math.floor(exitCode / 10)) ?? [];
