@@ -1782,8 +1782,10 @@ spec:
                             maxLength: 64
                             pattern: ^[a-z0-9]+([._-][a-z0-9]+)*$
                             x-kubernetes-validations:
-                              - rule: self.matches('^[a-z0-9]+([._-][a-z0-9]+)*$') && !(self in ['default', 'federated'])
-                                message: domain must be a lowercase name such as corp or example.org. The names default and federated are reserved
+                              - rule: self.matches(r'^[a-z0-9]+([._-][a-z0-9]+)*$')
+                                message: domain must be a lowercase name, such as corp or example.org
+                              - rule: "!(self in ['default', 'federated'])"
+                                message: domain must not be default or federated, which Keystone reserves. Use a name such as corp
                             description: Keystone domain of the users and groups. The operator creates it.
                           urls:
                             minItems: 1
@@ -1853,7 +1855,7 @@ spec:
                                 pattern: ^[A-Za-z][A-Za-z0-9-]*$
                                 x-kubernetes-validations:
                                   - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
-                                    message: must be one LDAP name, such as inetOrgPerson
+                                    message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
                               filter:
                                 description: Additional LDAP filter that the entries must match.
                                 type: string
@@ -1870,7 +1872,7 @@ spec:
                                 pattern: ^[A-Za-z][A-Za-z0-9-]*$
                                 x-kubernetes-validations:
                                   - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
-                                    message: must be one LDAP name, such as uid
+                                    message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
                               nameAttribute:
                                 default: uid
                                 description: Attribute that holds the name. Defaults to uid.
@@ -1879,7 +1881,7 @@ spec:
                                 pattern: ^[A-Za-z][A-Za-z0-9-]*$
                                 x-kubernetes-validations:
                                   - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
-                                    message: must be one LDAP name, such as uid
+                                    message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
                               mailAttribute:
                                 default: mail
                                 description: Attribute that holds the email address. Defaults to mail.
@@ -1888,7 +1890,7 @@ spec:
                                 pattern: ^[A-Za-z][A-Za-z0-9-]*$
                                 x-kubernetes-validations:
                                   - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
-                                    message: must be one LDAP name, such as mail
+                                    message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
                             required:
                               - baseDN
                           groups:
@@ -1911,7 +1913,7 @@ spec:
                                 pattern: ^[A-Za-z][A-Za-z0-9-]*$
                                 x-kubernetes-validations:
                                   - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
-                                    message: must be one LDAP name, such as groupOfNames
+                                    message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
                               filter:
                                 description: Additional LDAP filter that the entries must match.
                                 type: string
@@ -1928,7 +1930,7 @@ spec:
                                 pattern: ^[A-Za-z][A-Za-z0-9-]*$
                                 x-kubernetes-validations:
                                   - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
-                                    message: must be one LDAP name, such as cn
+                                    message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
                               nameAttribute:
                                 default: cn
                                 description: Attribute that holds the name. Defaults to cn.
@@ -1937,7 +1939,7 @@ spec:
                                 pattern: ^[A-Za-z][A-Za-z0-9-]*$
                                 x-kubernetes-validations:
                                   - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
-                                    message: must be one LDAP name, such as cn
+                                    message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
                               memberAttribute:
                                 default: member
                                 description: Attribute that lists the members. Defaults to member.
@@ -1946,7 +1948,7 @@ spec:
                                 pattern: ^[A-Za-z][A-Za-z0-9-]*$
                                 x-kubernetes-validations:
                                   - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
-                                    message: must be one LDAP name, such as member
+                                    message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
                               membership:
                                 default: DN
                                 description: How members are listed. Use ID for posixGroup, and NestedDN for nested groups in Active Directory. Defaults to DN.
@@ -2075,8 +2077,10 @@ spec:
                           maxLength: 64
                           pattern: ^[a-z0-9]+([._-][a-z0-9]+)*$
                           x-kubernetes-validations:
-                            - rule: self.matches('^[a-z0-9]+([._-][a-z0-9]+)*$') && !(self in ['default', 'federated'])
-                              message: domain must be a lowercase name such as corp or example.org. The names default and federated are reserved
+                            - rule: self.matches(r'^[a-z0-9]+([._-][a-z0-9]+)*$')
+                              message: domain must be a lowercase name, such as corp or example.org
+                            - rule: "!(self in ['default', 'federated'])"
+                              message: domain must not be default or federated, which Keystone reserves. Use a name such as corp
                         scopes:
                           default:
                             - profile
