@@ -170,6 +170,7 @@ export default defineConfig({
           page('Test coverage', '/test-results/coverage'),
           page('Disruption test results', '/test-results/disruptions'),
           page('Storage test results', '/test-results/storage'),
+          page('Service and identity test results', '/test-results/services'),
           page('Tempest results', '/test-results/tempest'),
           page('Performance', '/test-results/performance'),
         ],
