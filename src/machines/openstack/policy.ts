@@ -81,7 +81,7 @@ const policyFiles = (scope: Scope): FileTemplates => ({ [fileName]: [renderPolic
 
 /** Returns the mount of the overrides, if there are any. oslo.policy finds the file next to the configuration file. */
 export function policyMounts(scope: Scope, configPath: string) {
-  const path = configPath.replace(/[^/]*$/, fileName);
+  const path = `${configPath.slice(0, configPath.lastIndexOf('/'))}/${fileName}`;
   return hasOverrides(scope) ? [{ path, secret: managedResourceName(scope, secretId), file: fileName }] : [];
 }
 

@@ -2,10 +2,9 @@ import { Argument } from 'commander';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import { asset } from '../../../machines/engine/asset.ts';
-import { Builtin, ofType, type KubeObject } from '../../../kube/object.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { sleep } from '../../../kube/clock.ts';
-import { horizon } from '../../../machines/kinds/horizon/index.ts';
 import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/identity.ts';
 import { isOpenStackService } from '../../../machines/openstack/service-descriptor.ts';
 import { selectResourceOfKind, type ResourceEntry } from '../../resource-entries.ts';
@@ -50,6 +49,9 @@ export const verifyCommand: CommandDefinition<Flags> = {
 };
 
 const appName = 'openstack-verify';
+
+/** The name of the dashboard service. It has no catalog entry, so the smoke test cannot discover it. */
+const dashboardService = 'horizon';
 
 const smokeTestScript = asset(import.meta.url, 'scripts/smoke_test.py');
 
@@ -136,7 +138,9 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
  */
 function describeFailedStep({ step }: StepResult, all: readonly ResourceEntry[], namespace: string): string {
   const service = listServices(all).find(({ name, catalogType }) =>
-    catalogType === undefined ? name === 'horizon' && step === 'sign-in' : catalogType === catalogTypeByStep[step],
+    catalogType === undefined
+      ? name === dashboardService && step === 'sign-in'
+      : catalogType === catalogTypeByStep[step],
   );
   return service === undefined
     ? ''
@@ -154,7 +158,9 @@ function listServices(entries: readonly ResourceEntry[]) {
 
 /** Returns the cluster-internal URL of the Horizon that uses this Keystone, if there is one. */
 function findDashboardUrl(entries: readonly ResourceEntry[], keystone: string): string | undefined {
-  const dashboards = entries.flatMap(({ cr }) => ofType(horizon.type, cr) ?? []);
+  const dashboards: StoredResource<{ keystoneRef?: string }, { apiEndpoint?: string }>[] = entries
+    .filter(({ kind }) => isOpenStackService(kind) && kind.service.name === dashboardService)
+    .map(({ cr }) => cr);
   return dashboards.find(({ spec }) => spec?.keystoneRef === keystone)?.status?.apiEndpoint;
 }
 

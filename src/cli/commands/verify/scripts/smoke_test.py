@@ -247,7 +247,7 @@ def check_sign_in() -> str:
         )
     if send("/project/api_access/").is_redirect:
         raise CheckError(f"{url} does not accept its own session cookie")
-    send("/api/nova/flavors/", **{"X-Requested-With": "XMLHttpRequest"})
+    send("/api/nova/flavors/", None, **{"X-Requested-With": "XMLHttpRequest"})
     return f"Signed in to Horizon and listed the flavors. The session cookie has {size} of {MAX_COOKIE_BYTES} bytes"
 
 
