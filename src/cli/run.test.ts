@@ -112,6 +112,11 @@ describe('kubectl openstack', () => {
       () => reason('MariaDB') === 'ImagePullBackOff' && isReady(cliTestCluster.cr('Memcached', 'memcached')),
       600_000,
     );
+    // A change of only the message is rate-limited, so Keystone quotes the cause later than MariaDB reports it.
+    await cliTestCluster.clock.advanceUntil(
+      () => JSON.stringify(cliTestCluster.cr('Keystone', 'keystone')).includes('ImagePullBackOff'),
+      600_000,
+    );
     expect(await runCliCommand('why')).toBe(2);
     expect(capturedStdout).toMatch(/^✕ MariaDB\/mariadb .*SecretsReady/m);
     expect(capturedStdout).toMatch(mentions('Pod/mariadb-0', 'Keystone/keystone'));

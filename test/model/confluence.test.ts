@@ -99,34 +99,36 @@ const statesOf = (kind: KindDefinition): string[] => [
   ...['Requested', ...deletionSteps].map((step) => `Deleting.${step}`),
 ];
 
-/**
- * States that are exempt from the confluence check. There are currently none. Confluence means that the input alone
- * determines the final state, whatever the starting state.
- */
-const exceptions: readonly string[] = [];
-
 describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group), kind: group[0] })))(
   '$name',
   ({ kind }) => {
-    const states = statesOf(kind);
     const { version } = kind.plan;
 
-    it('reaches the same state from every stored state (confluence) and stays there for the same input (idempotence)', () => {
-      let decisions = 0;
+    it.each(statesOf(kind))(
+      'reaches the same state from the stored state %s as from no state (confluence)',
+      (state) => {
+        const violations: string[] = [];
+        const value = toMachineValue(state);
+        let decisions = 0;
+        for (const input of allMachineInputs(kind)) {
+          const fromScratch = nextState(kind, undefined, input);
+          const first = nextState(kind, { version, value }, input);
+          decisions += 1;
+          if (decisions % 7 === 0) {
+            const uncached = nextStateFrom(getCompiledMachine(kind), value, input);
+            if (!isDeepStrictEqual(uncached, first))
+              violations.push(`the cached decision is ${first.state}, but XState returns ${uncached.state}`);
+          }
+          if (first.state !== fromScratch.state) violations.push(`${first.state} ≠ ${fromScratch.state}`);
+        }
+        expect(violations.slice(0, 10)).toEqual([]);
+      },
+    );
+
+    it('stays in its state for the same input (idempotence)', () => {
       const violations: string[] = [];
       for (const input of allMachineInputs(kind)) {
         const fromScratch = nextState(kind, undefined, input);
-        for (const state of states) {
-          const first = nextState(kind, { version, value: toMachineValue(state) }, input);
-          decisions += 1;
-          if (decisions % 7 === 0) {
-            const uncached = nextStateFrom(getCompiledMachine(kind), toMachineValue(state), input);
-            if (!isDeepStrictEqual(uncached, first))
-              violations.push(`${state}: the cached decision is ${first.state}, but XState returns ${uncached.state}`);
-          }
-          if (first.state !== fromScratch.state && !exceptions.includes(state))
-            violations.push(`${state}: ${first.state} ≠ ${fromScratch.state}`);
-        }
         const second = nextState(kind, { version, value: fromScratch.value }, input);
         if (second.state !== fromScratch.state || second.transitions.length > 0)
           violations.push(`second evaluation: ${fromScratch.state} → ${second.state}`);

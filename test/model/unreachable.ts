@@ -20,6 +20,7 @@ export const reviewedUnreachableTransitions: Readonly<Record<string, readonly st
   MariaDB: unreachableWithoutCleanUp,
   RabbitMQ: unreachableWithoutCleanUp,
   OVNNetwork: unreachableWithoutCleanUp,
+  Horizon: unreachableWithoutCleanUp,
   Memcached: [
     ...unreachableWithoutCleanUp,
     // This transition is unreachable because Memcached stores no data, so its `Removed` deletion step is always done.

@@ -99,7 +99,7 @@ describe('LDAP and OpenID Connect', () => {
   });
 
   it('do not delay an upgrade while the servers are down, and move the proxy to the httpd image', async () => {
-    const oldStack = keystoneStack.with(-1, ['Keystone', 'keystone', { release: '2025.1' }]);
+    const oldStack = keystoneStack.with(keystoneStack.length - 1, ['Keystone', 'keystone', { release: '2025.1' }]);
     const { deploy, apply, overridePods, waitForReason, deployment } = await startFixture(oldStack);
     const images = (id: string) =>
       deployment(id)?.spec?.template.spec?.containers.map(({ image }) => /[^/]*:[0-9.]+/.exec(image ?? '')?.[0]);
