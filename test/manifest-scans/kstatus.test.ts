@@ -65,7 +65,8 @@ describe('kstatus, which Flux and other tools use to wait for resources', () => 
       // plane also passes straight through the two states below. It has no networks to restore and no public endpoints.
       const skippedStates = ['Neutron DBSynced', 'OpenStackControlPlane CoreServicesReady'];
       const visibleStates = stepNames.slice(0, -1).filter((step) => !skippedStates.includes(`${kind} ${step}`));
-      expect(actual).toEqual(expectedResults(['Pending', ...visibleStates], stepNames.includes('DBSynced')));
+      const isService = kind === 'Horizon' || stepNames.includes('DBSynced');
+      expect(actual).toEqual(expectedResults(['Pending', ...visibleStates], isService));
     },
   );
 
