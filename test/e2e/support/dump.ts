@@ -4,8 +4,8 @@ import { kubectl, listObjects } from './kubectl.ts';
 const resources = kinds.map(({ type }) => type.plural).join(',');
 
 /**
- * Collects diagnostics after a failure: the objects and Events of the namespaces, the logs of unhealthy Pods, and the
- * operator logs.
+ * Collects diagnostics after a failure: the objects and Events of the namespaces, the logs of unhealthy Pods, the
+ * last errors that the other Pods logged, and the operator logs.
  */
 export async function dumpClusterState(namespaces: readonly string[]): Promise<string> {
   const parts: string[] = [];
@@ -19,7 +19,12 @@ export async function dumpClusterState(namespaces: readonly string[]): Promise<s
     await addKubectlOutput('get', 'events', '-n', namespace, '--sort-by=.metadata.creationTimestamp');
     for (const pod of await listObjects(namespace, 'pods').catch(() => [])) {
       const { name } = pod.metadata;
-      if (isPodHealthy(pod['status'] as PodStatus)) continue;
+      if (isPodHealthy(pod['status'] as PodStatus)) {
+        const log = await kubectl(['logs', '-n', namespace, name, '--all-containers', '--tail=500']).catch(() => '');
+        const errors = log.split('\n').filter((line) => line.includes(' ERROR '));
+        if (errors.length > 0) parts.push([`--- last errors of Pod/${name}`, ...errors.slice(-20)].join('\n'));
+        continue;
+      }
       await addKubectlOutput('describe', '-n', namespace, 'pod', name);
       await addKubectlOutput('logs', '-n', namespace, name, '--all-containers', '--tail=60');
       await addKubectlOutput('logs', '-n', namespace, name, '--all-containers', '--tail=60', '--previous');
