@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import {
   getCompiledMachine,
@@ -7,6 +7,7 @@ import {
   nextState,
   nextStateFrom,
   toPersistedSnapshot,
+  type MachineDecision,
 } from '../../src/machines/engine/machine/next-state.ts';
 import {
   deletionSteps,
@@ -103,6 +104,12 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
   '$name',
   ({ kind }) => {
     const { version } = kind.plan;
+    /** Every input, with the decision of a machine that has no stored state. */
+    let cases: { input: MachineInput; fromScratch: MachineDecision }[] = [];
+    beforeAll(() => {
+      cases = [...allMachineInputs(kind)].map((input) => ({ input, fromScratch: nextState(kind, undefined, input) }));
+      return () => void (cases = []);
+    });
 
     it.each(statesOf(kind))(
       'reaches the same state from the stored state %s as from no state (confluence)',
@@ -110,8 +117,7 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
         const violations: string[] = [];
         const value = toMachineValue(state);
         let decisions = 0;
-        for (const input of allMachineInputs(kind)) {
-          const fromScratch = nextState(kind, undefined, input);
+        for (const { input, fromScratch } of cases) {
           const first = nextState(kind, { version, value }, input);
           decisions += 1;
           if (decisions % 7 === 0) {
@@ -127,8 +133,7 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
 
     it('stays in its state for the same input (idempotence)', () => {
       const violations: string[] = [];
-      for (const input of allMachineInputs(kind)) {
-        const fromScratch = nextState(kind, undefined, input);
+      for (const { input, fromScratch } of cases) {
         const second = nextState(kind, { version, value: fromScratch.value }, input);
         if (second.state !== fromScratch.state || second.transitions.length > 0)
           violations.push(`second evaluation: ${fromScratch.state} → ${second.state}`);
