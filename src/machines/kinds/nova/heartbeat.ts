@@ -1,4 +1,4 @@
-/** Keeps a nova-compute Pod unready until Nova has stored its first heartbeat. See `run_compute.py`. */
+/** Keeps a nova-compute Pod unready until it has loaded its node and stored a heartbeat. See `run_compute.py`. */
 
 import { asset } from '../../engine/asset.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
@@ -17,6 +17,6 @@ export const computeLauncher = {
   /** The start of the command line. The nova-compute command follows it. */
   command: [kollaVenvBinary('python3'), path],
   env: { HEARTBEAT_FILE: heartbeatFile },
-  /** A command that succeeds after the first heartbeat. */
+  /** A command that succeeds when the host can build instances. */
   check: ['test', '-e', heartbeatFile],
 };

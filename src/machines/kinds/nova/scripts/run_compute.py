@@ -1,7 +1,10 @@
-"""Runs the nova-compute command in the arguments, and creates $HEARTBEAT_FILE after Nova has stored its first heartbeat.
+"""Runs the nova-compute command in the arguments, and creates $HEARTBEAT_FILE when the host can build instances.
 
-nova-compute connects to RabbitMQ long before it sends a heartbeat. The scheduler ignores a host whose last heartbeat is
-older than a minute, so a host can be connected and still be unusable after a restart.
+A host can be connected to RabbitMQ and still be unusable after a restart, for two reasons:
+
+- The scheduler ignores a host whose last heartbeat is older than a minute.
+- nova-compute keeps running if it fails to load its compute node at startup, for example because a conductor restarts.
+  It then rejects every build until a periodic task has loaded the node.
 """
 
 import importlib
@@ -26,7 +29,7 @@ def record_heartbeats(driver: Any) -> None:
 
     def report_state(self: Any, service: Any) -> None:
         send_heartbeat(self, service)
-        if not service.model_disconnected:
+        if not service.model_disconnected and service.manager.rt.compute_nodes:
             heartbeat.touch()
 
     driver._report_state = report_state
