@@ -35,9 +35,16 @@ const sim: ProjectOptions[] = [
     include: ['{src,test}/**/*.sim.test.ts'],
     // Each of these files takes minutes.
     exclude: byTier({
-      gate: ['node-rollout', 'kinds/barbican/control-plane', 'kinds/horizon/control-plane'].map(
-        (name) => `src/machines/${name}.sim.test.ts`,
-      ),
+      gate: [
+        'certificates',
+        'node-groups',
+        'node-rollout',
+        'kinds/barbican/control-plane',
+        'kinds/cinder/control-plane',
+        'kinds/control-plane/tls-migration',
+        'kinds/horizon/control-plane',
+        'kinds/nova/maintenance',
+      ].map((name) => `src/machines/${name}.sim.test.ts`),
       nightly: [],
     }),
     isolate: false,
