@@ -21,7 +21,8 @@ afterEach(() => cloud.stop());
 const compute = 'c-nova-compute';
 const condition = (type: string) => conditionOf(cloud.controlPlane(), type);
 const computes = () => recordAt(cloud.controlPlane(), 'status')['computes'];
-const metrics = () => renderResourceMetrics(kinds, ({ type }) => cloud.world.api.store.list(type), cloud.clock.now());
+const metrics = () =>
+  renderResourceMetrics(kinds, ({ type }) => cloud.world.api.store.list(type), [], cloud.clock.now());
 const labelNode = (name: string, labels: Record<string, string | null>) =>
   cloud.admin.mergePatch(Builtin.Node, { name }, { metadata: { labels } });
 

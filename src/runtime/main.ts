@@ -158,6 +158,7 @@ export async function runOperatorProcess(options: RunOperatorOptions): Promise<n
         const resourceMetricsText = renderResourceMetrics(
           options.kinds,
           (kind) => operator.caches.all(kind.type),
+          operator.caches.all(Builtin.PersistentVolumeClaim),
           clock.now(),
         );
         return metrics.registry.metrics().then((text) => text + resourceMetricsText);
@@ -224,7 +225,8 @@ function updateWorkerMetrics(metrics: Metrics, { kinds, workers }: RunOperatorOp
   }
 }
 
-function createMetricsHooks(metrics: Metrics): OperatorHooks {
+/** Returns the hooks through which an operator updates `metrics`. */
+export function createMetricsHooks(metrics: Metrics): OperatorHooks {
   return {
     queue: metrics.queueHooks('operator'),
     onReconcile: (controller, outcome, ms) => {

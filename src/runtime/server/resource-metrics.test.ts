@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { KubeObject } from '../../kube/object.ts';
+import { Annotation } from '../../machines/engine/annotations.ts';
 import { kinds } from '../../machines/index.ts';
 import { renderResourceMetrics } from './resource-metrics.ts';
 
@@ -23,7 +24,7 @@ it('reports the state, conditions and unavailable time of each resource', () => 
     conditions: [condition('Available', 'True')],
     machine: { version: 1, value: { Provisioning: 'Ready' } },
   };
-  const text = renderResourceMetrics(keystones, () => [keystone('a', down), keystone('b', up), keystone('c')], now);
+  const text = renderResourceMetrics(keystones, () => [keystone('a', down), keystone('b', up), keystone('c')], [], now);
   const samples = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
   const a = 'kind="Keystone",namespace="cloud",name="a"';
   expect(samples).toEqual([
@@ -36,7 +37,7 @@ it('reports the state, conditions and unavailable time of each resource', () => 
     `openstack_operator_resource_unavailable_seconds{${a}} 600`,
     'openstack_operator_resource_unavailable_seconds{kind="Keystone",namespace="cloud",name="b"} 0',
     'openstack_operator_resource_unavailable_seconds{kind="Keystone",namespace="cloud",name="c"} 0',
-    `openstack_operator_resource_job_failures{${a},job="db-sync"} 2`,
+    `openstack_operator_resource_job_failures{${a},job_name="db-sync"} 2`,
   ]);
 });
 
@@ -48,7 +49,7 @@ it('reports the progress of a workflow, and no outage during a planned change', 
     machine: { version: 1, value: { Provisioning: 'Progressing', Upgrade: 'Migrating' } },
   };
   const a = 'kind="Keystone",namespace="cloud",name="a"';
-  expect(renderResourceMetrics(keystones, () => [keystone('a', upgrading)], now).split('\n')).toEqual(
+  expect(renderResourceMetrics(keystones, () => [keystone('a', upgrading)], [], now).split('\n')).toEqual(
     expect.arrayContaining([
       'openstack_operator_resources{kind="Keystone",state="Upgrading"} 1',
       `openstack_operator_resource_condition{${a},condition="Progressing"} 1`,
@@ -61,7 +62,20 @@ it('reports the progress of a workflow, and no outage during a planned change', 
 
 it('produces valid output for arbitrary text in a status', () => {
   const malformed = { state: 'Re"ady\n# TYPE x' };
-  expect(renderResourceMetrics(keystones, () => [keystone('a', malformed)], now)).toContain(
+  expect(renderResourceMetrics(keystones, () => [keystone('a', malformed)], [], now)).toContain(
     'state="Re_ady_# TYPE x"} 1\n',
   );
+});
+
+it('names the owner of each PVC, and skips a PVC without an owner', () => {
+  const claim = (name: string, annotations: Record<string, string>): KubeObject => ({
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { namespace: 'cloud', name, annotations },
+  });
+  const claims = [claim('data-db-0', { [Annotation.owner]: 'MariaDB/d"b' }), claim('other', {})];
+  const lines = renderResourceMetrics([], () => [], claims, now).split('\n');
+  expect(lines.filter((line) => line.startsWith('openstack_operator_volume_info'))).toEqual([
+    'openstack_operator_volume_info{kind="MariaDB",namespace="cloud",name="d_b",persistentvolumeclaim="data-db-0"} 1',
+  ]);
 });

@@ -1,4 +1,5 @@
 import type { KubeObject } from '../../kube/object.ts';
+import { Annotation } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { nodesStatusSchema } from '../../machines/engine/status/nodes.ts';
 import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
@@ -15,6 +16,7 @@ export const conditionTypesInMetrics = new Set([
   'ChassisAvailable',
   'CertificateExpiring',
   'RotationPending',
+  'BackedUp',
 ]);
 
 const resourceLabels = ['kind', 'namespace', 'name'];
@@ -35,7 +37,8 @@ export const resourceMetricDefinitions = {
   },
   openstack_operator_resource_job_failures: {
     help: 'Number of consecutive failures of a Job.',
-    labelNames: [...resourceLabels, 'job'],
+    // Prometheus reserves the label `job` for the scrape target.
+    labelNames: [...resourceLabels, 'job_name'],
   },
   openstack_operator_workflow_step: {
     help: 'Number of the current step of a workflow, such as an upgrade. An idle workflow has no series.',
@@ -57,11 +60,15 @@ export const resourceMetricDefinitions = {
     help: 'Identifies the unreachable compute or network nodes of a custom resource. Each unreachable node has one series with the value 1.',
     labelNames: [...resourceLabels, 'node'],
   },
+  openstack_operator_volume_info: {
+    help: 'Identifies the PersistentVolumeClaims of a custom resource, for joins with the volume metrics of the kubelet. The value is always 1.',
+    labelNames: [...resourceLabels, 'persistentvolumeclaim'],
+  },
 } as const;
 
 /**
- * Renders the metrics of all custom resources in the Prometheus text format. They depend only on the status, so a
- * standby reports the same values as the leader.
+ * Renders the metrics of all custom resources in the Prometheus text format. They depend only on cached objects, so
+ * a standby reports the same values as the leader.
  *
  * The function bypasses the metrics registry for speed. With 10,000 resources (50,000 lines), the registry would block
  * the event loop for a second.
@@ -69,6 +76,7 @@ export const resourceMetricDefinitions = {
 export function renderResourceMetrics(
   kinds: readonly KindDefinition[],
   listResources: (kind: KindDefinition) => readonly KubeObject[],
+  claims: readonly KubeObject[],
   now: number,
 ): string {
   const lines: Record<keyof typeof resourceMetricDefinitions, string[]> = {
@@ -81,6 +89,7 @@ export function renderResourceMetrics(
     openstack_operator_nodes: [],
     openstack_operator_nodes_ready: [],
     openstack_operator_node_unreachable: [],
+    openstack_operator_volume_info: claims.flatMap(volumeSeries),
   };
   for (const definition of kinds) {
     const { kind } = definition.declaration;
@@ -106,7 +115,7 @@ export function renderResourceMetrics(
       );
       for (const [job, { failures }] of Object.entries(status?.machine.attempts ?? {}))
         lines.openstack_operator_resource_job_failures.push(
-          `{${resource},job="${sanitizeLabelValue(job)}"} ${failures}`,
+          `{${resource},job_name="${sanitizeLabelValue(job)}"} ${failures}`,
         );
       const workflows = workflowSeries(resource, status);
       lines.openstack_operator_workflow_step.push(...workflows.map(({ labels, step }) => `${labels} ${step}`));
@@ -139,6 +148,13 @@ function workflowSeries(resource: string, status: StoredResource['status']) {
     step,
     total,
   }));
+}
+
+function volumeSeries({ metadata: { namespace = '', name, annotations } }: KubeObject): string[] {
+  const [kind, owner] = annotations?.[Annotation.owner]?.split('/') ?? [];
+  if (kind === undefined || owner === undefined) return [];
+  const resource = `kind="${sanitizeLabelValue(kind)}",namespace="${namespace}",name="${sanitizeLabelValue(owner, 253)}"`;
+  return [`{${resource},persistentvolumeclaim="${name}"} 1`];
 }
 
 function nodesOf(cr: StoredResource) {
