@@ -28,6 +28,8 @@ import { layoutStateMachine } from '../src/web/diagram/layout.ts';
 import { renderMermaid } from '../src/web/diagram/mermaid.ts';
 import { renderSvg } from '../src/web/diagram/svg.ts';
 import { renderHelmValues } from './helm-values.ts';
+import { buildRuleFile, renderAlertRunbooks } from './monitoring/alerts.ts';
+import { renderDashboard } from './monitoring/dashboard.ts';
 import { buildWebAssets } from './web-assets.ts';
 
 const files = new Map<string, string>();
@@ -113,6 +115,9 @@ files.set(
     data: Object.fromEntries(customizations),
   }),
 );
+files.set('config/monitoring/rules.yaml', toYaml(buildRuleFile()));
+files.set('config/monitoring/dashboard.json', renderDashboard());
+files.set('docs/troubleshooting/alerts.md', renderAlertRunbooks());
 files.set('docs/reference/crds.md', renderCrdReference(kinds));
 files.set(
   'docs/reference/helm-values.md',

@@ -51,3 +51,21 @@ clouds:
 networkPolicy: true
 # Additional command-line flags for the operator, such as `--log-level=debug`.
 extraArgs: []
+
+# Objects for the Prometheus Operator and Grafana. The monitors and the rule require the Prometheus Operator's CRDs.
+monitoring:
+  # Whether to create a Service and a ServiceMonitor for the metrics of the operator.
+  serviceMonitor: false
+  # Whether to create a ServiceMonitor for the metrics of every RabbitMQ server that the operator manages.
+  rabbitmqServiceMonitor: false
+  # Whether to create a PrometheusRule with the alerts. Requires `monitoring.serviceMonitor`.
+  prometheusRule: false
+  # Whether to create a ConfigMap with the Grafana dashboard. The ConfigMap has the label `grafana_dashboard: "1"`.
+  dashboard: false
+  # Additional labels for the monitoring objects, such as the labels by which Prometheus selects them.
+  labels: {}
+  # Names of the alerts to omit from the PrometheusRule.
+  disabledAlerts: []
+  # URL of the page "Alert runbooks" in your copy of the documentation. Each alert links to its section of that page. If
+  # empty, the links contain only the path of the page in the source repository.
+  runbookUrl: ''

@@ -131,6 +131,7 @@ export default defineConfig({
         items: [
           page('Troubleshoot a control plane', '/troubleshooting/'),
           page('Recover a Galera, RabbitMQ or OVN cluster', '/troubleshooting/clusters'),
+          page('Alert runbooks', '/troubleshooting/alerts'),
           page('Condition reasons', '/troubleshooting/condition-reasons'),
         ],
       },

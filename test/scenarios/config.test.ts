@@ -5,8 +5,8 @@ import { parse } from 'yaml';
 
 const root = 'config';
 
-/** Manifests that users apply directly, without a kustomization. */
-const standaloneManifests = ['namespace.yaml', 'namespaced/reader.yaml', 'argocd/health.yaml'];
+/** Files that users apply directly, without a kustomization. */
+const standaloneManifests = ['namespace.yaml', 'namespaced/reader.yaml', 'argocd/health.yaml', 'monitoring/rules.yaml'];
 
 interface Kustomization {
   readonly resources?: readonly string[];

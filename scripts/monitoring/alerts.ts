@@ -1,0 +1,235 @@
+/** The only source of the Prometheus alerts. The rule file and the runbook page are generated from it. */
+
+interface AlertDefinition {
+  readonly name: string;
+  readonly severity: 'critical' | 'warning';
+  readonly expr: string;
+  readonly for: string;
+  /** A Prometheus template for the notification. */
+  readonly summary: string;
+  /** The meaning and the impact of the alert, in Markdown. */
+  readonly meaning: string;
+  /** The steps of the runbook, in Markdown. Links are relative to docs/troubleshooting/. */
+  readonly steps: readonly string[];
+}
+
+/** Selects the series of one operator installation. The chart replaces the first part with its release namespace. */
+const job = 'job="openstack-operator/openstack-operator"';
+const resourceLabels = 'kind, namespace, name';
+
+/** Merges the series of the operator replicas, which all report the same resource metrics. */
+const perResource = (metric: string, matcher?: string, extraLabel?: string): string =>
+  `max by (${[resourceLabels, extraLabel].filter(Boolean).join(', ')}) (openstack_operator_${metric}{${[job, matcher].filter(Boolean).join(', ')}})`;
+const condition = (types: string): string => perResource('resource_condition', `condition=~"${types}"`);
+const membershipState = (state: string): string => perResource('workflow_step', `state="${state}"`, 'workflow');
+const isUnavailable = `${condition('Available')} == 0`;
+const isDegraded = `${condition('Degraded')} == 1`;
+const reconcileRate = (metric: string): string =>
+  `sum by (job, controller) (rate(controller_runtime_reconcile_${metric}{${job}}[30m]))`;
+
+/** Returns the query for the free fraction of each PVC that `volumes` selects from `openstack_operator_volume_info`. */
+export function freeSpaceQuery(volumes: string): string {
+  const labels = 'namespace, persistentvolumeclaim';
+  return [
+    `min by (${labels}) (kubelet_volume_stats_available_bytes / kubelet_volume_stats_capacity_bytes)`,
+    `* on (${labels}) group_left (kind, name)`,
+    `max by (${resourceLabels}, persistentvolumeclaim) (openstack_operator_volume_info{${volumes}})`,
+  ].join('\n');
+}
+
+const resource = '{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }}';
+const findCause = 'Run `kubectl openstack why -n NAMESPACE` to show the root cause and a suggested action.';
+const lookUpReason = 'Look up the reported reason in [Condition reasons](condition-reasons.md).';
+const readOperatorLog =
+  'Read the log with `kubectl logs -n openstack-operator -l app.kubernetes.io/name=openstack-operator --tail=100`.';
+
+const alerts: readonly AlertDefinition[] = [
+  {
+    name: 'OpenStackUnavailable',
+    severity: 'critical',
+    expr: `${isUnavailable}\nand ${isDegraded}`,
+    for: '2m',
+    summary: `${resource} is unavailable`,
+    meaning:
+      'A service does not handle requests because of a fault. The alert also fires for the custom resources that require this service. It does not fire during the first deployment, or if a planned change restarts the only Pod of a service.',
+    steps: [findCause, 'Follow [Troubleshoot a control plane](index.md).'],
+  },
+  {
+    name: 'OpenStackDegraded',
+    severity: 'warning',
+    expr: `${isDegraded}\nunless ${isUnavailable}`,
+    for: '10m',
+    summary: `${resource} has a fault, but still handles requests`,
+    meaning:
+      'A Pod, Job or dependency of a custom resource has failed. The service still handles requests, but it may have lost its redundancy.',
+    steps: [findCause, lookUpReason],
+  },
+  {
+    name: 'OpenStackStalled',
+    severity: 'warning',
+    expr: `${condition('Stalled')} == 1`,
+    for: '5m',
+    summary: `${resource} requires manual intervention`,
+    meaning: 'The operator cannot continue to reconcile a custom resource until an administrator fixes the cause.',
+    steps: [findCause, lookUpReason],
+  },
+  {
+    name: 'OpenStackNotReady',
+    severity: 'warning',
+    expr: `${condition('Ready')} == 0\nunless ${condition('Degraded|Progressing|Stalled')} == 1`,
+    for: '1h',
+    summary: `${resource} has not become Ready`,
+    meaning:
+      'A custom resource is not Ready, but it reports neither a fault nor a planned change. Typically, its first deployment has not finished.',
+    steps: [findCause, lookUpReason],
+  },
+  {
+    name: 'OpenStackChangeSlow',
+    severity: 'warning',
+    expr: `${condition('Progressing')} == 1`,
+    for: '4h',
+    summary: `A planned change of ${resource} has not finished`,
+    meaning:
+      'An upgrade, rollout or rotation is still in progress, and nothing has failed. A rollout to many nodes or the migration of a large database can take this long.',
+    steps: [
+      'Run `kubectl get openstack -n NAMESPACE`, and check whether the `STEP` column advances.',
+      findCause,
+      'Do not interrupt a schema migration. See [Long-running database migrations](../operate/upgrade.md#long-running-database-migrations).',
+    ],
+  },
+  {
+    name: 'OpenStackNodeUnreachable',
+    severity: 'critical',
+    expr: `max by (namespace, node) (openstack_operator_node_unreachable{${job}})`,
+    for: '5m',
+    summary: 'Node {{ $labels.node }} of the cloud in {{ $labels.namespace }} is unreachable',
+    meaning:
+      'Kubernetes has lost contact with a compute or network node. The instances on that node may be down. The control plane stays Ready.',
+    steps: [
+      'Run `kubectl describe node NODE`, and check the power, the network and the kubelet of the node.',
+      'If you cannot restore the node, [evacuate its instances](../operate/node-maintenance.md#evacuate-a-failed-or-unreachable-node).',
+    ],
+  },
+  {
+    name: 'OpenStackClusterMemberDown',
+    severity: 'warning',
+    expr: membershipState('MemberDown'),
+    for: '10m',
+    summary: `A cluster member of ${resource} is down`,
+    meaning:
+      'A member of a Galera, RabbitMQ or OVN database cluster is not ready. The other members have a quorum, but one more failure can stop the cluster.',
+    steps: [
+      'Do not drain or restart the nodes of the other members.',
+      '[Find out why the member is down](clusters.md#find-out-why-a-cluster-is-down).',
+    ],
+  },
+  {
+    name: 'OpenStackQuorumLost',
+    severity: 'critical',
+    expr: membershipState('NoQuorum'),
+    for: '2m',
+    summary: `${resource} has lost its quorum`,
+    meaning:
+      'Half or more of the members of a Galera, RabbitMQ or OVN database cluster are not ready. The cluster does not accept writes.',
+    steps: [
+      'Restore the nodes of the missing members, if possible. Do not delete their volumes.',
+      'Follow [Recover a Galera, RabbitMQ or OVN cluster](clusters.md).',
+    ],
+  },
+  {
+    name: 'OpenStackBackupTooOld',
+    severity: 'warning',
+    // A control plane repeats the condition of its MariaDB.
+    expr: `${perResource('resource_condition', 'condition="BackedUp", kind="MariaDB"')} == 0`,
+    for: '1h',
+    summary: `${resource} has no recent backup`,
+    meaning:
+      'No database backup is recorded, or the latest backup is older than `spec.mariadb.backupMaxAgeHours` (48 by default).',
+    steps: [
+      '[Create a backup](../operate/backup.md#create-a-backup).',
+      'Check the scheduler that runs your backups. If you use another backup tool, [record the time of each backup](../operate/backup.md#scheduled-backups-not-supported).',
+    ],
+  },
+  {
+    name: 'OpenStackCertificateExpiring',
+    severity: 'warning',
+    expr: `${condition('CertificateExpiring')} == 1`,
+    for: '10m',
+    summary: `The API certificate of ${resource} expires soon or has expired`,
+    meaning:
+      'An API certificate, or a CA in its chain, has not been renewed in time. For a 90-day certificate, the alert starts 15 days before expiry. After expiry, clients cannot connect to the API.',
+    steps: [
+      'Run `kubectl describe -n NAMESPACE KIND/NAME`. The condition `CertificateExpiring` names the certificate and its expiry time.',
+      'If your CA expires, [replace it](../secure/tls.md#rotate-or-replace-a-ca). Otherwise, see [Troubleshoot certificates](../secure/tls.md#troubleshoot-certificates).',
+    ],
+  },
+  {
+    name: 'OpenStackVolumeFillingUp',
+    severity: 'warning',
+    expr: `${freeSpaceQuery(job)} < 0.15`,
+    for: '10m',
+    summary: `PersistentVolumeClaim/{{ $labels.persistentvolumeclaim }} of ${resource} has only {{ $value | humanizePercentage }} free`,
+    meaning:
+      'A volume of MariaDB, RabbitMQ, OVN or Glance has less than 15% free space. The alert requires the `kubelet_volume_stats_*` metrics, which some storage drivers do not provide. It does not cover Ceph pools or the disks of compute nodes.',
+    steps: ['[Expand the volume](../configure/storage-and-scheduling.md#expand-a-volume).'],
+  },
+  {
+    name: 'OpenStackOperatorDown',
+    severity: 'critical',
+    expr: `absent(leader_election_master_status{${job}} == 1)`,
+    for: '5m',
+    summary: 'No Pod of the OpenStack operator is the leader, or Prometheus cannot scrape the leader',
+    meaning:
+      'No operator Pod reports that it is the leader. The clouds keep running, but they are not reconciled. The other alerts are unreliable until the operator recovers, because they depend on its metrics.',
+    steps: [
+      'Check the operator Pods with `kubectl get pods -n openstack-operator`.',
+      readOperatorLog,
+      'If the Pods are healthy, check that [Prometheus can scrape them](../operate/monitoring.md#enable-monitoring).',
+    ],
+  },
+  {
+    name: 'OpenStackOperatorReconcileErrors',
+    severity: 'warning',
+    expr: `${reconcileRate('errors_total')}\n/ ${reconcileRate('total')} > 0.5`,
+    for: '15m',
+    summary: 'Most reconciles of {{ $labels.controller }} resources fail in {{ $labels.job }}',
+    meaning:
+      'More than half of the reconciles of one kind have failed in the last 30 minutes. Typical causes are an unavailable admission webhook, a missing RBAC permission or an overloaded API server. The status of the custom resources may be out of date.',
+    steps: [readOperatorLog, 'Fix the cause of the message `Failed to reconcile`. The operator retries automatically.'],
+  },
+];
+
+/** Returns the alerts as a Prometheus rule file. */
+export function buildRuleFile(): object {
+  const rules = alerts.map((alert) => ({
+    alert: alert.name,
+    expr: alert.expr,
+    for: alert.for,
+    labels: { severity: alert.severity },
+    annotations: {
+      summary: alert.summary,
+      description: alert.meaning,
+      runbook_url: `docs/troubleshooting/alerts.md#${alert.name.toLowerCase()}`,
+    },
+  }));
+  return { groups: [{ name: 'openstack-operator', rules }] };
+}
+
+/** Returns the runbook page in Markdown. */
+export function renderAlertRunbooks(): string {
+  const rows = alerts.map(
+    (alert) => `| [\`${alert.name}\`](#${alert.name.toLowerCase()}) | ${alert.severity} | ${alert.for} |`,
+  );
+  const page = [
+    '# Alert runbooks',
+    '<!-- Generated by `npm run generate` from scripts/monitoring/alerts.ts. Do not edit. -->',
+    'This page describes each Prometheus alert of the Helm chart and how to resolve it. To enable the alerts, see [Monitoring and alerts](../operate/monitoring.md). In the commands, replace `NAMESPACE`, `KIND`, `NAME` and `NODE` with the labels of the alert.',
+    ['| Alert | Severity | Fires after |', '| --- | --- | --- |', ...rows].join('\n'),
+    ...alerts.flatMap(({ name, meaning, steps }) => [
+      `## ${name}`,
+      meaning,
+      steps.map((step, index) => `${index + 1}. ${step}`).join('\n'),
+    ]),
+  ];
+  return `${page.join('\n\n')}\n`;
+}
