@@ -79,6 +79,12 @@ const integration: ProjectOptions[] = [
   },
   // These tests wait for the real timeouts of Ceph clients.
   { name: 'integration:ceph-check', ...testFiles('ceph-check', { nightlyOnly: ['check'] }), ...timeout(15) },
+  // These tests need Prometheus.
+  {
+    name: 'integration:monitoring',
+    ...testFiles('monitoring', { nightlyOnly: ['alerts', 'scrape'] }),
+    ...timeout(15),
+  },
   { name: 'integration:model', include: ['test/model/**/*.integration.test.ts'], ...timeout(30) },
   { name: 'integration:operator-upgrade', include: ['test/operator-upgrade/**/*.test.ts'], ...timeout(15) },
   // This project is last because its clusters keep running until Vitest exits.

@@ -1,0 +1,255 @@
+/** Records the operator's metrics during each fault on virtual time, and evaluates the chart's rules with promtool. */
+
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { Builtin } from '../../src/kube/object.ts';
+import { Annotation, Label } from '../../src/machines/engine/annotations.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
+import { createTestCa } from '../support/certificates.ts';
+import { computeNodeTaint, networkNodeLabel, nodeOf } from '../support/compute-cluster.ts';
+import { conditionOf, createTestCluster, isReady, namespace } from '../support/test-cluster.ts';
+import { renderMonitoring } from './chart-objects.ts';
+import { prometheusTool } from './prometheus.ts';
+import { MetricsRecording } from './recording.ts';
+
+const { job, ruleFile, rules } = renderMonitoring();
+const promtool = prometheusTool('promtool');
+const directory = mkdtempSync(join(tmpdir(), 'alerts-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+type Labels = Readonly<Record<string, string>>;
+type Cloud = Awaited<ReturnType<typeof createCloud>>;
+
+interface Scenario {
+  readonly title: string;
+  readonly spec?: object;
+  /** A fault that is active from the start. The scenario then runs without waiting for the first deployment. */
+  readonly initialFault?: string;
+  readonly run: (cloud: Cloud) => Promise<void>;
+  /** Every alert that fires at any time, with all of its labels except the severity. */
+  readonly alerts: readonly Labels[];
+}
+
+const names: Labels = { OpenStackControlPlane: 'c', OVNNetwork: 'c-ovn' };
+const forKinds = (alertname: string, kinds: readonly string[], labels: Labels = {}): Labels[] =>
+  kinds.map((kind) => ({ alertname, kind, namespace, name: names[kind] ?? `c-${kind.toLowerCase()}`, ...labels }));
+const controlPlane = 'OpenStackControlPlane';
+const services = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
+const highAvailability = { availability: 'HA' };
+
+const withFaults =
+  (minutes: number, ...faults: string[]) =>
+  ({ world, recording }: Cloud): Promise<void> => {
+    for (const fault of faults) world.faults.inject(fault);
+    return recording.record(minutes);
+  };
+
+const withUnreadyPods =
+  (...pods: string[]) =>
+  ({ world, recording }: Cloud): Promise<void> => {
+    world.overridePodBehavior(({ metadata }) => pods.includes(metadata.name), { neverReady: true });
+    return recording.record(20);
+  };
+
+async function upgradeSlowly({ world, recording, change, cr, isSettled }: Cloud): Promise<void> {
+  // With this factor, a new Pod is unready for several minutes, which is longer than the delay of the critical alerts.
+  world.faults.inject('slow:100');
+  const start = recording.minutes;
+  await change({ release: '2026.1' });
+  await recording.recordUntil(() => cr(controlPlane, 'c')?.status?.['release'] === '2026.1' && isSettled());
+  expect(recording.minutes - start).toBeGreaterThan(30);
+  await recording.record(15);
+}
+
+const scenarios: readonly Scenario[] = [
+  { title: 'a healthy cloud', spec: { tls: { enabled: true } }, run: withFaults(300), alerts: [] },
+  { title: 'a planned upgrade', run: upgradeSlowly, alerts: [] },
+  { title: 'a planned upgrade with high availability', spec: highAvailability, run: upgradeSlowly, alerts: [] },
+  {
+    title: 'a crashing API',
+    run: withFaults(20, 'pod-crash:c-glance-api'),
+    alerts: forKinds('OpenStackUnavailable', ['Glance', controlPlane]),
+  },
+  {
+    title: 'a missing Secret',
+    run: async ({ change, recording }) => {
+      await change({ keystone: { adminPasswordSecretName: 'missing' } });
+      await recording.record(20);
+    },
+    alerts: forKinds('OpenStackStalled', ['Keystone', controlPlane]),
+  },
+  {
+    title: 'a first deployment that does not finish',
+    initialFault: 'pod-not-ready:c-glance-api',
+    run: withFaults(80),
+    alerts: forKinds('OpenStackNotReady', ['Glance', controlPlane]),
+  },
+  {
+    title: 'a schema migration that does not finish',
+    run: async (cloud) => {
+      await cloud.change({ release: '2026.1' });
+      await withFaults(250, 'job-hang:c-glance-db-sync')(cloud);
+    },
+    alerts: forKinds('OpenStackChangeSlow', ['Glance', controlPlane]),
+  },
+  {
+    title: 'a lost compute node',
+    run: withFaults(20, 'node-lost:compute-1'),
+    alerts: [{ alertname: 'OpenStackNodeUnreachable', namespace, node: 'compute-1' }],
+  },
+  {
+    title: 'a failed nova-compute on a reachable node',
+    run: ({ world, recording }) => {
+      world.overridePodBehavior(
+        (pod) => pod.metadata.labels?.[Label.component] === 'compute-node' && nodeOf(pod) === 'compute-1',
+        { neverReady: true },
+      );
+      return recording.record(40);
+    },
+    alerts: forKinds('OpenStackDegraded', ['Nova', controlPlane]),
+  },
+  {
+    title: 'one failed Galera member',
+    spec: highAvailability,
+    run: withUnreadyPods('c-mariadb-1'),
+    alerts: [
+      ...forKinds('OpenStackClusterMemberDown', ['MariaDB'], { workflow: 'Membership' }),
+      ...forKinds('OpenStackDegraded', ['MariaDB', controlPlane]),
+    ],
+  },
+  {
+    title: 'two failed Galera members',
+    spec: highAvailability,
+    run: withUnreadyPods('c-mariadb-1', 'c-mariadb-2'),
+    alerts: [
+      ...forKinds('OpenStackQuorumLost', ['MariaDB'], { workflow: 'Membership' }),
+      ...forKinds('OpenStackUnavailable', ['MariaDB', ...services, controlPlane]),
+    ],
+  },
+  {
+    title: 'an expired backup',
+    spec: { mariadb: { backupMaxAgeHours: 1 } },
+    run: withFaults(130),
+    alerts: forKinds('OpenStackBackupTooOld', ['MariaDB']),
+  },
+  {
+    title: 'a CA that expires soon',
+    run: async ({ admin, clock, change, recording }) => {
+      const { certificate, key } = await createTestCa(clock.now() + 86_400_000);
+      const data = { 'tls.crt': btoa(certificate), 'tls.key': btoa(key) };
+      await admin.create(Builtin.Secret, {
+        apiVersion: 'v1',
+        kind: 'Secret',
+        metadata: { namespace, name: 'ca' },
+        data,
+      });
+      await change({ tls: { enabled: true, caSecretName: 'ca' } });
+      await recording.record(30);
+    },
+    alerts: forKinds('OpenStackCertificateExpiring', services),
+  },
+  {
+    title: 'a nearly full volume, next to one of another application',
+    run: async ({ admin, recording }) => {
+      await admin.create(Builtin.PersistentVolumeClaim, {
+        apiVersion: 'v1',
+        kind: 'PersistentVolumeClaim',
+        metadata: { namespace, name: 'other' },
+        spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+      });
+      recording.nearlyFullClaims = ['data-c-mariadb-0', 'other'];
+      await recording.record(15);
+    },
+    alerts: forKinds('OpenStackVolumeFillingUp', ['MariaDB'], { persistentvolumeclaim: 'data-c-mariadb-0' }),
+  },
+  {
+    title: 'an operator without a leader',
+    run: ({ recording }) => {
+      recording.killLeader();
+      return recording.record(10);
+    },
+    alerts: [{ alertname: 'OpenStackOperatorDown' }],
+  },
+  {
+    title: 'a deleted Deployment that an admission webhook blocks',
+    run: async ({ admin, world, recording }) => {
+      world.faults.inject('webhook-dead:deployments.apps');
+      await admin.delete(Builtin.Deployment, { namespace, name: 'c-glance-api' });
+      await recording.record(60);
+    },
+    alerts: [
+      { alertname: 'OpenStackOperatorReconcileErrors', job, controller: 'Glance' },
+      ...forKinds('OpenStackUnavailable', ['Glance', controlPlane]),
+    ],
+  },
+];
+
+it.each(scenarios)('fires exactly the expected alerts for $title', async ({ spec, initialFault, run, alerts }) => {
+  const cloud = await createCloud(spec, initialFault);
+  if (initialFault === undefined) await cloud.recording.recordUntil(cloud.isSettled);
+  await run(cloud);
+  expectFiredAlerts(cloud.recording, alerts);
+});
+
+it.each(rules)('$alert has a scenario, and its summary uses only labels that it has', ({ alert, annotations }) => {
+  const example = scenarios.flatMap(({ alerts }) => alerts).find(({ alertname }) => alertname === alert);
+  const usedLabels = Array.from(annotations.summary.matchAll(/\$labels\.(\w+)/g), ([, label]) => label);
+  expect(Object.keys(example ?? {})).toEqual(expect.arrayContaining(['alertname', ...usedLabels]));
+});
+
+/** Starts to deploy a control plane named `c` with two compute nodes, and records a backup. */
+async function createCloud(spec: object = {}, fault?: string) {
+  const labels = { [networkNodeLabel]: `${namespace}.c-ovn`, 'openstack.k8s.io/compute': `${namespace}.c-nova` };
+  const nodes = [
+    ...['control-1', 'control-2', 'control-3'].map((name) => ({ name, labels: { role: 'control' } })),
+    ...['compute-1', 'compute-2'].map((name) => ({ name, labels, taints: [computeNodeTaint] })),
+  ];
+  const cluster = await createTestCluster({ nodes, delays: 'realistic' });
+  const { admin, world, clock, cr } = cluster;
+  const recording = new MetricsRecording(cluster, job);
+  onTestFinished(() => {
+    recording.killLeader();
+    world.stop();
+  });
+  const patch = (kind: string, name: string, body: object) =>
+    admin.mergePatch(cluster.typeOf(kind), { namespace, name }, body);
+  const privileged = { 'pod-security.kubernetes.io/enforce': 'privileged' };
+  await admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels: privileged } });
+  if (fault !== undefined) world.faults.inject(fault);
+  await recording.startOperator({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
+  const scheduling = {
+    nodeSelector: { role: 'control' },
+    tolerations: [{ key: computeNodeTaint.key, operator: 'Exists' }],
+  };
+  const sections = { ovnNetwork: scheduling, neutron: scheduling, nova: scheduling };
+  await cluster.apply(controlPlane, 'c', { release: '2025.2', ...sections, ...spec });
+  await recording.recordUntil(() => cr('MariaDB', 'c-mariadb') !== undefined);
+  const annotations = { [Annotation.backedUpAt]: new Date(clock.now()).toISOString() };
+  await patch('MariaDB', 'c-mariadb', { metadata: { annotations } });
+  return {
+    ...cluster,
+    recording,
+    change: (changes: object) => patch(controlPlane, 'c', { spec: changes }),
+    isSettled: () => isReady(cr(controlPlane, 'c')) && conditionOf(cr(controlPlane, 'c'), 'Progressing') === undefined,
+  };
+}
+
+function expectFiredAlerts(recording: MetricsRecording, alerts: readonly Labels[]): void {
+  const selector = (labels: Labels): string =>
+    `{${Object.entries(labels)
+      .map(([name, value]) => `${name}="${value}"`)
+      .join()}}`;
+  const firedAlerts = {
+    expr: 'group without (alertstate, severity) (count_over_time(ALERTS{alertstate="firing"}[1d]))',
+    eval_time: `${recording.minutes - 1}m`,
+    exp_samples: alerts.map((labels) => ({ labels: selector(labels), value: 1 })),
+  };
+  const test = { interval: '1m', input_series: recording.toInputSeries(), promql_expr_test: [firedAlerts] };
+  writeFileSync(join(directory, 'rules.json'), JSON.stringify(ruleFile));
+  writeFileSync(join(directory, 'test.json'), JSON.stringify({ rule_files: ['rules.json'], tests: [test] }));
+  const result = spawnSync(promtool, ['test', 'rules', 'test.json'], { cwd: directory, encoding: 'utf8' });
+  expect(result.status, result.stdout + result.stderr).toBe(0);
+}
