@@ -8,6 +8,7 @@ import {
   deletionPolicyField,
   imageField,
   schedulingFields,
+  serviceMetadataFields,
   releaseField,
   releaseMatchesImageRules,
 } from '../openstack/spec-fields.ts';
@@ -25,6 +26,7 @@ const spec = z.strictObject({
   image: imageField,
   release: releaseField,
   ...schedulingFields,
+  ...serviceMetadataFields,
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
 });

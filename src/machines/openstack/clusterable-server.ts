@@ -10,7 +10,7 @@ import { statefulSetResource } from '../resources/stateful-set.ts';
 import type { StorageSpec } from '../resources/volume.ts';
 import { transportSecretName } from '../tls/transport-certificate.ts';
 import { imageField, releaseField, releaseMatchesImageRules, replicasField } from './spec-fields.ts';
-import { schedulingFields, storageField, storageRules } from './spec-fields.ts';
+import { schedulingFields, serviceMetadataFields, storageField, storageRules } from './spec-fields.ts';
 
 /** The spec fields of a kind that runs one server, either standalone or as a cluster. */
 export const clusterableServerFields = {
@@ -18,6 +18,7 @@ export const clusterableServerFields = {
   image: imageField,
   release: releaseField,
   ...schedulingFields,
+  ...serviceMetadataFields,
   storage: storageField,
 };
 

@@ -91,19 +91,47 @@ const tolerationRules: readonly CelValidationRule[] = [
   },
 ];
 
+const keyFormatRule: CelValidationRule = {
+  rule: `self.all(key, key.size() <= 253 && key.matches(r'${labelKeyPattern.source}'))`,
+  message: labelKeyMessage,
+};
+
 /** A map of user-provided annotations that the operator sets on an object for other controllers. */
 export const annotationsField = z
   .record(labelKey, z.string().max(1024))
   .optional()
-  .meta({
-    maxProperties: 32,
-    ...celValidations({
-      rule: `self.all(key, key.size() <= 253 && key.matches(r'${labelKeyPattern.source}'))`,
-      message: labelKeyMessage,
-    }),
-  });
+  .meta({ maxProperties: 32, ...celValidations(keyFormatRule) });
 
-/** Spec fields for the resources and the scheduling of Pods. */
+/** Returns the schema of additional labels or annotations. Keys that match `reservedKeys` are rejected. */
+function metadataField(value: z.ZodString, reservedKeys: string, message: string) {
+  const rule = `!self.exists(key, key.matches('${reservedKeys}'))`;
+  return z
+    .record(labelKey, value)
+    .optional()
+    .meta({ maxProperties: 16, ...celValidations(keyFormatRule, { rule, message }) });
+}
+
+/** Selectors, NetworkPolicies and the controllers of Kubernetes depend on the reserved labels. */
+const extraLabelsField = metadataField(
+  labelValue,
+  '^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)',
+  'keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name. Use your own prefix',
+);
+
+/** The `security` annotations would change the AppArmor or seccomp profile of a Pod. */
+const extraAnnotationsField = metadataField(
+  z.string().max(1024),
+  '^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/',
+  'keys must not start with openstack.k8s.io/ or select a security profile',
+);
+
+/** Spec fields for the metadata of Services. */
+export const serviceMetadataFields = {
+  serviceLabels: extraLabelsField.describe('Additional labels of the Services.'),
+  serviceAnnotations: extraAnnotationsField.describe('Additional annotations of the Services.'),
+};
+
+/** Spec fields for the resources, the scheduling and the metadata of Pods. */
 export const schedulingFields = {
   resources: z
     .strictObject({
@@ -118,13 +146,7 @@ export const schedulingFields = {
   nodeSelector: z
     .record(labelKey, labelValue)
     .optional()
-    .meta({
-      maxProperties: 16,
-      ...celValidations({
-        rule: `self.all(key, key.size() <= 253 && key.matches(r'${labelKeyPattern.source}'))`,
-        message: labelKeyMessage,
-      }),
-    })
+    .meta({ maxProperties: 16, ...celValidations(keyFormatRule) })
     .describe(
       'Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.',
     ),
@@ -174,6 +196,8 @@ export const schedulingFields = {
     .describe(
       'Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across failure domains as well as across nodes.',
     ),
+  podLabels: extraLabelsField.describe('Additional labels of the Pods.'),
+  podAnnotations: extraAnnotationsField.describe('Additional annotations of the Pods.'),
 };
 
 function requestWithinLimitRule(resourceName: 'cpu' | 'memory'): CelValidationRule {
@@ -308,6 +332,7 @@ export const commonServiceFields = {
   image: imageField,
   release: releaseField,
   ...schedulingFields,
+  ...serviceMetadataFields,
   mariadbRef: dependencyRefField('MariaDB', 'mariadb'),
   memcachedRef: dependencyRefField('Memcached', 'memcached'),
   keystoneRef: dependencyRefField('Keystone', 'keystone'),

@@ -50,6 +50,8 @@ export interface DesiredObject {
    * Annotations for other controllers. The operator writes them with every apply, but does not check them for drift.
    */
   readonly extraAnnotations?: Readonly<Record<string, string>> | undefined;
+  /** Labels for other controllers. Like `extraAnnotations`, they are not cached and not checked for drift. */
+  readonly extraLabels?: Readonly<Record<string, string>> | undefined;
 }
 
 /** The desired object, or the reason why it is blocked or cannot be computed. */
@@ -103,7 +105,7 @@ function observeAppliedResource<Spec, T extends KubeObject>(
   if ('unknown' in desired) return { ...desired.unknown, health: 'blocked', completed: live !== undefined };
   if ('blocked' in desired) return { ...desired.blocked, health: 'blocked', completed: false };
   const object = withAppliedDigest(scope, desired);
-  const objectToApply = withExtraAnnotations(object, desired.extraAnnotations);
+  const objectToApply = withExtraMetadata(object, desired);
   const files = desired.files === undefined ? {} : { files: desired.files, secretDigests: desired.secretDigests ?? {} };
   if (live === undefined) {
     return {
@@ -214,18 +216,20 @@ function assessLiveObject<Spec, T extends KubeObject>(
  * from the desired state. A field-by-field comparison would miss that removal.
  */
 function withAppliedDigest<Spec>(scope: RenderContext<Spec>, desired: DesiredObject): KubeObject {
-  const digest = scope.sign(JSON.stringify([desired.object, desired.contentDigest ?? desired.extraAnnotations]));
-  const { metadata } = desired.object;
+  const { object, contentDigest, extraAnnotations, extraLabels } = desired;
+  const digest = scope.sign(JSON.stringify([object, contentDigest ?? extraAnnotations, ...(extraLabels ? [extraLabels] : [])]));
+  const { metadata } = object;
   return {
-    ...desired.object,
+    ...object,
     metadata: { ...metadata, annotations: { ...metadata.annotations, [Annotation.applied]: digest } },
   };
 }
 
-function withExtraAnnotations(object: KubeObject, extraAnnotations: DesiredObject['extraAnnotations']): KubeObject {
-  if (extraAnnotations === undefined) return object;
+function withExtraMetadata(object: KubeObject, { extraLabels, extraAnnotations }: DesiredObject): KubeObject {
+  if (extraLabels === undefined && extraAnnotations === undefined) return object;
   const { metadata } = object;
-  return { ...object, metadata: { ...metadata, annotations: { ...extraAnnotations, ...metadata.annotations } } };
+  const labels = { ...extraLabels, ...metadata.labels };
+  return { ...object, metadata: { ...metadata, labels, annotations: { ...extraAnnotations, ...metadata.annotations } } };
 }
 
 /** Returns true if the desired state has not changed since the last apply. Any remaining difference is then drift. */

@@ -26,7 +26,7 @@ import { revertDrift } from './drift.ts';
 import { observeFailedJob, deleteJobForRerun } from './job-failure.ts';
 import { describeRunningJob } from './job-progress.ts';
 import { migrationPodSettings } from './migration-job.ts';
-import { restrictedPodSpec, type PodScheduling, type ContainerOptions } from './pod-spec.ts';
+import { jobPodMetadata, restrictedPodSpec, type PodScheduling, type ContainerOptions } from './pod-spec.ts';
 import { diagnoseMissingPods, podAdmissionDenied } from './missing-pods.ts';
 import {
   hasPodSucceeded,
@@ -457,12 +457,6 @@ function repairJobMetadata<Spec>(
  */
 const maxWatchDelayMs = 120_000;
 
-/** Disables sidecar injection by service meshes. A Job with a proxy sidecar would never complete. */
-const serviceMeshOptOut = {
-  labels: { 'sidecar.istio.io/inject': 'false', 'kuma.io/sidecar-injection': 'disabled' },
-  annotations: { 'linkerd.io/inject': 'disabled' },
-};
-
 function buildJobManifest<Spec>(
   scope: RenderContext<Spec>,
   options: JobOptions<Spec>,
@@ -475,6 +469,7 @@ function buildJobManifest<Spec>(
   const object = buildManagedObject(scope, resource, options.id);
   const { metadata } = object;
   const container = options.container(scope);
+  const { scheduling = scope.cr.spec as PodScheduling } = container;
   const { jobEnv } = scope.podDefaults();
   const protection = options.isMigration === true ? migrationPodSettings : undefined;
   const env = jobEnv && { env: { ...jobEnv, ...container.env } };
@@ -496,20 +491,11 @@ function buildJobManifest<Spec>(
       podReplacementPolicy: 'Failed',
       ...(protection === undefined ? { activeDeadlineSeconds: scope.settings.jobDeadlineSeconds } : {}),
       template: {
-        metadata: {
-          labels: {
-            ...selectorLabels(scope, options.id),
-            [Label.managedBy]: MANAGED_BY,
-            ...serviceMeshOptOut.labels,
-            ...protection?.labels,
-          },
-          annotations: { ...serviceMeshOptOut.annotations, ...protection?.annotations },
-        },
-        spec: restrictedPodSpec(
-          scope,
-          { scheduling: scope.cr.spec as PodScheduling, ...container, ...env, ...protection?.container },
-          'Never',
-        ),
+        metadata: jobPodMetadata(scheduling, {
+          labels: { ...selectorLabels(scope, options.id), [Label.managedBy]: MANAGED_BY, ...protection?.labels },
+          annotations: { ...protection?.annotations },
+        }),
+        spec: restrictedPodSpec(scope, { ...container, scheduling, ...env, ...protection?.container }, 'Never'),
       },
     },
   };

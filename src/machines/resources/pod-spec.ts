@@ -23,6 +23,28 @@ export interface PodScheduling {
   readonly tolerations?: readonly object[] | undefined;
   readonly priorityClassName?: string | undefined;
   readonly topologyKey?: string | undefined;
+  readonly podLabels?: Readonly<Record<string, string>> | undefined;
+  readonly podAnnotations?: Readonly<Record<string, string>> | undefined;
+}
+
+/** The metadata of a Pod template. */
+export interface PodMetadata {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly annotations?: Readonly<Record<string, string>>;
+}
+
+/** Adds the labels and annotations from a spec to the operator's own, which take precedence. */
+export function podMetadata({ podLabels, podAnnotations }: PodScheduling, own: PodMetadata): PodMetadata {
+  const annotations = { ...podAnnotations, ...own.annotations };
+  return { labels: { ...podLabels, ...own.labels }, ...(Object.keys(annotations).length === 0 ? {} : { annotations }) };
+}
+
+/** Returns the metadata of a Job's Pod. It disables service mesh sidecars, with which the Job would never complete. */
+export function jobPodMetadata(spec: PodScheduling, own: PodMetadata): PodMetadata {
+  return podMetadata(spec, {
+    labels: { 'sidecar.istio.io/inject': 'false', 'kuma.io/sidecar-injection': 'disabled', ...own.labels },
+    annotations: { 'linkerd.io/inject': 'disabled', ...own.annotations },
+  });
 }
 
 /**

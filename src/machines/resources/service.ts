@@ -4,6 +4,11 @@ import { buildManagedObject, selectorLabels } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { serverSideAppliedResource } from './applied-resource.ts';
 
+interface ServiceMetadataSpec {
+  readonly serviceLabels?: Readonly<Record<string, string>>;
+  readonly serviceAnnotations?: Readonly<Record<string, string>>;
+}
+
 /**
  * Declares a Service for one workload. A headless Service gives each Pod a DNS name, by default even if the Pod is not
  * ready.
@@ -48,6 +53,8 @@ export function serviceResource<Spec>(options: {
           ),
         },
       },
+      extraLabels: (scope.cr.spec as ServiceMetadataSpec).serviceLabels,
+      extraAnnotations: (scope.cr.spec as ServiceMetadataSpec).serviceAnnotations,
     }),
     assessHealth: (_, { metadata: { name }, spec }) => {
       // Report a Service whose primary IP family is IPv6 as a problem. Without this check, the only symptom would be

@@ -15,7 +15,7 @@ import {
 } from './applied-resource.ts';
 import { mountedCertificatesAnnotation } from './pod-certificates.ts';
 import { withConnectionDraining } from './connection-draining.ts';
-import { podAntiAffinityFor } from './pod-spec.ts';
+import { podAntiAffinityFor, podMetadata, type PodScheduling } from './pod-spec.ts';
 import { retryPodCreation, diagnoseMissingPods, podAdmissionDenied } from './missing-pods.ts';
 import {
   isDegradedByPodDeletion,
@@ -184,10 +184,7 @@ function buildWorkloadManifest<Spec>(
     ...configDigestMetadata(podDigest).annotations,
     ...mountedCertificatesAnnotation(scope, pod, live),
   };
-  const template = {
-    metadata: { labels, ...(Object.keys(annotations).length === 0 ? {} : { annotations }) },
-    spec: pod,
-  };
+  const template = { metadata: podMetadata(scope.cr.spec as PodScheduling, { labels, annotations }), spec: pod };
   return {
     ...buildManagedObject(scope, self, options.id, configDigestMetadata(equivalentDigest).annotations),
     spec: { ...spec, selector: { matchLabels }, template },

@@ -7,6 +7,7 @@ import type { CachedJob } from '../../../machines/engine/render-context.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/identity.ts';
 import { kollaVenvBinary } from '../../../machines/openstack/service-container.ts';
+import { jobPodMetadata, type PodScheduling } from '../../../machines/resources/pod-spec.ts';
 import { findPodFailure } from '../../../machines/resources/pods.ts';
 import type { TlsSpec } from '../../../machines/tls/tls-spec.ts';
 import { listEventsForObject } from '../../../runtime/controller/list-events.ts';
@@ -24,7 +25,7 @@ interface AdminJobOptions {
 }
 
 /**
- * Builds a Job with the image and scheduling constraints of Keystone's Pods. The Job complies with the Pod Security
+ * Builds a Job with the image, scheduling constraints and additional metadata of Keystone's Pods. The Job complies with the Pod Security
  * level `restricted`.
  */
 export async function buildAdminJob(
@@ -32,7 +33,7 @@ export async function buildAdminJob(
   { cr, summary: { namespace, name: keystone } }: ResourceEntry,
   { name, script, env, timeoutMs, gracePeriodSeconds }: AdminJobOptions,
 ): Promise<KubeObject> {
-  const { spec = {} }: StoredResource<KeystoneSpec & TlsSpec> = cr;
+  const { spec = {} }: StoredResource<KeystoneSpec & TlsSpec & PodScheduling> = cr;
   const apiDeployment = await client.get(Builtin.Deployment, { namespace, name: `${keystone}-api` });
   const { containers, imagePullSecrets, nodeSelector, tolerations } = apiDeployment.spec?.template.spec ?? {};
   const labels = { 'app.kubernetes.io/name': `openstack-${name}` };
@@ -45,7 +46,7 @@ export async function buildAdminJob(
       ttlSecondsAfterFinished: 600,
       activeDeadlineSeconds: Math.ceil(timeoutMs / 1000),
       template: {
-        metadata: { labels },
+        metadata: jobPodMetadata(spec, { labels }),
         spec: {
           ...adminClientPodSpec(
             {

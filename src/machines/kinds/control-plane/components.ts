@@ -13,6 +13,7 @@ import { defineApiCARollover, type ApiCARollover } from './ca-rollover.ts';
 import { currentComponentRelease, type ControlPlaneComponent } from './component-resource.ts';
 import { defineHaRollout, haRolloutOrder, type HaRollout } from './ha-rollout.ts';
 import { nodeGroupSpecFields } from './node-groups.ts';
+import { withCloudPodSettings } from './pod-settings.ts';
 import type { PublicApi } from './public-endpoints-spec.ts';
 import { publicEndpointSpecFields } from './public-endpoints.ts';
 import { sortCallersFirst } from './service-order.ts';
@@ -142,8 +143,9 @@ export function defineComponents(
       deletionPolicy: (spec) => getSection(spec) && (getSection(spec)?.deletionPolicy ?? spec.deletionPolicy),
       isEnabled: (spec) => getSection(spec) !== undefined,
       spec: (scope) => {
-        const configured = getSection(scope.cr.spec);
-        if (configured === undefined) return undefined;
+        const ownSettings = getSection(scope.cr.spec);
+        if (ownSettings === undefined) return undefined;
+        const configured = withCloudPodSettings(scope.cr.spec, ownSettings);
         const { deletionPolicy, networkPolicy, leastPrivilege, ceph } = scope.cr.spec;
         return {
           // An optional service defaults to `Retain`, because removing its section from the spec deletes the service.

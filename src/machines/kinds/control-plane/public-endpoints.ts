@@ -26,8 +26,10 @@ import {
   type EndpointNotReady,
   type ExposureBackend,
 } from './exposure.ts';
+import { withCloudPodSettings } from './pod-settings.ts';
 import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-endpoints-spec.ts';
 import { getTlsSpec, isReadyAtCurrentGeneration, type ControlPlaneTlsSpec } from './service-tls.ts';
+import { sectionOf, type ControlPlaneSpec } from './spec.ts';
 
 /**
  * Exposes the APIs of a control plane outside the cluster. Every change of an endpoint follows the same order. First
@@ -69,7 +71,12 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
       const desired = desiredPublicEndpoints(scope);
       const object = buildManagedObject(scope, self, id, { [Annotation.exposure]: exposureIdentity(method, desired) });
       const spec = method.spec(buildExposureBackend(scope, slot), desired);
-      return { object: { ...object, spec }, extraAnnotations: method.annotations?.(desired, api.id) };
+      const cloud = scope.cr.spec as ControlPlaneSpec;
+      const { serviceLabels, serviceAnnotations } =
+        method.type === Builtin.Service ? withCloudPodSettings(cloud, sectionOf(cloud, api.componentId) ?? {}) : {};
+      const annotations = method.annotations?.(desired, api.id);
+      const extraAnnotations = annotations && { ...serviceAnnotations, ...annotations };
+      return { object: { ...object, spec }, extraLabels: serviceLabels, extraAnnotations };
     },
     // Accept the live spec as the defaulted one, because the Gateway, Ingress or load balancer controller may fill in
     // additional fields.

@@ -12,6 +12,7 @@ import { networkPolicyField } from '../../resources/network-policy.ts';
 import { keystone } from '../keystone/index.ts';
 import { haReplicasOf } from './ha-rollout.ts';
 import { controlPlaneNodeGroupsField } from './node-groups.ts';
+import { cloudPodSettingsFields, type PodSettings } from './pod-settings.ts';
 import { publicEndpointsSchema } from './public-endpoints-spec.ts';
 import { controlPlaneTlsField } from './service-tls.ts';
 
@@ -34,7 +35,7 @@ export type ControlPlaneSpec = z.output<z.ZodObject<ReturnType<typeof cloudField
 };
 
 /** The fields that the control plane itself reads from a component's section of its spec. */
-type SectionSpec = ImageSpec &
+type SectionSpec = ImageSpec & PodSettings &
   Partial<Pick<MessagingSpec, 'messageQueue'>> & { readonly deletionPolicy?: string; readonly rbd?: object };
 
 /** Returns a component's section of the spec, or undefined if an optional section is omitted. */
@@ -83,6 +84,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
     .optional()
     .describe('Settings that expose the OpenStack APIs outside the cluster.'),
   nodeGroups: controlPlaneNodeGroupsField,
+  ...cloudPodSettingsFields,
   tls: controlPlaneTlsField,
   networkPolicy: networkPolicyField.describe(
     'If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, any Pod in the cluster can connect.',

@@ -23,7 +23,7 @@ import { defaultNodePriorityClass } from '../../openstack/node-rollout.ts';
 import { serverSideAppliedResource } from '../../resources/applied-resource.ts';
 import { isPodNodeDown } from '../../resources/daemon-set.ts';
 import { resourcePerName } from '../../resources/for-each.ts';
-import { restrictedPodSpec } from '../../resources/pod-spec.ts';
+import { podMetadata, restrictedPodSpec } from '../../resources/pod-spec.ts';
 import { hasPodFinished, isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 
@@ -98,7 +98,7 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
       replicas: guardReplicas,
       selector: { matchLabels: podLabels(scope, host) },
       template: {
-        metadata: { labels: { ...podLabels(scope, host), [Label.managedBy]: MANAGED_BY } },
+        metadata: podMetadata(scope.cr.spec, { labels: { ...podLabels(scope, host), [Label.managedBy]: MANAGED_BY } }),
         spec: guardPodSpec(scope, host, options.user),
       },
     })),

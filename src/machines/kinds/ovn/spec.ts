@@ -5,6 +5,7 @@ import {
   deletionPolicyField,
   imageField,
   schedulingFields,
+  serviceMetadataFields,
   releaseField,
   releaseMatchesImageRules,
   spreadField,
@@ -31,6 +32,7 @@ export const ovnNetworkSpecSchema = z.strictObject({
   image: imageField,
   release: releaseField,
   ...schedulingFields,
+  ...serviceMetadataFields,
   northboundDBReplicas: databaseReplicasField('northbound'),
   southboundDBReplicas: databaseReplicasField('southbound'),
   northdReplicas: z

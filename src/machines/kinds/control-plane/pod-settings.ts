@@ -1,0 +1,32 @@
+/** The scheduling settings, labels and annotations that a control plane passes on to all of its components. */
+
+import type { z } from 'zod';
+import { omitUndefined } from '../../../kube/object.ts';
+import { schedulingFields, serviceMetadataFields } from '../../openstack/spec-fields.ts';
+
+const replaced = 'A component that sets the same field uses its own value instead.';
+const merged = 'A component can add keys and override values in its field of the same name, up to 16 keys in total.';
+
+export const cloudPodSettingsFields = {
+  nodeSelector: schedulingFields.nodeSelector.describe(
+    `Labels that a node must have to run the Pods of the control plane. Does not apply to node agents, such as nova-compute and ovn-controller. ${replaced}`,
+  ),
+  tolerations: schedulingFields.tolerations.describe(`Tolerations of all Pods, including the node agents. ${replaced}`),
+  podLabels: schedulingFields.podLabels.describe(`Additional labels of all Pods. ${merged}`),
+  podAnnotations: schedulingFields.podAnnotations.describe(`Additional annotations of all Pods. ${merged}`),
+  serviceLabels: serviceMetadataFields.serviceLabels.describe(`Additional labels of all Services. ${merged}`),
+  serviceAnnotations: serviceMetadataFields.serviceAnnotations.describe(
+    `Additional annotations of all Services. ${merged}`,
+  ),
+};
+
+export type PodSettings = z.output<z.ZodObject<typeof cloudPodSettingsFields>>;
+
+/** Returns a component's section of the control plane spec, completed with the settings of the whole cloud. */
+export function withCloudPodSettings<Section extends PodSettings>(cloud: PodSettings, section: Section): Section {
+  const { nodeSelector, tolerations } = cloud;
+  const metadata = (['podLabels', 'podAnnotations', 'serviceLabels', 'serviceAnnotations'] as const)
+    .filter((field) => cloud[field] !== undefined)
+    .map((field) => [field, { ...cloud[field], ...section[field] }] as const);
+  return { ...omitUndefined({ nodeSelector, tolerations }), ...section, ...Object.fromEntries(metadata) };
+}
