@@ -65,7 +65,7 @@ const integration: ProjectOptions[] = [
   },
   {
     name: 'integration:kubectl',
-    ...testFiles('kubectl', { nightlyOnly: ['drain'] }),
+    ...testFiles('kubectl', { nightlyOnly: ['drain', 'how-to-configure'] }),
     maxConcurrency: 2,
     ...timeout(15),
   },

@@ -81,6 +81,7 @@ export default defineConfig({
           page('Node groups', '/configure/node-groups'),
           page('Provider networks and floating IPs', '/configure/provider-networks'),
           page('Set resource requests and limits', '/configure/resources'),
+          page('Tune MariaDB, RabbitMQ and OVN', '/configure/tuning'),
           page('Scale services', '/configure/scaling'),
           page('Configure storage and Pod scheduling', '/configure/storage-and-scheduling'),
           page('Use Ceph', '/configure/ceph'),

@@ -102,6 +102,24 @@ ovs-appctl() {
 }
 ${raftMemberScript}`;
 
+it.each([
+  { role: 'leader', current: 1000, expected: ['timer 2000'] },
+  { role: 'leader', current: 4000, expected: ['timer 5000'] },
+  { role: 'leader', current: 16_000, expected: ['timer 5000'] },
+  { role: 'leader', current: 5000, expected: [] },
+  { role: 'follower', current: 1000, expected: [] },
+])('An OVN $role moves an election timer of $current ms toward 5000 ms: $expected', ({ role, current, expected }) => {
+  const script = `ELECTION_TIMER_MS=5000
+ovsdb-tool() { false; }
+ovsdb-client() { :; }
+ovs-appctl() {
+  if [ $3 = cluster/change-election-timer ]; then record "timer $5"; return; fi
+  cat <<<$'Status: cluster member\\nRole: ${role}\\nElection timer: ${current}'
+}
+${raftMemberScript}`;
+  expect(runScript(script, { ordinal: 0, hasData: true, count: 1, memberStates: ['member'] })).toEqual(expected);
+});
+
 const brokerScript = `connect() { [[ $1 = *127.0.0.1* ]] || has_state "$1" member; }
 rabbitmq-queues() { [ $2 != grow ] || record 'replicate queues'; }
 rabbitmqctl() {

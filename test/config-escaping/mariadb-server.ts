@@ -21,9 +21,11 @@ export class MariaDBTestServer {
   readonly folder = mkdtempSync(join(tmpdir(), 'values-'));
   #port = 0;
   #child: ChildProcess | undefined;
+  #spec: object = {};
 
-  static async start(password: string, extraStatements: InitStatements = noStatements) {
+  static async start(password: string, extraStatements: InitStatements = noStatements, spec: object = {}) {
     const server = new MariaDBTestServer();
+    server.#spec = spec;
     server.#port = await reservePort();
     for (const folder of ['etc', 'lib', 'run', 'tmp']) mkdirSync(join(server.folder, folder));
     server.writeConfigFile('database.crt', serverCertificate['ca.crt']);
@@ -51,7 +53,10 @@ export class MariaDBTestServer {
    */
   async restart(password: string, extraStatements: InitStatements = noStatements): Promise<void> {
     await this.#terminate();
-    const files = await renderConfigFiles(mariadbFixture('mariadb', password), this.rewriteForHost);
+    const files = await renderConfigFiles(
+      { ...mariadbFixture('mariadb', password), spec: this.#spec },
+      this.rewriteForHost,
+    );
     files['init.sql'] = (await extraStatements(this)) + (files['init.sql'] ?? '');
     if (process.getuid?.() === 0) files['my.cnf'] += 'user = root\n';
     // A starting server deletes all temporary tables in its `tmpdir`, including those of other servers.

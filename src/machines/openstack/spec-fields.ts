@@ -50,11 +50,9 @@ const resourceAmounts = z
   })
   .optional();
 
-export const labelValue = patternStringField(
-  63,
-  /^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$/,
-  'a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit',
-);
+const labelValueMessage =
+  'a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit';
+export const labelValue = patternStringField(63, /^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$/, labelValueMessage);
 
 // The format of a label key. Kubernetes allows a 253-character prefix, a slash and a 63-character name. The schema
 // limits the whole key to 253 characters, so this pattern need not limit the prefix.
@@ -102,33 +100,47 @@ export const annotationsField = z
   .optional()
   .meta({ maxProperties: 32, ...celValidations(keyFormatRule) });
 
-/** Returns the schema of additional labels or annotations. Keys that match `reservedKeys` are rejected. */
-function metadataField(value: z.ZodString, reservedKeys: string, message: string) {
-  const rule = `!self.exists(key, key.matches('${reservedKeys}'))`;
-  return z
-    .record(labelKey, value)
-    .optional()
-    .meta({ maxProperties: 16, ...celValidations(keyFormatRule, { rule, message }) });
-}
-
-/** Selectors, NetworkPolicies and the controllers of Kubernetes depend on the reserved labels. */
-const extraLabelsField = metadataField(
-  labelValue,
-  '^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)',
-  'keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name. Use your own prefix',
-);
+/** Selectors, NetworkPolicies and the controllers of Kubernetes depend on these labels. */
+const reservedLabelsRule: CelValidationRule = {
+  rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))",
+  message: 'keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name',
+};
 
 /** The `security` annotations would change the AppArmor or seccomp profile of a Pod. */
-const extraAnnotationsField = metadataField(
-  z.string().max(1024),
-  '^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/',
-  'keys must not start with openstack.k8s.io/ or select a security profile',
-);
+const reservedAnnotationsRule: CelValidationRule = {
+  rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))",
+  message: 'keys must not start with openstack.k8s.io/ or select a security profile',
+};
+
+/**
+ * Returns the schemas of additional labels and annotations. If `checkedBy` is `operator`, a malformed key or value is
+ * reported in the status instead of being rejected by the API server. The fields of components use this mode, because
+ * their many copies of the format rules would add 20 KiB to the Helm release.
+ */
+export function extraMetadataFields(checkedBy: 'apiServer' | 'operator') {
+  const isStrict = checkedBy === 'apiServer';
+  const field = (value: z.ZodString, reservedKeysRule: CelValidationRule) =>
+    z
+      .record(z.string(), value)
+      .refine((map) => Object.keys(map).every((key) => labelKey.safeParse(key).success), labelKeyMessage)
+      .optional()
+      .meta({ maxProperties: 16, ...celValidations(...(isStrict ? [keyFormatRule] : []), reservedKeysRule) });
+  const lateCheckedValue = z
+    .string()
+    .max(63)
+    .refine((value) => labelValue.safeParse(value).success, labelValueMessage);
+  return {
+    labels: field(isStrict ? labelValue : lateCheckedValue, reservedLabelsRule),
+    annotations: field(z.string().max(1024), reservedAnnotationsRule),
+  };
+}
+
+const componentMetadata = extraMetadataFields('operator');
 
 /** Spec fields for the metadata of Services. */
 export const serviceMetadataFields = {
-  serviceLabels: extraLabelsField.describe('Additional labels of the Services.'),
-  serviceAnnotations: extraAnnotationsField.describe('Additional annotations of the Services.'),
+  serviceLabels: componentMetadata.labels.describe('Additional labels of the Services.'),
+  serviceAnnotations: componentMetadata.annotations.describe('Additional annotations of the Services.'),
 };
 
 /** Spec fields for the resources, the scheduling and the metadata of Pods. */
@@ -196,8 +208,8 @@ export const schedulingFields = {
     .describe(
       'Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across failure domains as well as across nodes.',
     ),
-  podLabels: extraLabelsField.describe('Additional labels of the Pods.'),
-  podAnnotations: extraAnnotationsField.describe('Additional annotations of the Pods.'),
+  podLabels: componentMetadata.labels.describe('Additional labels of the Pods.'),
+  podAnnotations: componentMetadata.annotations.describe('Additional annotations of the Pods.'),
 };
 
 function requestWithinLimitRule(resourceName: 'cpu' | 'memory'): CelValidationRule {

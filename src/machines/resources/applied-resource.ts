@@ -217,7 +217,9 @@ function assessLiveObject<Spec, T extends KubeObject>(
  */
 function withAppliedDigest<Spec>(scope: RenderContext<Spec>, desired: DesiredObject): KubeObject {
   const { object, contentDigest, extraAnnotations, extraLabels } = desired;
-  const digest = scope.sign(JSON.stringify([object, contentDigest ?? extraAnnotations, ...(extraLabels ? [extraLabels] : [])]));
+  const digest = scope.sign(
+    JSON.stringify([object, contentDigest ?? extraAnnotations, ...(extraLabels ? [extraLabels] : [])]),
+  );
   const { metadata } = object;
   return {
     ...object,
@@ -229,7 +231,10 @@ function withExtraMetadata(object: KubeObject, { extraLabels, extraAnnotations }
   if (extraLabels === undefined && extraAnnotations === undefined) return object;
   const { metadata } = object;
   const labels = { ...extraLabels, ...metadata.labels };
-  return { ...object, metadata: { ...metadata, labels, annotations: { ...extraAnnotations, ...metadata.annotations } } };
+  return {
+    ...object,
+    metadata: { ...metadata, labels, annotations: { ...extraAnnotations, ...metadata.annotations } },
+  };
 }
 
 /** Returns true if the desired state has not changed since the last apply. Any remaining difference is then drift. */

@@ -24,6 +24,7 @@ import {
   novaNodeGroupCases,
   ovnNodeGroupCases,
 } from './node-groups.ts';
+import { cloudMetadataCases } from './scheduling.ts';
 import {
   certificateOptionCases,
   issuerRefCases,
@@ -37,6 +38,7 @@ import {
   storageFieldCases,
 } from './shared-fields.ts';
 import { cinderStorageCases, controlPlaneCephCases, glanceStorageCases, novaStorageCases } from './storage.ts';
+import { mariadbOptionCases, rabbitmqOptionCases } from './tuning.ts';
 
 /** The test cases that are specific to one kind. They add to or override `sharedFieldCases`. */
 export interface KindValidationCases {
@@ -133,6 +135,8 @@ function clusterSizeCases(clusterFlag: string, cluster: string): Pick<KindValida
   };
 }
 
+const galeraOptions = [{ key: 'gcache.size', value: '1G' }];
+
 const spread = enumFieldCases('spread', ['Required', 'Preferred']);
 
 export const validationCasesByKind: Readonly<Record<string, KindValidationCases>> = {
@@ -140,11 +144,19 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
     fields: {
       ...clusterableServerFields('galeraEnabled'),
       backupMaxAgeHours: integerFieldCases('backupMaxAgeHours', 8760, 1),
+      extraConfig: withInvalidCases(
+        mariadbOptionCases,
+        unsupportedValueCase(
+          'extraConfig',
+          galeraOptions,
+          celRuleMatching('self.galeraEnabled || !has(self.extraConfig)'),
+        ),
+      ),
     },
     ...clusterSizeCases('galeraEnabled', 'a Galera cluster'),
   },
   RabbitMQ: {
-    fields: clusterableServerFields('clusterEnabled'),
+    fields: { ...clusterableServerFields('clusterEnabled'), extraConfig: rabbitmqOptionCases },
     ...clusterSizeCases('clusterEnabled', 'a cluster of brokers'),
   },
   Memcached: {
@@ -159,6 +171,17 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       dbStorage: storageFieldCases('dbStorage'),
       enableRaftClustering: enableOnlyFlag('enableRaftClustering'),
       spread,
+      electionTimerSeconds: {
+        invalid: [
+          ...integerFieldCases('electionTimerSeconds', 60, 1).invalid,
+          unsupportedValueCase(
+            'electionTimerSeconds',
+            5,
+            celRuleMatching('electionTimerSeconds) || self.enableRaftClustering'),
+          ),
+        ],
+      },
+      inactivityProbeSeconds: integerFieldCases('inactivityProbeSeconds', 600, 5),
       openVSwitchUpdateStrategy: enumFieldCases('openVSwitchUpdateStrategy', ['RollingUpdate', 'OnDelete']),
       nodeGroups: ovnNodeGroupCases,
       sharedWithCNI: unsupportedFlagCases('sharedWithCNI'),
@@ -177,7 +200,12 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
     valid: [
       {
         description: 'clusters of three',
-        spec: { enableRaftClustering: true, northboundDBReplicas: 3, southboundDBReplicas: 3 },
+        spec: {
+          enableRaftClustering: true,
+          northboundDBReplicas: 3,
+          southboundDBReplicas: 3,
+          electionTimerSeconds: 60,
+        },
       },
     ],
   },
@@ -280,6 +308,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
     minimal: { ovnNetwork: {} },
     fields: {
       release: releaseFieldCases,
+      ...cloudMetadataCases,
       availability: {
         ...enumFieldCases('availability', ['Single', 'HA']),
         invalidUpdates: [
@@ -326,6 +355,8 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
         field: 'spec',
         expectedError: celRuleMatching('self.mariadb.replicas <= 1'),
       })),
+      unsupportedValueCase('mariadb.extraConfig', galeraOptions, celRuleMatching('self.mariadb.extraConfig')),
+      unsupportedValueCase('ovnNetwork.electionTimerSeconds', 5, celRuleMatching('electionTimerSeconds')),
       ...[{ mariadb: { replicas: 2 } }, { rabbitmq: { replicas: 4 } }].map((spec) => ({
         description: `${JSON.stringify(spec)}, an even number`,
         spec: { availability: 'HA', ...spec },
@@ -362,6 +393,10 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       ),
     ],
     valid: [
+      {
+        description: 'cluster tuning with high availability',
+        spec: { availability: 'HA', mariadb: { extraConfig: galeraOptions }, ovnNetwork: { electionTimerSeconds: 1 } },
+      },
       { description: 'an existing OVNNetwork', spec: { ovnNetwork: null, neutron: { ovnRef: 'my-ovn' } } },
       {
         description: 'null for every section',

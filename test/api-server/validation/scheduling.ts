@@ -5,6 +5,7 @@ import {
   stringFormatRule,
   objectFieldCases,
   oversizedString,
+  withInvalidCases,
   withValidValues,
   quantityFieldCases,
   celRuleMatching,
@@ -77,6 +78,41 @@ export const nodeSelectorCases: FieldValidationCases = withValidValues(
   'nodeSelector',
   { constructor: 'x' },
   {},
+);
+
+/** Returns the cases for a field with additional labels or annotations. */
+function metadataCases(path: string, maxLength: number, reservedKeys: readonly string[]): FieldValidationCases {
+  return {
+    invalid: [
+      ...reservedKeys.map((key) => invalidValueCase(path, { [key]: 'x' }, celRuleMatching('!self.exists(k,'))),
+      invalidValueCase(`${path}.team`, true, 'must be of type string: "boolean"'),
+      invalidValueCase(`${path}.team`, 'x'.repeat(maxLength + 1), `may not be more than ${maxLength}`),
+      invalidValueCase(path, numberedLabels(17), 'at most 16 items'),
+      invalidValueCase(path, [], 'must be of type object: "array"'),
+    ],
+    typical: { team: 'cloud', 'app.kubernetes.io/part-of': 'openstack', 'example.org/job-name': '' },
+    boundary: numberedLabels(16),
+  };
+}
+
+export const extraMetadataCases = {
+  podLabels: metadataCases('podLabels', 63, [
+    'app.kubernetes.io/name',
+    'openstack.k8s.io/migration',
+    'pod-template-hash',
+  ]),
+  serviceLabels: metadataCases('serviceLabels', 63, ['service.kubernetes.io/service-proxy-name']),
+  podAnnotations: metadataCases('podAnnotations', 1024, ['container.apparmor.security.beta.kubernetes.io/api']),
+  serviceAnnotations: metadataCases('serviceAnnotations', 1024, ['openstack.k8s.io/owner']),
+};
+
+/** The API server also checks the format of the labels and annotations of the whole cloud. */
+export const cloudMetadataCases = Object.fromEntries(
+  Object.entries(extraMetadataCases).map(([path, cases]) => {
+    const invalidKey = invalidValueCase(path, { 'a b': 'x' }, celRuleMatching('self.all(key,'));
+    const invalidValue = invalidValueCase(path, { team: 'a b' }, stringFormatRule, { field: `spec.${path}[team]` });
+    return [path, withInvalidCases(cases, invalidKey, ...(path.endsWith('Labels') ? [invalidValue] : []))];
+  }),
 );
 
 /**

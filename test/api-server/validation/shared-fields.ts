@@ -16,7 +16,7 @@ import {
   invalidValueCase,
 } from './field-cases.ts';
 import { policyOverridesCases } from './policy.ts';
-import { nodeSelectorCases, resourceRequirementsCases, tolerationCases } from './scheduling.ts';
+import { extraMetadataCases, nodeSelectorCases, resourceRequirementsCases, tolerationCases } from './scheduling.ts';
 
 const digest = `sha256:${'0'.repeat(64)}`;
 
@@ -322,6 +322,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
   ),
   resources: resourceRequirementsCases,
   nodeSelector: nodeSelectorCases,
+  ...extraMetadataCases,
   policyOverrides: policyOverridesCases,
   nodeRollout: nodeRolloutCases,
   nodePriorityClassName: nodePriorityClassCases,

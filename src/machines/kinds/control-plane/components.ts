@@ -1,4 +1,4 @@
-import type { KubeObject, ResourceType } from '../../../kube/object.ts';
+import { omitUndefined, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import { cachedPerContext, managedResourceName, type RenderContext, type Cached } from '../../engine/render-context.ts';
 import { releaseForNewResources, specRelease, type ImageSpec } from '../../openstack/releases.ts';
@@ -147,7 +147,7 @@ export function defineComponents(
         if (ownSettings === undefined) return undefined;
         const configured = withCloudPodSettings(scope.cr.spec, ownSettings);
         const { deletionPolicy, networkPolicy, leastPrivilege, ceph } = scope.cr.spec;
-        return {
+        return omitUndefined({
           // An optional service defaults to `Retain`, because removing its section from the spec deletes the service.
           // The control plane's policy applies to it only when the whole control plane is deleted.
           deletionPolicy: isOptionalService ? 'Retain' : deletionPolicy,
@@ -160,7 +160,7 @@ export function defineComponents(
           ...nodeGroupSpecFields(scope.cr.spec.nodeGroups, section, configured),
           ...haRollout.specOverrides(scope, kind.type.kind, configured),
           ...(isOpenStackService(kind) && serviceFields(scope, kind)),
-        };
+        });
       },
     };
   });

@@ -20,7 +20,13 @@ it('switches the components of a running control plane to HA in order, and stops
   const clearFault = cluster.world.overridePodBehavior(({ metadata }) => metadata.name === 'c-mariadb-2', {
     neverReady: true,
   });
-  await cluster.apply(kind, 'c', { ovnNetwork: {}, availability: 'HA', rabbitmq: { replicas: 3 } });
+  // A component rejects the settings for its cluster until it switches.
+  await cluster.apply(kind, 'c', {
+    availability: 'HA',
+    mariadb: { extraConfig: [{ key: 'gcache.size', value: '1G' }] },
+    rabbitmq: { replicas: 3 },
+    ovnNetwork: { electionTimerSeconds: 8 },
+  });
   await cluster.clock.advance(600_000);
   expect(restartedComponents()).toEqual(['mariadb']);
   expect(conditionOf(cr(), 'Ready')?.message).toContain('MariaDB/c-mariadb');
@@ -40,6 +46,9 @@ it('switches the components of a running control plane to HA in order, and stops
       .join(' '),
   ).toBe(order);
   expect(JSON.stringify(cluster.get(Builtin.Deployment, 'c-keystone-api'))).toContain('"cpu":"300m"');
+  expect(JSON.stringify(cluster.get(Builtin.StatefulSet, 'c-ovn-sb-db'))).toContain(
+    'ELECTION_TIMER_MS","value":"8000"',
+  );
 });
 
 /**

@@ -3,7 +3,9 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { clusterEnabledFields, specFields } from '../../openstack/availability.ts';
+import type { ServerOptionsSpec } from '../../openstack/server-options.ts';
 import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
+import { galeraOptionKeys } from '../mariadb/tuning.ts';
 
 interface AvailabilitySpec {
   readonly availability?: string | undefined;
@@ -22,7 +24,7 @@ const immediateEvictionTolerations = ['not-ready', 'unreachable'].map((taint) =>
   tolerationSeconds: 0,
 }));
 
-interface ComponentSpec {
+interface ComponentSpec extends ServerOptionsSpec {
   readonly replicas?: number;
   readonly northboundDBReplicas?: number;
   readonly southboundDBReplicas?: number;
@@ -43,9 +45,11 @@ interface HaRolloutStep {
   readonly isApplied: (spec: ReturnType<typeof specFields>, isDatabaseClustered: boolean) => boolean;
 }
 
+const atMostOneReplica = ({ replicas = 1 }: ComponentSpec) => (replicas > 1 ? { replicas: 1 } : {});
+
 const clusterStep = (flag: string): HaRolloutStep => ({
   haOverrides: ({ replicas = 3 }) => ({ [flag]: true, replicas }),
-  pendingOverrides: ({ replicas = 1 }) => (replicas > 1 ? { replicas: 1 } : {}),
+  pendingOverrides: atMostOneReplica,
   isApplied: (spec) => spec[flag] === true,
 });
 
@@ -80,7 +84,15 @@ export type HaRolloutOrder = Readonly<Record<string, HaRolloutStep>>;
  * the given order, and then Memcached.
  */
 export const haRolloutOrder = (services: readonly OpenStackServiceKind[]): HaRolloutOrder => ({
-  MariaDB: clusterStep(clusterEnabledFields.database),
+  MariaDB: {
+    ...clusterStep(clusterEnabledFields.database),
+    pendingOverrides: (configured) => ({
+      ...atMostOneReplica(configured),
+      ...(configured.extraConfig && {
+        extraConfig: configured.extraConfig.filter(({ key }) => !galeraOptionKeys.includes(key)),
+      }),
+    }),
+  },
   RabbitMQ: clusterStep(clusterEnabledFields.messaging),
   OVNNetwork: {
     ...clusterStep(clusterEnabledFields.network),
@@ -90,7 +102,7 @@ export const haRolloutOrder = (services: readonly OpenStackServiceKind[]): HaRol
       southboundDBReplicas: configured.southboundDBReplicas ?? 3,
       northdReplicas: configured.northdReplicas ?? 2,
     }),
-    pendingOverrides: () => ({ northboundDBReplicas: 1, southboundDBReplicas: 1 }),
+    pendingOverrides: () => ({ northboundDBReplicas: 1, southboundDBReplicas: 1, electionTimerSeconds: undefined }),
   },
   ...Object.fromEntries(services.map((service) => [service.type.kind, apiStep(service)])),
   // Memcached switches to HA last, because a service in non-HA mode would ignore the replacement Memcached Pod for five

@@ -2,8 +2,9 @@
 
 import type { z } from 'zod';
 import { omitUndefined } from '../../../kube/object.ts';
-import { schedulingFields, serviceMetadataFields } from '../../openstack/spec-fields.ts';
+import { extraMetadataFields, schedulingFields } from '../../openstack/spec-fields.ts';
 
+const { labels, annotations } = extraMetadataFields('apiServer');
 const replaced = 'A component that sets the same field uses its own value instead.';
 const merged = 'A component can add keys and override values in its field of the same name, up to 16 keys in total.';
 
@@ -12,12 +13,10 @@ export const cloudPodSettingsFields = {
     `Labels that a node must have to run the Pods of the control plane. Does not apply to node agents, such as nova-compute and ovn-controller. ${replaced}`,
   ),
   tolerations: schedulingFields.tolerations.describe(`Tolerations of all Pods, including the node agents. ${replaced}`),
-  podLabels: schedulingFields.podLabels.describe(`Additional labels of all Pods. ${merged}`),
-  podAnnotations: schedulingFields.podAnnotations.describe(`Additional annotations of all Pods. ${merged}`),
-  serviceLabels: serviceMetadataFields.serviceLabels.describe(`Additional labels of all Services. ${merged}`),
-  serviceAnnotations: serviceMetadataFields.serviceAnnotations.describe(
-    `Additional annotations of all Services. ${merged}`,
-  ),
+  podLabels: labels.describe(`Additional labels of all Pods. ${merged}`),
+  podAnnotations: annotations.describe(`Additional annotations of all Pods. ${merged}`),
+  serviceLabels: labels.describe(`Additional labels of all Services. ${merged}`),
+  serviceAnnotations: annotations.describe(`Additional annotations of all Services. ${merged}`),
 };
 
 export type PodSettings = z.output<z.ZodObject<typeof cloudPodSettingsFields>>;

@@ -35,7 +35,8 @@ export type ControlPlaneSpec = z.output<z.ZodObject<ReturnType<typeof cloudField
 };
 
 /** The fields that the control plane itself reads from a component's section of its spec. */
-type SectionSpec = ImageSpec & PodSettings &
+type SectionSpec = ImageSpec &
+  PodSettings &
   Partial<Pick<MessagingSpec, 'messageQueue'>> & { readonly deletionPolicy?: string; readonly rbd?: object };
 
 /** Returns a component's section of the spec, or undefined if an optional section is omitted. */

@@ -1,5 +1,6 @@
 import type { CelValidationRule } from '../../engine/kind.ts';
 import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
+import { hasNoGaleraOptions } from '../mariadb/tuning.ts';
 import { nodeGroupValidationRules } from './node-groups.ts';
 
 /** Returns a CEL expression that is true if the field is absent or meets the condition. */
@@ -25,6 +26,16 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
     rule: `${isHighlyAvailable('self')} || !${isHighlyAvailable('oldSelf')}`,
     message:
       'availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas',
+  },
+  {
+    rule: `${isHighlyAvailable('self')} || self.mariadb.galeraEnabled || ${hasNoGaleraOptions('self.mariadb')}`,
+    message:
+      'availability must be HA to set Galera options in mariadb.extraConfig, such as gcache.size or wsrep_slave_threads',
+  },
+  {
+    rule: `!has(self.ovnNetwork) || !has(self.ovnNetwork.electionTimerSeconds) || self.ovnNetwork.enableRaftClustering || ${isHighlyAvailable('self')}`,
+    message:
+      'availability must be HA to set ovnNetwork.electionTimerSeconds, because only clustered databases elect a leader',
   },
   {
     rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'",

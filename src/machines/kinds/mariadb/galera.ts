@@ -159,12 +159,12 @@ export function selectMariadbServiceTarget(scope: GaleraScope): string {
 }
 
 /** Returns the `my.cnf` options that a Galera member needs in addition to those of a standalone server. */
-export function galeraConfigSections(): IniSections {
+export function galeraConfigSections(providerTuning: Readonly<Record<string, string | number>>): IniSections {
   const provider = {
     'socket.ssl_cert': `${certificateDirectory}/tls.crt`,
     'socket.ssl_key': `${certificateDirectory}/tls.key`,
     'socket.ssl_ca': `${certificateDirectory}/ca.crt`,
-    'gcache.size': '128M',
+    ...providerTuning,
     // Disable Galera's automatic recovery of the last saved cluster membership. Instead, the agents in the Pods choose
     // the bootstrap member by comparing data positions.
     'pc.recovery': 'false',

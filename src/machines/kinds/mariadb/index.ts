@@ -33,6 +33,8 @@ import { singleOrClusteredResource } from '../../resources/for-each.ts';
 import { deletionPolicyField, spreadField } from '../../openstack/spec-fields.ts';
 import { imageFor } from '../../openstack/images.ts';
 import { tcpKeepaliveSysctls } from '../../openstack/timeouts.ts';
+import { serverOptionsField } from '../../openstack/server-options.ts';
+import { hasNoGaleraOptions, mariadbOptionGroups, mariadbTuning } from './tuning.ts';
 import { asset, shellCommand } from '../../engine/asset.ts';
 import {
   clusterableServer,
@@ -50,6 +52,7 @@ const spec = z.strictObject({
   ...clusterableServerFields,
   galeraEnabled: clusteringField('MariaDB as a Galera cluster'),
   spread: spreadField,
+  extraConfig: serverOptionsField('my.cnf', mariadbOptionGroups),
   backupMaxAgeHours: backupMaxAgeHoursField,
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
@@ -99,7 +102,14 @@ export const mariadb = defineKind(
           'Last value of the openstack.k8s.io/accept-data annotation that the operator processed. You set that annotation after you replace or restore the database volume, to allow the OpenStack services to use the data on the volume.',
         ),
     }),
-    rules: clusterableServerRules('galeraEnabled', 'a Galera cluster'),
+    rules: [
+      ...clusterableServerRules('galeraEnabled', 'a Galera cluster'),
+      {
+        rule: `self.galeraEnabled || ${hasNoGaleraOptions('self')}`,
+        message:
+          'extraConfig must not contain Galera options, such as gcache.size or wsrep_slave_threads, unless galeraEnabled is true',
+      },
+    ],
   },
   {
     version: 1,
@@ -210,7 +220,8 @@ function serverContainer(scope: RenderContext<Spec>): ServerContainer {
 }
 
 function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
-  const galera = isGaleraEnabled(scope.cr.spec) ? galeraConfigSections() : undefined;
+  const tuning = mariadbTuning(scope.cr.spec);
+  const galera = isGaleraEnabled(scope.cr.spec) ? galeraConfigSections(tuning.provider) : undefined;
   return {
     'my.cnf': iniTemplate({
       ...galera,
@@ -222,8 +233,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         'bind-address': '0.0.0.0',
         port: 3306,
         'skip-name-resolve': 'ON',
-        max_connections: 1000,
-        innodb_buffer_pool_size: '128M',
+        ...tuning.server,
         'character-set-server': 'utf8mb3',
         log_bin_trust_function_creators: 1,
         // Disable snapshot isolation, which is on by default since MariaDB 11.6. It makes concurrent updates fail with

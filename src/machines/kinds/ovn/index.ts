@@ -19,6 +19,7 @@ import { nodeAgentsStep } from '../../openstack/node-agent.ts';
 import { ovnNodeAgentResources } from './node-agents.ts';
 import { findMisconfiguredNodes, gatewayConditions } from './node-network.ts';
 import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './spec.ts';
+import { inactivityProbeMs } from './tuning.ts';
 import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { restrictedPodSpec, minimalResourceRequests } from '../../resources/pod-spec.ts';
@@ -300,7 +301,14 @@ function databaseContainer(scope: RenderContext<Spec>, database: OvnDatabaseServ
     name: 'ovsdb',
     user: serviceUid,
     command: shellCommand(startStandaloneScript),
-    env: { OVS_RUNDIR: '/run/ovn', DB_NAME: name, DB_FILE_PREFIX: filePrefix, DB_SCHEMA: schema, DB_PORT: `${port}` },
+    env: {
+      OVS_RUNDIR: '/run/ovn',
+      DB_NAME: name,
+      DB_FILE_PREFIX: filePrefix,
+      DB_SCHEMA: schema,
+      DB_PORT: `${port}`,
+      PROBE_INTERVAL_MS: inactivityProbeMs(scope.cr.spec),
+    },
     ports: { ovsdb: port },
     mounts: [
       { path: '/var/lib/openvswitch', volume: 'data' },

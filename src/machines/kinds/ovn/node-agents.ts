@@ -18,13 +18,14 @@ import { ovnTlsArgs } from '../../openstack/ovn-client.ts';
 import { asset } from '../../engine/asset.ts';
 import { getNodeGroup, nodeGroupDaemonSets } from '../../openstack/node-groups.ts';
 import { nodeNetworkSidecar, ovnControllerId, withNodeNetworkDiagnosis, type NodeNetworkSpec } from './node-network.ts';
+import { inactivityProbeMs, type OvnTuningSpec } from './tuning.ts';
 
 const checkNoOtherOvsScript = asset(import.meta.url, 'scripts/check_no_other_ovs.sh');
 const detectDatapathScript = asset(import.meta.url, 'scripts/detect_datapath.sh');
 const setExternalIdsScript = asset(import.meta.url, 'scripts/set_external_ids.sh');
 
 /** The fields of the OVNNetwork spec that the node agents depend on. */
-export interface OvnNodeAgentSpec extends ImageSpec, NodeNetworkSpec {
+export interface OvnNodeAgentSpec extends ImageSpec, NodeNetworkSpec, OvnTuningSpec {
   readonly tolerations?: readonly object[] | undefined;
   readonly openVSwitchUpdateStrategy: 'RollingUpdate' | 'OnDelete';
 }
@@ -121,6 +122,7 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
                 env: {
                   NODE: { fieldPath: 'spec.nodeName' },
                   SOUTHBOUND: southbound(scope) ?? '',
+                  PROBE_INTERVAL_MS: inactivityProbeMs(scope.cr.spec),
                 },
                 mounts: [openVSwitchRunMount],
               },

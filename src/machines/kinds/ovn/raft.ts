@@ -6,6 +6,7 @@ import { memberCountSecret } from '../../openstack/member-count.ts';
 import { asset } from '../../engine/asset.ts';
 import { type ServerContainer } from '../../openstack/clusterable-server.ts';
 import type { QuorumCluster } from '../../resources/membership.ts';
+import { electionTimerMs, type OvnTuningSpec } from './tuning.ts';
 
 const startMemberScript = asset(import.meta.url, 'scripts/start_raft_member.sh');
 const membershipProbeScript = asset(import.meta.url, 'scripts/raft_probe.sh');
@@ -21,7 +22,7 @@ export function raftClusterResources<Spec>(statefulSet: QuorumCluster<Spec>): re
 }
 
 /** Returns the container of a Raft member. `id` is the ID of the database's StatefulSet. */
-export function raftMemberContainer<Spec>(
+export function raftMemberContainer<Spec extends OvnTuningSpec>(
   standalone: ServerContainer,
   scope: RenderContext<Spec>,
   id: string,
@@ -31,6 +32,7 @@ export function raftMemberContainer<Spec>(
   return {
     ...standalone,
     command: ['bash', '-ec', startMemberScript],
+    env: { ...standalone.env, ELECTION_TIMER_MS: electionTimerMs(scope.cr.spec) },
     mounts: [...standalone.mounts, memberCountMount],
     // Allow a long startup, because a member may have to wait for the other members.
     startup: { ...probe, periodSeconds: 3, failureThreshold: 86_400 },
@@ -38,7 +40,7 @@ export function raftMemberContainer<Spec>(
     // Stop the server with `ovs-appctl exit`, which makes a Raft leader transfer its leadership first. On SIGTERM it
     // would exit immediately, and clients would back off until a new leader is elected.
     preStop: ['sh', '-c', 'ovs-appctl --timeout=5 -t "/run/ovn/$DB_FILE_PREFIX"_db.ctl exit || true'],
-    // Reserve CPU so that the server can send its Raft heartbeat every second. After a node failure, it competes for
+    // Reserve CPU so that the server can send its Raft heartbeats in time. After a node failure, it competes for
     // CPU with starting replacement Pods.
     requests: { ...minimalResourceRequests, cpu: '100m' },
   };

@@ -16,6 +16,7 @@ import {
 import { networkPolicyField } from '../../resources/network-policy.ts';
 import { imageTagRequiredRules } from '../../openstack/images.ts';
 import { ovnNodeGroupsField } from './node-network.ts';
+import { ovnTuningFields } from './tuning.ts';
 
 const databaseReplicasField = (databaseName: string) =>
   z
@@ -49,6 +50,7 @@ export const ovnNetworkSpecSchema = z.strictObject({
       'Whether to run the OVN databases as Raft clusters. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.',
     ),
   spread: spreadField,
+  ...ovnTuningFields,
   nodeGroups: ovnNodeGroupsField,
   nodeRollout: nodeRolloutField,
   nodePriorityClassName: nodePriorityClassField,
@@ -90,6 +92,10 @@ export const ovnNetworkValidationRules: readonly CelValidationRule[] = [
     rule: 'self.enableRaftClustering || !oldSelf.enableRaftClustering',
     message:
       'enableRaftClustering must remain true, because clustered databases cannot be converted to standalone databases. To run one member, set northboundDBReplicas and southboundDBReplicas to 1',
+  },
+  {
+    rule: '!has(self.electionTimerSeconds) || self.enableRaftClustering',
+    message: 'electionTimerSeconds must not be set unless enableRaftClustering is true',
   },
   {
     rule: '!self.sharedWithCNI',

@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { Builtin } from '../../../kube/object.ts';
-import { parseQuantity } from '../../../kube/quantity.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { defineKind } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -34,6 +33,8 @@ import { serviceResource } from '../../resources/service.ts';
 import { singleOrClusteredResource } from '../../resources/for-each.ts';
 import { deletionPolicyField, spreadField } from '../../openstack/spec-fields.ts';
 import { imageFor } from '../../openstack/images.ts';
+import { serverOptionsField } from '../../openstack/server-options.ts';
+import { rabbitmqOptionGroups, rabbitmqTuningLines } from './tuning.ts';
 import { asset } from '../../engine/asset.ts';
 import {
   clusterableServer,
@@ -49,6 +50,7 @@ const spec = z.strictObject({
   ...clusterableServerFields,
   clusterEnabled: clusteringField('RabbitMQ as a cluster'),
   spread: spreadField,
+  extraConfig: serverOptionsField('rabbitmq.conf', rabbitmqOptionGroups),
   networkPolicy: networkPolicyField,
   leastPrivilege: leastPrivilegeField.describe(
     'Whether to allow a separate RabbitMQ user for each OpenStack service, instead of one shared administrator account. If true, the RabbitMQ management API accepts only TLS (port 15671) and not plain HTTP (port 15672), because the passwords of the new users are sent through that API. Defaults to false.',
@@ -218,7 +220,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         'load_definitions = /etc/rabbitmq/definitions.json',
         'log.console = true',
         'log.file = false',
-        memoryWatermarkOption(scope.cr.spec),
+        ...rabbitmqTuningLines(scope.cr.spec),
         ...amqpTlsOptions,
         ...managementTlsOptions,
         ...(isLeastPrivilegeEnabled(scope.cr.spec) ? [] : ['management.tcp.port = 15672']),
@@ -238,14 +240,4 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
     enabled_plugins: ['[rabbitmq_management,rabbitmq_prometheus].\n'],
     ...(isRabbitmqClustered(scope.cr.spec) ? rabbitmqClusterFiles() : {}),
   };
-}
-
-/**
- * Returns the option that sets the memory usage at which RabbitMQ blocks publishers. A cluster member with a memory
- * limit gets an absolute value. A relative value refers to the node's memory, so the container could be OOM-killed
- * before reaching it.
- */
-function memoryWatermarkOption(cr: Spec): string {
-  const limit = isRabbitmqClustered(cr) ? parseQuantity(cr.resources?.limits?.['memory']) : undefined;
-  return `vm_memory_high_watermark.${limit === undefined ? 'relative = 0.4' : `absolute = ${Math.floor(limit * 0.6)}`}`;
 }

@@ -5,8 +5,9 @@
 # report that they belong to none. Otherwise, losing its volume would create a second cluster. A standalone database is
 # converted to a cluster and keeps its data.
 #
-# Environment: DB_NAME (such as OVN_Northbound), DB_FILE_PREFIX (such as ovnnb), DB_SCHEMA (the path of the schema file)
-# and DB_PORT. /etc/ovn-members/count contains the configured number of members and changes while the Pod runs.
+# Environment: DB_NAME (such as OVN_Northbound), DB_FILE_PREFIX (such as ovnnb), DB_SCHEMA (the path of the schema file),
+# DB_PORT, PROBE_INTERVAL_MS and ELECTION_TIMER_MS.
+# /etc/ovn-members/count contains the configured number of members and changes while the Pod runs.
 file=/var/lib/openvswitch/$DB_FILE_PREFIX.db run=/run/ovn/${DB_FILE_PREFIX}_db
 tls=(--private-key=/etc/ovn-transport/tls.key --certificate=/etc/ovn-transport/tls.crt --ca-cert=/etc/ovn-transport/ca.crt)
 statefulset=${HOSTNAME%-*} ordinal=${HOSTNAME##*-}
@@ -52,6 +53,14 @@ can_leave() {
   [ "$ordinal" -ge "$(member_count)" ] && remaining=$(raft_peers) || return 1
   while read -r _ peer; do [ "$peer" -lt "$ordinal" ] && [ -n "$(cluster_id_of "$peer")" ] || return 1; done <<<"$remaining"
 }
+# The election timer is part of the replicated data. Only the leader can change it, and one change can at most double it.
+adjust_election_timer() {
+  local status current
+  status=$(ctl cluster/status "$DB_NAME") && [[ $status =~ Role:\ leader.*Election\ timer:\ ([0-9]+) ]] || return 0
+  current=${BASH_REMATCH[1]}
+  [ "$current" = "$ELECTION_TIMER_MS" ] ||
+    ctl cluster/change-election-timer "$DB_NAME" $((ELECTION_TIMER_MS < 2 * current ? ELECTION_TIMER_MS : 2 * current))
+}
 
 until [ -f "$file" ] || [ "$ordinal" -lt "$(member_count)" ]; do sleep 2; done
 rm -f "$file.new"
@@ -76,10 +85,12 @@ done
     sort --check=quiet --version-sort; then
     ovsdb-client convert "unix:$run.sock" "$DB_SCHEMA"
   fi
-  until kick_stale_servers; can_leave; do sleep 5; done
+  until kick_stale_servers; adjust_election_timer; can_leave; do sleep 5; done
   until ctl cluster/leave "$DB_NAME"; ovsdb-client --timeout=60 wait "unix:$run.sock" "$DB_NAME" removed; do sleep 1; done
   # Delete the data, because a server that has left cannot rejoin with it.
   rm -f "$file"; ctl exit
 ) &
-exec ovsdb-server -vconsole:info --pidfile="$run.pid" --unixctl="$run.ctl" --remote="punix:$run.sock" \
-  --remote="pssl:$DB_PORT:0.0.0.0" "${tls[@]}" "$file"
+# The command line has no option for the inactivity probe of a listener.
+printf '{"databases": {"%s": {}}, "remotes": {"punix:%s": {}, "pssl:%s:0.0.0.0": {"inactivity-probe": %s}}}' \
+  "$file" "$run.sock" "$DB_PORT" "$PROBE_INTERVAL_MS" >/tmp/ovsdb-server.json
+exec ovsdb-server -vconsole:info --pidfile="$run.pid" --unixctl="$run.ctl" --config-file=/tmp/ovsdb-server.json "${tls[@]}"

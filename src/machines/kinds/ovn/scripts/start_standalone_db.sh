@@ -1,7 +1,7 @@
 #!/bin/sh -e
 # Starts a standalone OVN database. Creates the database file atomically, or converts it to the schema of the image.
 #
-# Environment: DB_FILE_PREFIX (such as ovnnb), DB_SCHEMA (the path of the schema file) and DB_PORT.
+# Environment: DB_FILE_PREFIX (such as ovnnb), DB_SCHEMA (the path of the schema file), DB_PORT and PROBE_INTERVAL_MS.
 file=/var/lib/openvswitch/$DB_FILE_PREFIX.db run=/run/ovn/${DB_FILE_PREFIX}_db tls=/etc/ovn-transport
 if [ ! -f "$file" ]; then
   rm -f "$file.new"; ovsdb-tool create "$file.new" "$DB_SCHEMA"; mv "$file.new" "$file"
@@ -10,5 +10,8 @@ elif [ "$(ovsdb-tool needs-conversion "$file" "$DB_SCHEMA")" = yes ] &&
   { ovsdb-tool db-version "$file" && ovsdb-tool schema-version "$DB_SCHEMA"; } | sort --check=quiet --version-sort; then
   ovsdb-tool convert "$file" "$DB_SCHEMA"
 fi
-exec ovsdb-server -vconsole:info --pidfile="$run.pid" --unixctl="$run.ctl" --remote="punix:$run.sock" \
-  --remote="pssl:$DB_PORT:0.0.0.0" --private-key=$tls/tls.key --certificate=$tls/tls.crt --ca-cert=$tls/ca.crt "$file"
+# The command line has no option for the inactivity probe of a listener.
+printf '{"databases": {"%s": {}}, "remotes": {"punix:%s": {}, "pssl:%s:0.0.0.0": {"inactivity-probe": %s}}}' \
+  "$file" "$run.sock" "$DB_PORT" "$PROBE_INTERVAL_MS" >/tmp/ovsdb-server.json
+exec ovsdb-server -vconsole:info --pidfile="$run.pid" --unixctl="$run.ctl" --config-file=/tmp/ovsdb-server.json \
+  --private-key=$tls/tls.key --certificate=$tls/tls.crt --ca-cert=$tls/ca.crt

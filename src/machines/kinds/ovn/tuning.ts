@@ -1,0 +1,37 @@
+/** The Raft election timer and the inactivity probes of OVN. */
+
+import { z } from 'zod';
+
+export const ovnTuningFields = {
+  electionTimerSeconds: z
+    .int()
+    .min(1)
+    .max(60)
+    .optional()
+    .describe(
+      'Time without a heartbeat after which the members of a clustered OVN database elect a new leader. A higher value tolerates a busy leader, but delays failover. Requires Raft clustering. Defaults to 5.',
+    ),
+  inactivityProbeSeconds: z
+    .int()
+    .min(5)
+    .max(600)
+    .optional()
+    .describe(
+      'Idle time after which the OVN databases and ovn-controller probe a connection. They close the connection if the probe is not answered within the same time. Defaults to 10 with Raft clustering, and to 60 otherwise.',
+    ),
+};
+
+export type OvnTuningSpec = z.output<z.ZodObject<typeof ovnTuningFields>> & { readonly enableRaftClustering: boolean };
+
+/** Returns the election timer in milliseconds. With OVN's default of 1 s, a busy leader loses its leadership. */
+export function electionTimerMs({ electionTimerSeconds = 5 }: OvnTuningSpec): string {
+  return String(electionTimerSeconds * 1000);
+}
+
+/**
+ * Returns the probe interval in milliseconds. The default is lower for a cluster, because the interval also determines
+ * when a standby ovn-northd gets the lock of a lost one, and when ovn-controller leaves a lost member.
+ */
+export function inactivityProbeMs({ inactivityProbeSeconds, enableRaftClustering }: OvnTuningSpec): string {
+  return String((inactivityProbeSeconds ?? (enableRaftClustering ? 10 : 60)) * 1000);
+}
