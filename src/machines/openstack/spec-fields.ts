@@ -115,7 +115,7 @@ const reservedAnnotationsRule: CelValidationRule = {
 /**
  * Returns the schemas of additional labels and annotations. If `checkedBy` is `operator`, a malformed key or value is
  * reported in the status instead of being rejected by the API server. The fields of components use this mode, because
- * their many copies of the format rules would add 20 KiB to the Helm release.
+ * their many copies of the format rules would add 12 KiB to the Helm release.
  */
 export function extraMetadataFields(checkedBy: 'apiServer' | 'operator') {
   const isStrict = checkedBy === 'apiServer';

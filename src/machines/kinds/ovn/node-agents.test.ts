@@ -153,6 +153,7 @@ describe('ovn-controller on a node', () => {
     expect(initContainer?.env).toEqual([
       { name: 'NODE', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
       { name: 'SOUTHBOUND', value: 'ssl:10.96.0.7:6642' },
+      { name: 'PROBE_INTERVAL_MS', value: '60000' },
     ]);
     const externalIds = initContainer?.command?.[2]?.match(/external_ids:[-a-z]+=\S+/g);
     expect(externalIds).toEqual([
