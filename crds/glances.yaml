@@ -221,6 +221,46 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                podLabels:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                      message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                  description: Additional labels of the Pods.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                podAnnotations:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                      message: keys must not start with openstack.k8s.io/ or select a security profile
+                  description: Additional annotations of the Pods.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
+                serviceLabels:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                      message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                  description: Additional labels of the Services.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                serviceAnnotations:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                      message: keys must not start with openstack.k8s.io/ or select a security profile
+                  description: Additional annotations of the Services.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
                 mariadbRef:
                   default: mariadb
                   description: Name of the MariaDB resource to use, in the same namespace. Defaults to mariadb.

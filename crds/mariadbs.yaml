@@ -217,6 +217,46 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                podLabels:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                      message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                  description: Additional labels of the Pods.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                podAnnotations:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                      message: keys must not start with openstack.k8s.io/ or select a security profile
+                  description: Additional annotations of the Pods.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
+                serviceLabels:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                      message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                  description: Additional labels of the Services.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                serviceAnnotations:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                      message: keys must not start with openstack.k8s.io/ or select a security profile
+                  description: Additional annotations of the Services.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
                 storage:
                   description: Size and StorageClass of the persistent volume that stores the data.
                   default: {}
@@ -248,6 +288,40 @@ spec:
                   enum:
                     - Required
                     - Preferred
+                extraConfig:
+                  description: Tuning options to add or override in my.cnf. Options that control paths, listeners, accounts, TLS or cluster membership are rejected. A change restarts the server.
+                  maxItems: 64
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - key
+                  items:
+                    type: object
+                    x-kubernetes-validations:
+                      - rule: self.key in ['innodb_buffer_pool_size', 'innodb_log_file_size', 'innodb_log_buffer_size', 'gcache.size', 'max_allowed_packet', 'max_heap_table_size', 'tmp_table_size', 'join_buffer_size', 'sort_buffer_size', 'max_connections', 'back_log', 'thread_cache_size', 'table_open_cache', 'table_definition_cache', 'connect_timeout', 'wait_timeout', 'net_read_timeout', 'net_write_timeout', 'lock_wait_timeout', 'innodb_lock_wait_timeout', 'innodb_io_capacity', 'innodb_io_capacity_max', 'innodb_read_io_threads', 'innodb_write_io_threads', 'innodb_purge_threads', 'wsrep_slave_threads', 'wsrep_retry_autocommit', 'gcs.fc_limit', 'innodb_flush_log_at_trx_commit', 'innodb_flush_neighbors', 'innodb_adaptive_hash_index', 'performance_schema']
+                        messageExpression: "'the key ' + self.key + ' must be a supported tuning option of my.cnf. For the list, see the page \"Tune MariaDB, RabbitMQ and OVN\" in the documentation'"
+                      - rule: "!(self.key in ['innodb_buffer_pool_size', 'innodb_log_file_size', 'innodb_log_buffer_size', 'gcache.size']) || self.value.matches('^([1-9][0-9]{1,5}M|[1-9][0-9]{0,2}G)$')"
+                        messageExpression: "'the option ' + self.key + ' must be a size of at least 10M with the unit M or G, such as 512M or 4G'"
+                      - rule: "!(self.key in ['max_allowed_packet', 'max_heap_table_size', 'tmp_table_size', 'join_buffer_size', 'sort_buffer_size']) || self.value.matches('^[1-9][0-9]{0,3}[KMG]$')"
+                        messageExpression: "'the option ' + self.key + ' must be a size with the unit K, M or G, such as 64M'"
+                      - rule: "!(self.key in ['max_connections', 'back_log', 'thread_cache_size', 'table_open_cache', 'table_definition_cache', 'connect_timeout', 'wait_timeout', 'net_read_timeout', 'net_write_timeout', 'lock_wait_timeout', 'innodb_lock_wait_timeout', 'innodb_io_capacity', 'innodb_io_capacity_max', 'innodb_read_io_threads', 'innodb_write_io_threads', 'innodb_purge_threads', 'wsrep_slave_threads', 'wsrep_retry_autocommit', 'gcs.fc_limit']) || self.value.matches('^[1-9][0-9]{0,5}$')"
+                        messageExpression: "'the option ' + self.key + ' must be an integer from 1 to 999999'"
+                      - rule: "!(self.key in ['innodb_flush_log_at_trx_commit', 'innodb_flush_neighbors']) || self.value.matches('^[012]$')"
+                        messageExpression: "'the option ' + self.key + ' must be 0, 1 or 2'"
+                      - rule: "!(self.key in ['innodb_adaptive_hash_index', 'performance_schema']) || self.value.matches('^(ON|OFF)$')"
+                        messageExpression: "'the option ' + self.key + ' must be ON or OFF'"
+                    properties:
+                      key:
+                        type: string
+                        maxLength: 64
+                        description: Name of the option.
+                      value:
+                        type: string
+                        maxLength: 16
+                        description: Value of the option, as a string.
+                    required:
+                      - key
+                      - value
                 backupMaxAgeHours:
                   default: 48
                   description: Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which `kubectl openstack backup` sets. The operator does not create a backup in response. Defaults to 48.
@@ -297,6 +371,8 @@ spec:
                   message: storage.size must not be decreased. Specify the current size or a larger one
                 - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
                   message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
+                - rule: self.galeraEnabled || !has(self.extraConfig) || !self.extraConfig.exists(o, o.key in ['gcache.size', 'gcs.fc_limit', 'wsrep_slave_threads', 'wsrep_retry_autocommit'])
+                  message: extraConfig must not contain Galera options, such as gcache.size or wsrep_slave_threads, unless galeraEnabled is true
             status:
               type: object
               description: Observed state of the custom resource. Only the operator updates the status.

@@ -615,6 +615,124 @@ spec:
                             - key
                     required:
                       - name
+                nodeSelector:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                      message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                  description: Labels that a node must have to run the Pods of the control plane. Does not apply to node agents, such as nova-compute and ovn-controller. A component that sets the same field uses its own value instead.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                    pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                    x-kubernetes-validations:
+                      - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                        message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                tolerations:
+                  description: Tolerations of all Pods, including the node agents. A component that sets the same field uses its own value instead.
+                  maxItems: 16
+                  type: array
+                  items:
+                    type: object
+                    x-kubernetes-validations:
+                      - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
+                        message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
+                      - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                        message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
+                      - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
+                        message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
+                    properties:
+                      key:
+                        description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
+                        type: string
+                        maxLength: 253
+                        pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                            message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                      operator:
+                        description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
+                        type: string
+                        enum:
+                          - Exists
+                          - Equal
+                      value:
+                        description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
+                        type: string
+                        maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                            message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                      effect:
+                        description: Taint effect that the toleration matches. If omitted, the toleration matches all effects.
+                        type: string
+                        enum:
+                          - NoSchedule
+                          - PreferNoSchedule
+                          - NoExecute
+                      tolerationSeconds:
+                        description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
+                        type: integer
+                        minimum: 0
+                        maximum: 86400
+                podLabels:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                      message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                      message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                  description: Additional labels of all Pods. A component can add keys and override values in its field of the same name, up to 16 keys in total.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                    pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                    x-kubernetes-validations:
+                      - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                        message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                podAnnotations:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                      message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                      message: keys must not start with openstack.k8s.io/ or select a security profile
+                  description: Additional annotations of all Pods. A component can add keys and override values in its field of the same name, up to 16 keys in total.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
+                serviceLabels:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                      message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                      message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                  description: Additional labels of all Services. A component can add keys and override values in its field of the same name, up to 16 keys in total.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                    pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                    x-kubernetes-validations:
+                      - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                        message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                serviceAnnotations:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                      message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                      message: keys must not start with openstack.k8s.io/ or select a security profile
+                  description: Additional annotations of all Services. A component can add keys and override values in its field of the same name, up to 16 keys in total.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
                 tls:
                   description: TLS configuration of all OpenStack APIs. The operator generates a CA unless issuerRef or caSecretName is set. You can change these settings on a running control plane.
                   default: {}
@@ -925,6 +1043,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     storage:
                       description: Size and StorageClass of the persistent volume that stores the data.
                       default: {}
@@ -956,6 +1114,40 @@ spec:
                       enum:
                         - Required
                         - Preferred
+                    extraConfig:
+                      description: Tuning options to add or override in my.cnf. Options that control paths, listeners, accounts, TLS or cluster membership are rejected. A change restarts the server.
+                      maxItems: 64
+                      type: array
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - key
+                      items:
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: self.key in ['innodb_buffer_pool_size', 'innodb_log_file_size', 'innodb_log_buffer_size', 'gcache.size', 'max_allowed_packet', 'max_heap_table_size', 'tmp_table_size', 'join_buffer_size', 'sort_buffer_size', 'max_connections', 'back_log', 'thread_cache_size', 'table_open_cache', 'table_definition_cache', 'connect_timeout', 'wait_timeout', 'net_read_timeout', 'net_write_timeout', 'lock_wait_timeout', 'innodb_lock_wait_timeout', 'innodb_io_capacity', 'innodb_io_capacity_max', 'innodb_read_io_threads', 'innodb_write_io_threads', 'innodb_purge_threads', 'wsrep_slave_threads', 'wsrep_retry_autocommit', 'gcs.fc_limit', 'innodb_flush_log_at_trx_commit', 'innodb_flush_neighbors', 'innodb_adaptive_hash_index', 'performance_schema']
+                            messageExpression: "'the key ' + self.key + ' must be a supported tuning option of my.cnf. For the list, see the page \"Tune MariaDB, RabbitMQ and OVN\" in the documentation'"
+                          - rule: "!(self.key in ['innodb_buffer_pool_size', 'innodb_log_file_size', 'innodb_log_buffer_size', 'gcache.size']) || self.value.matches('^([1-9][0-9]{1,5}M|[1-9][0-9]{0,2}G)$')"
+                            messageExpression: "'the option ' + self.key + ' must be a size of at least 10M with the unit M or G, such as 512M or 4G'"
+                          - rule: "!(self.key in ['max_allowed_packet', 'max_heap_table_size', 'tmp_table_size', 'join_buffer_size', 'sort_buffer_size']) || self.value.matches('^[1-9][0-9]{0,3}[KMG]$')"
+                            messageExpression: "'the option ' + self.key + ' must be a size with the unit K, M or G, such as 64M'"
+                          - rule: "!(self.key in ['max_connections', 'back_log', 'thread_cache_size', 'table_open_cache', 'table_definition_cache', 'connect_timeout', 'wait_timeout', 'net_read_timeout', 'net_write_timeout', 'lock_wait_timeout', 'innodb_lock_wait_timeout', 'innodb_io_capacity', 'innodb_io_capacity_max', 'innodb_read_io_threads', 'innodb_write_io_threads', 'innodb_purge_threads', 'wsrep_slave_threads', 'wsrep_retry_autocommit', 'gcs.fc_limit']) || self.value.matches('^[1-9][0-9]{0,5}$')"
+                            messageExpression: "'the option ' + self.key + ' must be an integer from 1 to 999999'"
+                          - rule: "!(self.key in ['innodb_flush_log_at_trx_commit', 'innodb_flush_neighbors']) || self.value.matches('^[012]$')"
+                            messageExpression: "'the option ' + self.key + ' must be 0, 1 or 2'"
+                          - rule: "!(self.key in ['innodb_adaptive_hash_index', 'performance_schema']) || self.value.matches('^(ON|OFF)$')"
+                            messageExpression: "'the option ' + self.key + ' must be ON or OFF'"
+                        properties:
+                          key:
+                            type: string
+                            maxLength: 64
+                            description: Name of the option.
+                          value:
+                            type: string
+                            maxLength: 16
+                            description: Value of the option, as a string.
+                        required:
+                          - key
+                          - value
                     backupMaxAgeHours:
                       default: 48
                       description: Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which `kubectl openstack backup` sets. The operator does not create a backup in response. Defaults to 48.
@@ -1127,6 +1319,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     storage:
                       description: Size and StorageClass of the persistent volume that stores the data.
                       default: {}
@@ -1158,6 +1390,38 @@ spec:
                       enum:
                         - Required
                         - Preferred
+                    extraConfig:
+                      description: Tuning options to add or override in rabbitmq.conf. Options that control paths, listeners, accounts, TLS or cluster membership are rejected. A change restarts the server.
+                      maxItems: 64
+                      type: array
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - key
+                      items:
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: self.key in ['vm_memory_high_watermark.absolute', 'disk_free_limit.absolute', 'heartbeat', 'channel_max', 'num_acceptors.tcp', 'num_acceptors.ssl', 'consumer_timeout', 'handshake_timeout', 'ssl_handshake_timeout', 'collect_statistics_interval', 'max_message_size', 'raft.wal_max_size_bytes', 'log.console.level']
+                            messageExpression: "'the key ' + self.key + ' must be a supported tuning option of rabbitmq.conf. For the list, see the page \"Tune MariaDB, RabbitMQ and OVN\" in the documentation'"
+                          - rule: "!(self.key in ['vm_memory_high_watermark.absolute', 'disk_free_limit.absolute']) || self.value.matches('^[1-9][0-9]{0,5}[MG]B$')"
+                            messageExpression: "'the option ' + self.key + ' must be a size with the unit MB or GB, such as 500MB or 2GB'"
+                          - rule: "!(self.key in ['heartbeat', 'channel_max', 'num_acceptors.tcp', 'num_acceptors.ssl']) || self.value.matches('^[1-9][0-9]{0,3}$')"
+                            messageExpression: "'the option ' + self.key + ' must be an integer from 1 to 9999'"
+                          - rule: "!(self.key in ['consumer_timeout', 'handshake_timeout', 'ssl_handshake_timeout', 'collect_statistics_interval', 'max_message_size', 'raft.wal_max_size_bytes']) || self.value.matches('^([1-9][0-9]{3,7}|[1-4][0-9]{8})$')"
+                            messageExpression: "'the option ' + self.key + ' must be a number of milliseconds or bytes from 1000 to 499999999'"
+                          - rule: "!(self.key in ['log.console.level']) || self.value.matches('^(info|warning|error)$')"
+                            messageExpression: "'the option ' + self.key + ' must be info, warning or error'"
+                        properties:
+                          key:
+                            type: string
+                            maxLength: 64
+                            description: Name of the option.
+                          value:
+                            type: string
+                            maxLength: 16
+                            description: Value of the option, as a string.
+                        required:
+                          - key
+                          - value
                     deletionPolicy:
                       description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
@@ -1318,6 +1582,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     deletionPolicy:
                       description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
@@ -1482,6 +1786,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     northboundDBReplicas:
                       description: Number of Pods that run the OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
                       type: integer
@@ -1528,6 +1872,16 @@ spec:
                       enum:
                         - Required
                         - Preferred
+                    electionTimerSeconds:
+                      description: Time without a heartbeat after which the members of a clustered OVN database elect a new leader. A higher value tolerates a busy leader, but delays failover. Requires Raft clustering. Defaults to 5.
+                      type: integer
+                      minimum: 1
+                      maximum: 60
+                    inactivityProbeSeconds:
+                      description: Idle time after which the OVN databases and ovn-controller probe a connection. They close the connection if the probe is not answered within the same time. Defaults to 10 with Raft clustering, and to 60 otherwise.
+                      type: integer
+                      minimum: 5
+                      maximum: 600
                     nodeRollout:
                       description: Rolling update settings for the DaemonSets that run on compute and network nodes.
                       type: object
@@ -1729,6 +2083,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -2432,6 +2826,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -2752,6 +3186,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -3128,6 +3602,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -3399,6 +3913,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -3815,6 +4369,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -4177,6 +4771,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -4439,6 +5073,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -4723,6 +5397,46 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                    serviceLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    serviceAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Services.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
                     deletionPolicy:
                       description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
                       type: string
@@ -4746,6 +5460,10 @@ spec:
                   message: mariadb.replicas and rabbitmq.replicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
                 - rule: (has(self.availability) && self.availability == 'HA') || !(has(oldSelf.availability) && oldSelf.availability == 'HA')
                   message: availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas
+                - rule: (has(self.availability) && self.availability == 'HA') || self.mariadb.galeraEnabled || !has(self.mariadb.extraConfig) || !self.mariadb.extraConfig.exists(o, o.key in ['gcache.size', 'gcs.fc_limit', 'wsrep_slave_threads', 'wsrep_retry_autocommit'])
+                  message: availability must be HA to set Galera options in mariadb.extraConfig, such as gcache.size or wsrep_slave_threads
+                - rule: "!has(self.ovnNetwork) || !has(self.ovnNetwork.electionTimerSeconds) || self.ovnNetwork.enableRaftClustering || (has(self.availability) && self.availability == 'HA')"
+                  message: availability must be HA to set ovnNetwork.electionTimerSeconds, because only clustered databases elect a leader
                 - rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'"
                   message: networkPolicy.nodeCIDRs must be set unless nova.virtType is fake, because the NetworkPolicies must allow traffic from the IP addresses of the compute nodes. Specify the node address ranges, such as ["10.0.0.0/24"]
                 - rule: has(self.ovnNetwork) || has(self.neutron.ovnRef)

@@ -211,6 +211,46 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                podLabels:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                      message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                  description: Additional labels of the Pods.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                podAnnotations:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                      message: keys must not start with openstack.k8s.io/ or select a security profile
+                  description: Additional annotations of the Pods.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
+                serviceLabels:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                      message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                  description: Additional labels of the Services.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                serviceAnnotations:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                      message: keys must not start with openstack.k8s.io/ or select a security profile
+                  description: Additional annotations of the Services.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
                 northboundDBReplicas:
                   default: 1
                   description: Number of members of the OVN northbound database. To run more than 1 member, set enableRaftClustering to true. Set to 0 to stop the database and keep its data. Defaults to 1.
@@ -260,6 +300,16 @@ spec:
                   enum:
                     - Required
                     - Preferred
+                electionTimerSeconds:
+                  description: Time without a heartbeat after which the members of a clustered OVN database elect a new leader. A higher value tolerates a busy leader, but delays failover. Requires Raft clustering. Defaults to 5.
+                  type: integer
+                  minimum: 1
+                  maximum: 60
+                inactivityProbeSeconds:
+                  description: Idle time after which the OVN databases and ovn-controller probe a connection. They close the connection if the probe is not answered within the same time. Defaults to 10 with Raft clustering, and to 60 otherwise.
+                  type: integer
+                  minimum: 5
+                  maximum: 600
                 nodeGroups:
                   description: Settings for groups of network nodes. By default, no node is a gateway or has a provider network.
                   maxItems: 16
@@ -499,6 +549,8 @@ spec:
                   message: northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
                 - rule: self.enableRaftClustering || !oldSelf.enableRaftClustering
                   message: enableRaftClustering must remain true, because clustered databases cannot be converted to standalone databases. To run one member, set northboundDBReplicas and southboundDBReplicas to 1
+                - rule: "!has(self.electionTimerSeconds) || self.enableRaftClustering"
+                  message: electionTimerSeconds must not be set unless enableRaftClustering is true
                 - rule: "!self.sharedWithCNI"
                   message: sharedWithCNI must be false, because sharing OVN with the CNI plugin is not supported yet
                 - rule: "!has(self.externalNorthboundDB)"

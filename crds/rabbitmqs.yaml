@@ -217,6 +217,46 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                podLabels:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                      message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                  description: Additional labels of the Pods.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                podAnnotations:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                      message: keys must not start with openstack.k8s.io/ or select a security profile
+                  description: Additional annotations of the Pods.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
+                serviceLabels:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                      message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                  description: Additional labels of the Services.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                serviceAnnotations:
+                  maxProperties: 16
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                      message: keys must not start with openstack.k8s.io/ or select a security profile
+                  description: Additional annotations of the Services.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
                 storage:
                   description: Size and StorageClass of the persistent volume that stores the data.
                   default: {}
@@ -248,6 +288,38 @@ spec:
                   enum:
                     - Required
                     - Preferred
+                extraConfig:
+                  description: Tuning options to add or override in rabbitmq.conf. Options that control paths, listeners, accounts, TLS or cluster membership are rejected. A change restarts the server.
+                  maxItems: 64
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - key
+                  items:
+                    type: object
+                    x-kubernetes-validations:
+                      - rule: self.key in ['vm_memory_high_watermark.absolute', 'disk_free_limit.absolute', 'heartbeat', 'channel_max', 'num_acceptors.tcp', 'num_acceptors.ssl', 'consumer_timeout', 'handshake_timeout', 'ssl_handshake_timeout', 'collect_statistics_interval', 'max_message_size', 'raft.wal_max_size_bytes', 'log.console.level']
+                        messageExpression: "'the key ' + self.key + ' must be a supported tuning option of rabbitmq.conf. For the list, see the page \"Tune MariaDB, RabbitMQ and OVN\" in the documentation'"
+                      - rule: "!(self.key in ['vm_memory_high_watermark.absolute', 'disk_free_limit.absolute']) || self.value.matches('^[1-9][0-9]{0,5}[MG]B$')"
+                        messageExpression: "'the option ' + self.key + ' must be a size with the unit MB or GB, such as 500MB or 2GB'"
+                      - rule: "!(self.key in ['heartbeat', 'channel_max', 'num_acceptors.tcp', 'num_acceptors.ssl']) || self.value.matches('^[1-9][0-9]{0,3}$')"
+                        messageExpression: "'the option ' + self.key + ' must be an integer from 1 to 9999'"
+                      - rule: "!(self.key in ['consumer_timeout', 'handshake_timeout', 'ssl_handshake_timeout', 'collect_statistics_interval', 'max_message_size', 'raft.wal_max_size_bytes']) || self.value.matches('^([1-9][0-9]{3,7}|[1-4][0-9]{8})$')"
+                        messageExpression: "'the option ' + self.key + ' must be a number of milliseconds or bytes from 1000 to 499999999'"
+                      - rule: "!(self.key in ['log.console.level']) || self.value.matches('^(info|warning|error)$')"
+                        messageExpression: "'the option ' + self.key + ' must be info, warning or error'"
+                    properties:
+                      key:
+                        type: string
+                        maxLength: 64
+                        description: Name of the option.
+                      value:
+                        type: string
+                        maxLength: 16
+                        description: Value of the option, as a string.
+                    required:
+                      - key
+                      - value
                 networkPolicy:
                   description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
                   type: object
