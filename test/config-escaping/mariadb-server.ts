@@ -61,7 +61,8 @@ export class MariaDBTestServer {
     if (process.getuid?.() === 0) files['my.cnf'] += 'user = root\n';
     // A starting server deletes all temporary tables in its `tmpdir`, including those of other servers.
     files['my.cnf'] += `tmpdir = ${join(this.folder, 'tmp')}\n`;
-    files['my.cnf'] += 'innodb_flush_log_at_trx_commit = 0\n'; // This matters only if the host crashes.
+    // This option matters only if the host crashes. It comes first, so that the spec can override it.
+    files['my.cnf'] = `[mariadbd]\ninnodb_flush_log_at_trx_commit = 0\n${files['my.cnf']}`;
     for (const [file, text] of Object.entries(files)) this.writeConfigFile(file, text);
     const log = openSync(join(this.folder, 'log'), 'a');
     const env = { PATH: `${process.env['PATH']}:/usr/sbin`, LC_ALL: 'C' };

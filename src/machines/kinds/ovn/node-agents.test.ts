@@ -161,6 +161,7 @@ describe('ovn-controller on a node', () => {
       'external_ids:hostname="$NODE"',
       'external_ids:ovn-remote="$SOUTHBOUND"',
       'external_ids:ovn-encap-type=geneve',
+      'external_ids:ovn-remote-probe-interval="$PROBE_INTERVAL_MS"',
       'external_ids:ovn-bridge=br-int',
       'external_ids:ovn-bridge-datapath-type="$datapath"',
     ]);
