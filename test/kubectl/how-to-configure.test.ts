@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { delimiter, dirname } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, it } from 'vitest';
 import { commandsUnderHeadings } from '../e2e/support/docs-shell.ts';
 import { kubectlPath, SandboxProcess } from './sandbox.ts';
 
