@@ -58,14 +58,14 @@ const integration: ProjectOptions[] = [
     name: 'integration:config-escaping',
     // These files need a Python environment with all OpenStack services for each release.
     ...testFiles('config-escaping', {
-      nightlyOnly: ['clouds-yaml', 'options', 'policy', 'releases', 'upgrade-programs'],
+      nightlyOnly: ['clouds-yaml', 'housekeeping', 'options', 'policy', 'releases', 'upgrade-programs'],
     }),
     globalSetup: ['test/config-escaping/setup.ts'],
     ...timeout(15),
   },
   {
     name: 'integration:kubectl',
-    ...testFiles('kubectl', { nightlyOnly: ['drain', 'how-to-configure'] }),
+    ...testFiles('kubectl', { nightlyOnly: ['drain', 'housekeeping', 'how-to-configure'] }),
     maxConcurrency: 2,
     ...timeout(15),
   },

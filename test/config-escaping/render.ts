@@ -4,7 +4,7 @@ import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../../src/kube/object.ts';
 import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import type { Checkpoint } from '../../src/machines/engine/checkpoint.ts';
+import { parseJobInputs, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
 import type { RenderContext } from '../../src/machines/engine/render-context.ts';
 import { createTestEffectContext } from '../support/effect-context.ts';
 import { digest, buildLiveObject, readyMariaDbWithStatus, createRenderContext } from '../support/render-context.ts';
@@ -95,6 +95,12 @@ export async function renderJobContainer(
     return [name, value === undefined ? readSecretValue(secret, key) : rewriteForHost(value)];
   });
   return { command: command.map(rewriteForHost), env: Object.fromEntries(variables), files, directoryFiles };
+}
+
+/** Returns the checkpoint entries that record a successful run of each of these Jobs. */
+export function recordedJobRuns(fixture: ResourceFixture, ...ids: readonly string[]): Checkpoint['jobs'] {
+  const inputsOf = (id: string) => findManagedResource(fixture.kind, id).observe(buildRenderContext(fixture)).jobInputs;
+  return Object.fromEntries(ids.map((id) => [id, parseJobInputs(inputsOf(id)) ?? {}]));
 }
 
 function findManagedResource(kind: KindDefinition, id: string): ManagedResource<unknown> {

@@ -31,15 +31,28 @@ const secretData = {
  * Creates the database of a service and returns a function that runs its `db-sync` Job. The Job gets only the files
  * that it mounts. Pass that function the release to upgrade from, or nothing for the first migration.
  */
-export async function prepareSchemaJob(
+export async function prepareSchemaJob(server: MariaDBTestServer, kind: KindDefinition, installation: Installation) {
+  const { runJob } = await prepareServiceJobs(server, kind, installation);
+  return (from?: string, checkpoint: Partial<Checkpoint> = {}) =>
+    runJob('db-sync', from === undefined ? checkpoint : { ...checkpoint, release: from });
+}
+
+/** Creates the database of a service. `runJob` runs any Job of the service, with only the files that it mounts. */
+export async function prepareServiceJobs(
   server: MariaDBTestServer,
   kind: KindDefinition,
   { release, bin }: Installation,
+  overrides: Partial<Pick<ResourceFixture, 'spec' | 'secrets'>> = {},
 ) {
   const name = `r${release.replace('.', '')}`;
   const secrets = Object.fromEntries(Object.entries(secretData).map(([id, data]) => [`${name}-${id}`, data]));
   const messaging = 'messageQueue' in kind.declaration.spec.shape && { messageQueue: { secretName: `${name}-broker` } };
-  const fixture: ResourceFixture = { kind, name, spec: { release, ...messaging }, secrets };
+  const fixture: ResourceFixture = {
+    kind,
+    name,
+    spec: { release, ...messaging, ...overrides.spec },
+    secrets: { ...secrets, ...overrides.secrets },
+  };
   const rewriteForHost: HostPathRewriter = (text) =>
     server.rewriteForHost(text).replaceAll(`${kollaVenvPath}/bin`, bin);
 
@@ -48,13 +61,8 @@ export async function prepareSchemaJob(
     code: 0,
   });
 
-  return async (from?: string, checkpoint: Partial<Checkpoint> = {}) => {
-    const job = await renderJobContainer(
-      fixture,
-      'db-sync',
-      rewriteForHost,
-      from === undefined ? checkpoint : { ...checkpoint, release: from },
-    );
+  const runJob = async (id: string, checkpoint: Partial<Checkpoint> = {}) => {
+    const job = await renderJobContainer(fixture, id, rewriteForHost, checkpoint);
     const root = mkdtempSync(join(server.folder, 'root-'));
     for (const [path, text] of [...job.files(), ...job.directoryFiles()]) {
       const target = path.startsWith('/etc/') ? join(root, path) : path;
@@ -66,4 +74,5 @@ export async function prepareSchemaJob(
     const mountEtc = `mount -t overlay -o lowerdir=${root}/etc:/etc overlay /etc && exec "$@"`;
     return runSubprocess(['unshare', '--mount', 'sh', '-c', mountEtc, 'sh', ...job.command], '', job.env);
   };
+  return { fixture, runJob };
 }

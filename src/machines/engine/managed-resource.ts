@@ -203,7 +203,7 @@ export interface Observation {
   /** An additional condition of the resource. It does not affect Ready. */
   readonly condition?: {
     readonly type: string;
-    readonly status: 'True' | 'False';
+    readonly status: 'True' | 'False' | 'Unknown';
     readonly reason: string;
     readonly message: string;
   };

@@ -40,6 +40,7 @@ import {
 import { dbSyncJob, type SchemaMigrationOptions } from './db-sync.ts';
 import { extraConfigField, type ExtraConfigRule } from './extra-config.ts';
 import type { RestrictedOptions } from './forbidden-options.ts';
+import { housekeepingField, housekeepingJob, type HousekeepingOptions, type HousekeepingSpec } from './housekeeping.ts';
 import { checkKeystoneExists, identityCatalogType, servicePasswordSecret } from './identity.ts';
 import {
   externalMessageQueueSecret,
@@ -77,7 +78,8 @@ export type TypedService<Fields extends z.ZodRawShape, Status extends z.ZodRawSh
 
 /** The fields that the spec of every service has. */
 export type BaseServiceSpec = Omit<z.output<z.ZodObject<typeof commonServiceFields>>, 'keystoneRef'> &
-  PolicySpec & { readonly extraConfig: readonly ExtraConfigEntry[] };
+  PolicySpec &
+  HousekeepingSpec & { readonly extraConfig: readonly ExtraConfigEntry[] };
 
 type StandardStepName = 'SecretsReady' | 'DBCreated' | 'DBSynced' | 'Deployed' | 'Bootstrapped';
 
@@ -166,6 +168,8 @@ interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKin
   /** The names of the workloads to which a user can limit an `extraConfig` entry. */
   readonly components?: readonly string[];
   readonly migration: SchemaMigrationOptions<Spec>;
+  /** Set if the service has rows to purge. It adds `spec.housekeeping` and the scheduled Job. */
+  readonly housekeeping?: HousekeepingOptions<Spec> | undefined;
   readonly usesApiVolume?: ((spec: Spec) => boolean) | undefined;
   readonly upgrade: ServiceUpgradeOptions<Spec>;
   /** The workloads whose Pods must all be replaced before an old credential is revoked. */
@@ -228,6 +232,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     ...definition.fields,
     extraConfig: extraConfigField(options.configFileNames, restrictedOptions, crd.extraConfigRules, options.components),
     policyOverrides: policyOverridesField,
+    ...(options.housekeeping && { housekeeping: housekeepingField }),
   });
   const serviceKind = defineKind(
     {
@@ -310,6 +315,8 @@ function buildStandardSteps(
   const { kind, migration, ceph } = options;
   const { workload = 'api' } = options.api;
   const criticalDependencies = Object.entries(options.dependencies ?? {}).filter(([, { critical }]) => critical);
+  const createJob = databaseCreateJob<BaseServiceSpec>({ baseNames: migration.baseNames ?? [] });
+  const syncJob = dbSyncJob(migration, blockIfRejected);
   return {
     SecretsReady: {
       description:
@@ -343,19 +350,20 @@ function buildStandardSteps(
           uid: options.uid,
           workloads: options.credentialUsers,
         }),
+        ...(options.housekeeping ? [housekeepingJob(options.housekeeping, [createJob, syncJob])] : []),
       ],
     },
     DBCreated: {
       description: `The ${migration.baseNames === undefined ? 'database' : 'databases'} and the database user exist in MariaDB, and the user's password matches the password in the Secret.`,
       completeWhen: 'db-create Job succeeded',
       dependsOn: ['database'],
-      resources: [databaseCreateJob({ baseNames: migration.baseNames ?? [] })],
+      resources: [createJob],
     },
     DBSynced: {
       description: 'The database schema is migrated to the version that the image requires.',
       completeWhen: 'db-sync Job succeeded',
       dependsOn: ['database'],
-      resources: withMigrationBudget(dbSyncJob(migration, blockIfRejected)),
+      resources: withMigrationBudget(syncJob),
     },
     Deployed: {
       description: options.stepDescriptions?.Deployed ?? `The ${kind} API is running and ready.`,

@@ -25,6 +25,7 @@ import {
   type ServiceSchemas,
   type TypedService,
 } from './define-service-kind.ts';
+import type { HousekeepingOptions, Retention } from './housekeeping.ts';
 import { identityCatalogType, keystoneAuthtokenSection } from './identity.ts';
 import { imageFor, relatedServiceImage } from './images.ts';
 import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from './messaging.ts';
@@ -94,6 +95,7 @@ interface DatabaseOptions<Spec> {
   /** Returns the program whose `upgrade check` runs before an upgrade. Defaults to `<name>-status`. */
   readonly statusCommand?: (scope: RenderContext<Spec>) => readonly string[];
   readonly rollback: RollbackSupport;
+  /** Overrides for the containers of the migration Jobs. The housekeeping Job gets all of them except `command`. */
   readonly container?: ContainerOverrides<Spec>;
 }
 
@@ -132,6 +134,8 @@ interface ServiceOptions<Spec> extends CommonServiceOptions<Spec, ServiceContext
   readonly mountedFiles?: MountedFiles<Spec>;
   /** The background processes, keyed by the name suffix of their Deployment. */
   readonly workers?: Readonly<Record<string, WorkerOptions<Spec>>>;
+  /** Returns the idempotent commands that purge deleted rows. It adds `spec.housekeeping` and the scheduled Job. */
+  readonly housekeeping?: (retention: Retention) => readonly ServiceCommand[];
   /** The workloads that the `steps` hook adds. They are upgraded in this order, after the API and the workers. */
   readonly workloadGroups?: readonly WorkloadGroup[];
 }
@@ -166,6 +170,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
     components: databaseClients,
     files,
     migration,
+    housekeeping: housekeepingOptions(options),
     usesApiVolume: options.api.volume?.isEnabled,
     upgrade: {
       groups: [{ name: 'API', label: 'API Pods', workloads: databaseClients }, ...(options.workloadGroups ?? [])],
@@ -279,6 +284,22 @@ function schemaMigration(options: Options): SchemaMigrationOptions<BaseServiceSp
       const defaults = serviceContainer(options, scope, phase === 'contract' ? 'db-contract' : 'db-sync', command);
       // mutation-site: db-sync-without-config
       return { ...defaults, ...container?.(scope, defaults) };
+    },
+  };
+}
+
+function housekeepingOptions(options: Options): HousekeepingOptions<BaseServiceSpec> | undefined {
+  const { housekeeping, database } = options;
+  if (housekeeping === undefined) return undefined;
+  return {
+    tasks: (scope, retention) =>
+      housekeeping(retention).map((command) => ({
+        name: command.join(' '),
+        command: serviceContainer(options, scope, 'housekeeping', command).command,
+      })),
+    container: (scope) => {
+      const defaults = serviceContainer(options, scope, 'housekeeping', ['python3']);
+      return { ...defaults, ...database.container?.(scope, defaults) };
     },
   };
 }

@@ -17,6 +17,7 @@ export const conditionTypesInMetrics = new Set([
   'CertificateExpiring',
   'RotationPending',
   'BackedUp',
+  'HousekeepingSucceeded',
 ]);
 
 const resourceLabels = ['kind', 'namespace', 'name'];

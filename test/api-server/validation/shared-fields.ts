@@ -324,6 +324,18 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
   nodeSelector: nodeSelectorCases,
   ...extraMetadataCases,
   policyOverrides: policyOverridesCases,
+  housekeeping: objectFieldCases('housekeeping', {
+    enabled: {
+      invalid: [invalidValueCase('housekeeping.enabled', 'yes', 'must be of type boolean: "string"')],
+      typical: true,
+      boundary: false,
+    },
+    schedule: stringFieldCases('housekeeping.schedule', 100, ['', '@daily', '0 24 * * *', '0 0 3 * * *'], {
+      typical: '0 3 * * 0',
+      boundary: `${'1,'.repeat(45)}59 * * * *`,
+    }),
+    retentionDays: integerFieldCases('housekeeping.retentionDays', 3650, 1),
+  }),
   nodeRollout: nodeRolloutCases,
   nodePriorityClassName: nodePriorityClassCases,
   tolerations: tolerationCases,

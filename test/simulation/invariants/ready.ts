@@ -111,6 +111,7 @@ const conditionalJobIds: readonly string[] = [
   'compute-versions',
   'db-contract',
   'deregister-hosts',
+  'housekeeping',
   'kek-rewrap',
   'node-maintenance',
   'ovn-sync',

@@ -54,6 +54,12 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     commands: [logsCommand, editSpecCommand],
     docsPage: 'configure/policy.md',
   },
+  HousekeepingFailed: {
+    description:
+      'The Job that purges deleted database rows has failed. The service keeps working, and the operator retries the Job. The condition message names the Job and the cause. Check the log of the Job.',
+    commands: ['kubectl -n $NS logs -l app.kubernetes.io/component=housekeeping --prefix --tail=50'],
+    docsPage: 'operate/housekeeping.md',
+  },
   NodeGroupOverlap: {
     requiresUserAction: true,
     description:

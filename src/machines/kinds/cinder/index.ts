@@ -112,6 +112,7 @@ export const cinder = defineOpenStackService({
     },
   },
   database: { sync: ['cinder-manage', 'db', 'sync'], rollback: 'supported' },
+  housekeeping: ({ days }) => [['cinder-manage', 'db', 'purge', days]],
   config: { [cinderConfigPath]: cinderSections },
   optionReaders: {
     [`${middlewareSections} DEFAULT/osapi_*`]: ['api'],

@@ -146,7 +146,7 @@ export function defineComponents(
         const ownSettings = getSection(scope.cr.spec);
         if (ownSettings === undefined) return undefined;
         const configured = withCloudPodSettings(scope.cr.spec, ownSettings);
-        const { deletionPolicy, networkPolicy, leastPrivilege, ceph } = scope.cr.spec;
+        const { deletionPolicy, networkPolicy, leastPrivilege, ceph, housekeeping } = scope.cr.spec;
         return omitUndefined({
           // An optional service defaults to `Retain`, because removing its section from the spec deletes the service.
           // The control plane's policy applies to it only when the whole control plane is deleted.
@@ -157,6 +157,8 @@ export function defineComponents(
           ...referenceFields(scope, referenced),
           ...releaseFields(scope, services, upgrade, component),
           ...configured,
+          ...(housekeeping &&
+            'housekeeping' in shape && { housekeeping: { ...housekeeping, ...configured.housekeeping } }),
           ...nodeGroupSpecFields(scope.cr.spec.nodeGroups, section, configured),
           ...haRollout.specOverrides(scope, kind.type.kind, configured),
           ...(isOpenStackService(kind) && serviceFields(scope, kind)),

@@ -8,6 +8,7 @@ import { defineKind, type ConditionInput, type KindDefinition, type ReconcileSte
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
+import { housekeepingConditionType } from '../../openstack/housekeeping.ts';
 import { identityCatalogType } from '../../openstack/identity.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 import { immutableRegionRule, keystone } from '../keystone/index.ts';
@@ -100,6 +101,13 @@ function copyCondition(live: KubeObject | undefined, conditionType: string): Con
   );
 }
 
+/** Returns the first False condition, or else the first Unknown one, or else the first one. */
+function worstCondition(conditions: readonly ConditionInput[]): ConditionInput[] {
+  return ['False', 'Unknown', 'True']
+    .flatMap((worst) => conditions.filter(({ status }) => status === worst))
+    .slice(0, 1);
+}
+
 /** Returns the deployment phase of a component. */
 function phaseOf({ kind }: ControlPlaneComponent<Spec>) {
   if (!isOpenStackService(kind)) return 'Infrastructure';
@@ -182,6 +190,9 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ...components
           .flatMap((component) => copyCondition(getComponent(scope, component.kind, component.id), 'SchemaConsistent'))
           .slice(0, 1),
+        ...worstCondition(
+          components.flatMap(({ kind, id }) => copyCondition(getComponent(scope, kind, id), housekeepingConditionType)),
+        ),
       ],
       status: (scope) => ({
         ...buildStatus(

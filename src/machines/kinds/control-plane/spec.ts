@@ -3,6 +3,7 @@ import type { KindDefinition } from '../../engine/kind.ts';
 import { clusterEnabledFields } from '../../openstack/availability.ts';
 import { cephClusterField } from '../../openstack/ceph/spec.ts';
 import { leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
+import { housekeepingField, type HousekeepingSpec } from '../../openstack/housekeeping.ts';
 import type { MessagingSpec } from '../../openstack/messaging.ts';
 import { defaultRelease, type ImageSpec } from '../../openstack/releases.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
@@ -37,6 +38,7 @@ export type ControlPlaneSpec = z.output<z.ZodObject<ReturnType<typeof cloudField
 /** The fields that the control plane itself reads from a component's section of its spec. */
 type SectionSpec = ImageSpec &
   PodSettings &
+  HousekeepingSpec &
   Partial<Pick<MessagingSpec, 'messageQueue'>> & { readonly deletionPolicy?: string; readonly rbd?: object };
 
 /** Returns a component's section of the spec, or undefined if an optional section is omitted. */
@@ -91,6 +93,9 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
     'If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, any Pod in the cluster can connect.',
   ),
   leastPrivilege: leastPrivilegeField,
+  housekeeping: housekeepingField.describe(
+    'If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova and Heat. The field `housekeeping` of a service overrides single settings.',
+  ),
 });
 
 /**

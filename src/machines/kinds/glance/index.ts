@@ -71,6 +71,8 @@ export const glance = defineOpenStackService({
     rollback: 'supported',
     container: (_, { command }) => ({ command: withMetadataDefinitions(command) }),
   },
+  // The table `images` is not purged, because its rows prevent the reuse of an image ID for other data (OSSN-0075).
+  housekeeping: ({ days }) => [['glance-manage', 'db', 'purge', '--age_in_days', days, '--max_rows', '-1']],
   config: {
     '/etc/glance/glance-api.conf': (scope) => ({
       ...storeSections(scope.cr.spec),

@@ -112,6 +112,10 @@ export const heat = defineOpenStackService({
     },
   },
   database: { sync: ['heat-manage', 'db_sync'], rollback: 'unsupported' },
+  housekeeping: ({ days }) => [
+    ['heat-manage', 'service', 'clean'],
+    ['heat-manage', 'purge_deleted', '--granularity', 'days', days],
+  ],
   secrets: [
     generatedSecret({
       id: 'encryption-key',

@@ -147,6 +147,10 @@ export const keystone = defineOpenStackService({
     // Mount the Fernet keys, because `keystone-status` loads the token provider, which exits without them.
     container: withKeyMounts,
   },
+  housekeeping: ({ before }) => {
+    const [year, month, day] = before.slice(0, 10).split('-');
+    return [['keystone-manage', 'trust_flush', '--date', `${day}-${month}-${year}`]];
+  },
   secrets: [
     userSecret<Spec>({
       id: 'admin-secret',

@@ -49,6 +49,7 @@ import { consoleCertificate, consoleProxyContainer, consoleProxyService, noVncPr
 import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis.ts';
 import { computeLauncher } from './heartbeat.ts';
 import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
+import { novaHousekeepingTasks } from './housekeeping.ts';
 import { libvirtDaemonSet, migrationKeysSecret } from './libvirt.ts';
 import { nodeMaintenance, nodeMaintenanceResources } from './maintenance.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
@@ -222,6 +223,7 @@ export const nova = defineServiceKind({
     rollbackGuardImages: (scope) =>
       Object.fromEntries(Object.entries(controlServiceImages).map(([id, name]) => [id, novaImage(scope, name)])),
   },
+  housekeeping: { tasks: novaHousekeepingTasks, container: upgradeOptions.container },
   upgrade: novaUpgradeOrder(
     {
       rpcServers: rpcServers.map(({ id }) => id),

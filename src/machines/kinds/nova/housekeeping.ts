@@ -1,0 +1,33 @@
+import { asset } from '../../engine/asset.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { HousekeepingTask, Retention } from '../../openstack/housekeeping.ts';
+import { kollaVenvBinary } from '../../openstack/service-container.ts';
+import { listComponentPods } from '../../resources/pods.ts';
+import { novaConfigPath } from './config.ts';
+
+const deleteStaleServicesScript = asset(import.meta.url, 'scripts/delete_stale_services.py');
+
+/** Returns the tasks that delete old service records, move deleted rows to the shadow tables and purge those tables. */
+export function novaHousekeepingTasks<Spec>(scope: RenderContext<Spec>, { before }: Retention): HousekeepingTask[] {
+  // The conductor and the scheduler have fixed host names. Each API Pod registers under its own name.
+  const currentHosts = [
+    ...['conductor', 'scheduler'].map((id) => managedResourceName(scope, id)),
+    ...['api', 'metadata'].flatMap((id) => listComponentPods(scope, id)).map(({ metadata }) => metadata.name),
+  ];
+  const manage = (verb: string, ...flags: string[]) => ({
+    name: `nova-manage db ${verb}`,
+    command: [kollaVenvBinary('nova-manage'), '--config-file', novaConfigPath, 'db', verb, ...flags],
+  });
+  const selection = ['--all-cells', '--verbose', '--before', before];
+  return [
+    {
+      name: 'the deletion of stale service records',
+      command: [kollaVenvBinary('python3'), '-c', deleteStaleServicesScript, novaConfigPath, ...currentHosts],
+    },
+    // Exit code 1 means that rows were archived, but Python also exits with 1 after an uncaught exception. The flag
+    // `--purge` is not used, because it ignores `--before`.
+    { ...manage('archive_deleted_rows', '--until-complete', ...selection), repeatCode: 1 },
+    // Exit code 3 means that there was nothing to purge.
+    { ...manage('purge', ...selection), successCodes: [0, 3] },
+  ];
+}
