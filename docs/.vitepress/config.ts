@@ -114,6 +114,7 @@ export default defineConfig({
           page('Upgrade or roll back OpenStack', '/operate/upgrade'),
           page('Upgrade OVN', '/operate/ovn'),
           page('Back up and restore', '/operate/backup'),
+          page('Purge deleted database rows', '/operate/housekeeping'),
           page('Change a storage location', '/operate/change-storage'),
           page('Restore etcd from a snapshot', '/operate/restore-etcd'),
           page('Migrate and resize instances', '/operate/migrate-instances'),
