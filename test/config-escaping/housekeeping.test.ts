@@ -26,12 +26,13 @@ const secrets = {
   'mariadb-metadata-secret': { secret: 'secret' },
   'ceph-cinder': { userKey: `AQ${'A'.repeat(36)}==` },
 };
+const secretOwners = { 'mariadb-metadata-secret': 'Neutron/mariadb' };
 
 describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
   /** Creates the schema of a service. `query` runs in its main database, and supplies missing column values. */
   async function prepare(kind: KindDefinition, spec: object = {}) {
     const installation = { release, bin: dirname(pythonPathForRelease(release)) };
-    const overrides = { spec: { housekeeping: {}, ...spec }, secrets };
+    const overrides = { spec: { housekeeping: {}, ...spec }, secrets, secretOwners };
     const { fixture, runJob } = await prepareServiceJobs(server, kind, installation, overrides);
     const migration = await runJob('db-sync');
     expect(migration.code, migration.stdout + migration.stderr).toBe(0);

@@ -7,7 +7,13 @@ import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { parseJobInputs, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
 import type { RenderContext } from '../../src/machines/engine/render-context.ts';
 import { createTestEffectContext } from '../support/effect-context.ts';
-import { digest, buildLiveObject, readyMariaDbWithStatus, createRenderContext } from '../support/render-context.ts';
+import {
+  digest,
+  buildLiveObject,
+  ownershipAnnotationsFor,
+  readyMariaDbWithStatus,
+  createRenderContext,
+} from '../support/render-context.ts';
 
 /** A custom resource and the Secrets that it reads. `secrets` maps each Secret name to its keys and values. */
 export interface ResourceFixture {
@@ -15,6 +21,8 @@ export interface ResourceFixture {
   readonly name: string;
   readonly spec?: object;
   readonly secrets: Readonly<Record<string, Readonly<Record<string, string | Uint8Array>>>>;
+  /** The owners of the Secrets that belong to another resource, such as `Neutron/neutron`, by Secret name. */
+  readonly secretOwners?: Readonly<Record<string, string>> | undefined;
 }
 
 /** Replaces container paths and addresses with local ones. It is applied to template text, never to Secret values. */
@@ -27,9 +35,9 @@ export async function renderConfigFiles(
   fixture: ResourceFixture,
   rewriteForHost: HostPathRewriter = (text) => text,
 ): Promise<Record<string, string>> {
-  const { action } = findManagedResource(fixture.kind, 'config').observe(buildRenderContext(fixture));
+  const { action, message } = findManagedResource(fixture.kind, 'config').observe(buildRenderContext(fixture));
   if (action?.verb !== 'create')
-    throw new Error(`${fixture.kind.declaration.kind}/${fixture.name}: no configuration Secret is created`);
+    throw new Error(`${fixture.kind.declaration.kind}/${fixture.name}: no configuration Secret is created: ${message}`);
   const files = Object.fromEntries(
     Object.entries(action.files ?? {}).map(([file, text]) => [
       file,
@@ -109,9 +117,12 @@ function findManagedResource(kind: KindDefinition, id: string): ManagedResource<
   return found;
 }
 
-function secretObjects({ secrets }: ResourceFixture): KubeObject[] {
+function secretObjects({ secrets, secretOwners = {} }: ResourceFixture): KubeObject[] {
   return Object.entries(secrets).map(([secret, keys]) =>
     buildLiveObject(Builtin.Secret, secret, {
+      ...(secret in secretOwners && {
+        metadata: { annotations: ownershipAnnotationsFor(Builtin.Secret, secret, secretOwners[secret]) },
+      }),
       digests: Object.fromEntries(Object.keys(keys).map((key) => [key, digest(key)])),
     }),
   );

@@ -42,7 +42,7 @@ export async function prepareServiceJobs(
   server: MariaDBTestServer,
   kind: KindDefinition,
   { release, bin }: Installation,
-  overrides: Partial<Pick<ResourceFixture, 'spec' | 'secrets'>> = {},
+  overrides: Partial<Pick<ResourceFixture, 'spec' | 'secrets' | 'secretOwners'>> = {},
 ) {
   const name = `r${release.replace('.', '')}`;
   const secrets = Object.fromEntries(Object.entries(secretData).map(([id, data]) => [`${name}-${id}`, data]));
@@ -52,6 +52,7 @@ export async function prepareServiceJobs(
     name,
     spec: { release, ...messaging, ...overrides.spec },
     secrets: { ...secrets, ...overrides.secrets },
+    secretOwners: overrides.secretOwners,
   };
   const rewriteForHost: HostPathRewriter = (text) =>
     server.rewriteForHost(text).replaceAll(`${kollaVenvPath}/bin`, bin);
