@@ -667,6 +667,26 @@ spec:
                     x-kubernetes-validations:
                       - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                         message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                housekeeping:
+                  description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
+                  type: object
+                  properties:
+                    enabled:
+                      description: Whether housekeeping runs. Defaults to true.
+                      type: boolean
+                    schedule:
+                      description: Start times, as a cron expression in UTC. Defaults to 0 3 * * *.
+                      type: string
+                      maxLength: 100
+                      pattern: ^([0-5]?[0-9]|(\*|[0-5]?[0-9]-[0-5]?[0-9])(\/[1-9][0-9]?)?)(,([0-5]?[0-9]|(\*|[0-5]?[0-9]-[0-5]?[0-9])(\/[1-9][0-9]?)?))* (([01]?[0-9]|2[0-3])|(\*|([01]?[0-9]|2[0-3])-([01]?[0-9]|2[0-3]))(\/[1-9][0-9]?)?)(,(([01]?[0-9]|2[0-3])|(\*|([01]?[0-9]|2[0-3])-([01]?[0-9]|2[0-3]))(\/[1-9][0-9]?)?))* ((0?[1-9]|[12][0-9]|3[01])|(\*|(0?[1-9]|[12][0-9]|3[01])-(0?[1-9]|[12][0-9]|3[01]))(\/[1-9][0-9]?)?)(,((0?[1-9]|[12][0-9]|3[01])|(\*|(0?[1-9]|[12][0-9]|3[01])-(0?[1-9]|[12][0-9]|3[01]))(\/[1-9][0-9]?)?))* ((0?[1-9]|1[0-2])|(\*|(0?[1-9]|1[0-2])-(0?[1-9]|1[0-2]))(\/[1-9][0-9]?)?)(,((0?[1-9]|1[0-2])|(\*|(0?[1-9]|1[0-2])-(0?[1-9]|1[0-2]))(\/[1-9][0-9]?)?))* ([0-7]|(\*|[0-7]-[0-7])(\/[1-9][0-9]?)?)(,([0-7]|(\*|[0-7]-[0-7])(\/[1-9][0-9]?)?))*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([0-5]?[0-9]|(\*|[0-5]?[0-9]-[0-5]?[0-9])(\/[1-9][0-9]?)?)(,([0-5]?[0-9]|(\*|[0-5]?[0-9]-[0-5]?[0-9])(\/[1-9][0-9]?)?))* (([01]?[0-9]|2[0-3])|(\*|([01]?[0-9]|2[0-3])-([01]?[0-9]|2[0-3]))(\/[1-9][0-9]?)?)(,(([01]?[0-9]|2[0-3])|(\*|([01]?[0-9]|2[0-3])-([01]?[0-9]|2[0-3]))(\/[1-9][0-9]?)?))* ((0?[1-9]|[12][0-9]|3[01])|(\*|(0?[1-9]|[12][0-9]|3[01])-(0?[1-9]|[12][0-9]|3[01]))(\/[1-9][0-9]?)?)(,((0?[1-9]|[12][0-9]|3[01])|(\*|(0?[1-9]|[12][0-9]|3[01])-(0?[1-9]|[12][0-9]|3[01]))(\/[1-9][0-9]?)?))* ((0?[1-9]|1[0-2])|(\*|(0?[1-9]|1[0-2])-(0?[1-9]|1[0-2]))(\/[1-9][0-9]?)?)(,((0?[1-9]|1[0-2])|(\*|(0?[1-9]|1[0-2])-(0?[1-9]|1[0-2]))(\/[1-9][0-9]?)?))* ([0-7]|(\*|[0-7]-[0-7])(\/[1-9][0-9]?)?)(,([0-7]|(\*|[0-7]-[0-7])(\/[1-9][0-9]?)?))*$')
+                          message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
+                    retentionDays:
+                      description: Number of days to keep the rows of deleted objects. Defaults to 30.
+                      type: integer
+                      minimum: 1
+                      maximum: 3650
               default:
                 replicas: 1
                 mariadbRef: mariadb
