@@ -49,7 +49,7 @@ export interface HousekeepingSpec {
   readonly housekeeping?: z.output<typeof housekeepingField>;
 }
 
-/** The rows that a run may remove. Both fields describe the same limit, because the programs take different forms. */
+/** The rows that a run may remove. Both fields describe the same limit, because the programs use different formats. */
 export interface Retention {
   readonly days: string;
   /** An ISO 8601 time in UTC, without a time zone suffix. */
@@ -57,7 +57,7 @@ export interface Retention {
 }
 
 export interface HousekeepingTask {
-  /** Names the task in the log and in the error message. */
+  /** Identifies the task in the log and in the error message. */
   readonly name: string;
   readonly command: readonly string[];
   /** The exit codes that mean success. Defaults to 0. */

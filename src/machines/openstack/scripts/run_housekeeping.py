@@ -14,13 +14,16 @@ import sys
 
 
 def run(command: list[str]) -> tuple[int, str]:
-    last_line = "no output"
+    last_line, is_statement = "no output", False
     child = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
     with child:
         for line in child.stdout or ():
             print(line, end="")
-            # SQLAlchemy appends the statement, its parameters and a link to the error.
-            if line.strip() and not line.startswith(("[SQL", "[parameters", "(Background on")):
+            # SQLAlchemy appends the statement and a link to the error message. The statement can have several lines.
+            is_statement = is_statement or "[SQL: " in line
+            if "(Background on this error" in line:
+                is_statement = False
+            elif line.strip() and not is_statement:
                 last_line = line.strip()
     return child.returncode, last_line
 
