@@ -62,7 +62,7 @@ export interface HousekeepingTask {
   readonly command: readonly string[];
   /** The exit codes that mean success. Defaults to 0. */
   readonly successCodes?: readonly number[];
-  /** An exit code that means either progress or a crash. The command then runs once more, and must succeed. */
+  /** An exit code that means either progress or a crash. The command then runs a second time, and must succeed. */
   readonly repeatCode?: number;
 }
 
