@@ -16,7 +16,7 @@ list_packages() {
     go) echo golang-go;;
     release) echo skopeo jq;;
     python) echo python3-venv util-linux;;
-    config-escaping) echo mariadb-server-core mariadb-client-core util-linux;;
+    config-escaping) echo mariadb-server-core mariadb-client util-linux;;
     *) die "unknown target '$1'";;
   esac
 }

@@ -113,7 +113,9 @@ export default defineConfig({
         items: [
           page('Upgrade or roll back OpenStack', '/operate/upgrade'),
           page('Upgrade OVN', '/operate/ovn'),
-          page('Back up and restore', '/operate/backup'),
+          page('Back up a control plane', '/operate/backup'),
+page('Restore and disaster recovery', '/operate/restore'),
+page('Manual dumps and lost volumes', '/operate/manual-backup'),
           page('Purge deleted database rows', '/operate/housekeeping'),
           page('Change a storage location', '/operate/change-storage'),
           page('Restore etcd from a snapshot', '/operate/restore-etcd'),

@@ -147,7 +147,7 @@ const alerts: readonly AlertDefinition[] = [
       'No database backup is recorded, or the latest backup is older than `spec.mariadb.backupMaxAgeHours` (48 by default).',
     steps: [
       '[Create a backup](../operate/backup.md#create-a-backup).',
-      'Check the scheduler that runs your backups. If you use another backup tool, [record the time of each backup](../operate/backup.md#scheduled-backups-not-supported).',
+      'Run `kubectl get openstackbackupschedules,openstackbackups -n NAMESPACE` to check the [scheduled backups](../operate/backup.md#schedule-backups). If you use another backup tool, [record the time of each backup](../operate/manual-backup.md#record-backups-of-another-tool).',
     ],
   },
   {

@@ -46,7 +46,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: 'A custom resource that reports `DataReplaced` or `VolumeReplaced`, or a MariaDB resource after a restore',
     value: '`<ID>=restored` or `<ID>=empty`',
     description:
-      'Confirms that a volume contains [restored data](../operate/backup.md), or that you accept an empty volume. Take the ID from the condition message or from `status.dataID`. If you annotate a MariaDB resource, the operator then reruns the setup Jobs. To confirm the same ID again, add a suffix, as in `=restored:2`. A suffix that is an OpenStack release, as in `=restored:2025.1`, specifies the release from which the restored database dump was taken.',
+      'Confirms that a volume contains [restored data](../operate/manual-backup.md), or that you accept an empty volume. Take the ID from the condition message or from `status.dataID`. If you annotate a MariaDB resource, the operator then reruns the setup Jobs. To confirm the same ID again, add a suffix, as in `=restored:2`. A suffix that is an OpenStack release, as in `=restored:2025.1`, specifies the release from which the restored database dump was taken.',
   },
   acceptStorageChange: {
     on: 'A Glance, Cinder or Nova resource that reports `StorageChangeUnconfirmed`',
@@ -64,7 +64,19 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: 'MariaDB',
     value: 'RFC 3339 timestamp',
     description:
-      'Records the time of the last backup of all databases. `kubectl openstack backup` sets it. Set it yourself if you use another backup tool.',
+      'Records the time of the last backup of all databases. Each OpenStackBackup and `kubectl openstack backup` set it. Set it yourself if you use another backup tool.',
+  },
+  restore: {
+    on: 'MariaDB and services',
+    description: 'Name of the OpenStackRestore that has locked the MariaDB or paused the service.',
+  },
+  importedAt: {
+    on: 'OpenStackRestore',
+    description: 'Start time of the import. It is set when the data is restored, and prevents a second import.',
+  },
+  completed: {
+    on: 'OpenStackBackup and OpenStackRestore',
+    description: 'ID of the backup. It is set when the resource has finished, and prevents a second run.',
   },
   adopt: {
     on: anyResource,

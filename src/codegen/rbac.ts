@@ -75,7 +75,7 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
   const nestedPlurals = new Set<string>();
   for (const managed of kinds.flatMap((kind) => [...kind.managedResources, ...(kind.plan.cleanUp ?? [])])) {
     if (managed.type.group === API_GROUP) {
-      nestedPlurals.add(managed.type.plural);
+      if (managed.isForeign !== true) nestedPlurals.add(managed.type.plural);
       continue;
     }
     grant(managed.type, ...apiVerbsByEffect[managed.verb]);

@@ -1,5 +1,6 @@
 import type { Random } from '../kube/clock.ts';
 import type { SecretGenerator, SecretGenerators, SecretVersionRef } from '../machines/engine/managed-resource.ts';
+import { decryptBackupKeys } from './backup-keys.ts';
 import { issueCertificate, generatePrivateKeyPem } from './certificate.ts';
 
 const fernetKeyBytes = 32;
@@ -18,7 +19,7 @@ export type SourceSecretData = Readonly<Record<string, Readonly<Record<string, s
  */
 export function listSourceSecrets(keys: SecretGenerators): readonly SecretVersionRef[] {
   const sources = Object.values(keys).map((generator) =>
-    generator.generate === 'copy'
+    generator.generate === 'copy' || generator.generate === 'backup'
       ? generator.privateKey
       : generator.generate === 'certificate'
         ? generator.issuer
@@ -39,7 +40,7 @@ export async function generateSecretData(
       // Create the same initial Fernet keys as `keystone-manage fernet_setup`: key 0 is staged and key 1 is primary.
       data['0'] = encodeBase64(generateKey(fernetKeyBytes, random));
       data['1'] = encodeBase64(generateKey(fernetKeyBytes, random));
-    } else if (generator.generate !== 'none')
+    } else if (generator.generate !== 'none' && generator.generate !== 'backup')
       data[name] = encodeBase64(await generateValue(generator, data, random, sourceData));
   }
   return data;
@@ -69,6 +70,11 @@ export async function buildSecretRotationPatch(
       const existingKeys = numbers.filter((number) => number > 0).sort((a, b) => a - b);
       for (const number of existingKeys.slice(0, Math.max(0, existingKeys.length + 2 - generator.keep)))
         patch[String(number)] = null;
+    } else if (generator.generate === 'backup') {
+      const privateKey = decodeBase64(sourceData[generator.privateKey.name]?.['private.pem']);
+      for (const key of Object.keys(data)) patch[key] = null;
+      for (const [key, value] of Object.entries(decryptBackupKeys(generator.encrypted, privateKey, name)))
+        patch[key] = encodeBase64(value);
     } else if (generator.generate === 'none') patch[name] = null;
     else patch[name] = encodeBase64(await generateValue(generator, patch, random, sourceData));
   }
@@ -80,7 +86,7 @@ export async function buildSecretRotationPatch(
  * use its private key.
  */
 function generateValue(
-  generator: Exclude<SecretGenerator, { generate: 'fernet' | 'none' }>,
+  generator: Exclude<SecretGenerator, { generate: 'fernet' | 'backup' | 'none' }>,
   generated: Readonly<Record<string, string | null>>,
   random: Random,
   sourceData: SourceSecretData,

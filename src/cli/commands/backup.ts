@@ -74,7 +74,7 @@ async function backup(context: CommandContext, { file }: { file?: string }): Pro
   cli.printError(
     sanitizeForTerminal(
       `Backed up all databases of MariaDB/${name} as of ${backupTime}.\n` +
-        `The dump does not contain encryption keys, so also back up the Secrets in namespace ${namespace}, which store those keys. See docs/operate/backup.md.\n`,
+        `The dump does not contain encryption keys, so also back up the Secrets in namespace ${namespace}, which store those keys. See docs/operate/manual-backup.md.\n`,
     ),
   );
   return ExitCode.success;

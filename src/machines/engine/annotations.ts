@@ -20,6 +20,12 @@ export const Annotation = {
   discardClusterData: `${API_GROUP}/discard-cluster-data`,
   /** On a MariaDB: the time of the last backup of all databases (RFC 3339). The backup tool sets it. */
   backedUpAt: `${API_GROUP}/backed-up-at`,
+  /** On a MariaDB or a service: the name of the OpenStackRestore that has locked or paused it. */
+  restore: `${API_GROUP}/restore`,
+  /** On an OpenStackRestore whose data and keys are restored: the creation time of its import Job (RFC 3339). */
+  importedAt: `${API_GROUP}/imported-at`,
+  /** On a finished OpenStackBackup or OpenStackRestore: the ID of the backup. */
+  completed: `${API_GROUP}/completed`,
   /**
    * On a custom resource: the objects to adopt, even without a valid ownership signature. Example:
    * `Secret/a=<uid>,PersistentVolumeClaim/b=<uid>`.

@@ -9,6 +9,8 @@ export const jobOutputPatterns = {
   hosts: /^(none|[-a-z0-9.]+=(servers|up)(,[-a-z0-9.]+=(servers|up))*)$/,
   /** A comma-separated list of `<host>=<count>/<count>` entries, each with any `:<UUID>=<cause>` suffixes, or `none`. */
   drains: /^(none|[-a-z0-9.]+=\d+\/\d+(,[-a-z0-9.]+=\d+\/\d+|:[-0-9a-f]{36}=[a-z_]{1,20})*)$/,
+  /** `backup <ID> <service>=<release>,… <keys>`. The keys are encrypted for the user's private key, and in base64. */
+  backup: /^backup [-a-z0-9.]{1,63} [a-z]+=\d{4}\.\d(,[a-z]+=\d{4}\.\d)* [A-Za-z0-9+/]{344,}={0,2}$/,
 } as const;
 
 /** Returns true if the text matches one of `jobOutputPatterns` and is therefore safe to store without redaction. */

@@ -53,6 +53,10 @@ export interface ManagedResource<Spec> {
   readonly isRecreatedByStatefulSet?: (scope: RenderContext<Spec>, live: KubeObject) => boolean;
   /** For a workload: returns the desired image of its main container. */
   readonly desiredImage?: (scope: RenderContext<Spec>) => string;
+  /** For a generated Secret: true if its keys encrypt data in a database, so that a backup must contain them. */
+  readonly encryptsData?: true | undefined;
+  /** True if the custom resource only reads and patches the object, and never creates or owns it. */
+  readonly isForeign?: true;
   /** True if the workload runs privileged containers. */
   readonly isPrivileged?: boolean;
   /**
@@ -371,6 +375,11 @@ export type SecretGenerator =
     }
   /** A copy of a value from another Secret. */
   | { readonly generate: 'copy'; readonly privateKey: SecretVersionRef; readonly key: string }
+  /**
+   * The keys in a backup, which replace all entries of the Secret. `encrypted` is the backup's key file in base64. The
+   * name of this generator's entry selects the Secret in that file. `privateKey` must have the entry `private.pem`.
+   */
+  | { readonly generate: 'backup'; readonly encrypted: string; readonly privateKey: SecretVersionRef }
   /** No value. A rotation removes the entry from the Secret. */
   | { readonly generate: 'none' }
   /** A literal value that is not secret. */

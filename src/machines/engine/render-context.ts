@@ -91,6 +91,10 @@ export const userSecretKeys = [
   'bindPassword',
   'clientSecret',
   'ca.crt',
+  'public.pem',
+  'private.pem',
+  'accessKeyID',
+  'secretAccessKey',
 ] as const;
 
 /** The cache entry for an owned object that exceeds the size limit for reading. */
@@ -126,8 +130,14 @@ export interface CacheReader {
    * or a failing probe. Returns undefined if no cause has been fetched.
    */
   diagnosis(uid: string): string | undefined;
-  /** Returns the objects of this type that have the labels of this custom resource, regardless of their creator. */
-  listLabeled<T extends KubeObject>(type: ResourceType<T>): readonly Cached<T>[];
+  /**
+   * Returns the objects of this type that have the labels of `owner`, regardless of their creator. `owner` defaults to
+   * this custom resource.
+   */
+  listLabeled<T extends KubeObject>(
+    type: ResourceType<T>,
+    owner?: Pick<ResolvedDependency, 'kind' | 'name'>,
+  ): readonly Cached<T>[];
   /**
    * Returns the names of the nodes that run a Pod of `component`. Only the Pods of `resource`, a custom resource in
    * this namespace, count.

@@ -13,7 +13,7 @@ import { releaseBeforeRestoreKey, releaseBeforeRestore, schemaRelease } from './
 import { secretDigest, userSecret, generatedSecret, passwordGenerator } from '../resources/secret.ts';
 import { dependencyImage } from './images.ts';
 
-const mysqlUid = 42434;
+export const mysqlUid = 42434;
 
 /** The connection details of a service's databases. The password is a reference to a Secret key. */
 export interface ServiceDatabase {
@@ -41,18 +41,22 @@ export function getServiceDatabase<Spec extends DatabaseSpec>(
   const service = scope.kind.toLowerCase();
   const names = baseNames.length === 0 ? [service] : baseNames;
   const usesBaseNames = scope.name === service;
-  const prefix = scope.name.replaceAll('-', '_');
   const userSecretName = scope.cr.spec.database.secretName;
   return {
     host: `${scope.dependency('database').name}.${scope.namespace}.svc`,
-    user: usesBaseNames ? service : `${prefix}__${service}`,
-    names: usesBaseNames ? names : names.map((name) => `${prefix}__${name}`),
+    user: usesBaseNames ? service : qualifiedDatabaseName(scope.name, service),
+    names: usesBaseNames ? names : names.map((name) => qualifiedDatabaseName(scope.name, name)),
     password: (as) =>
       userSecretName === undefined
         ? { secret: managedResourceName(scope, 'db-password'), key: 'password', encoding: as }
         : { secret: userSecretName, key: 'password', providedBy: 'user', encoding: as },
     timeouts: clusterClientTimeouts(scope, 'database'),
   };
+}
+
+/** Returns the name of a database or user of the custom resource `resourceName`, such as `cloud_nova__nova_api`. */
+export function qualifiedDatabaseName(resourceName: string, baseName: string): string {
+  return `${resourceName.replaceAll('-', '_')}__${baseName}`;
 }
 
 /** Returns the oslo.db connection URL: `mysql+pymysql://user:password@host:3306/name?ssl_ca=…`. */

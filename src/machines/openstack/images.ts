@@ -16,7 +16,8 @@ export function dependencyImage<Spec>(scope: RenderContext<Spec>, dependency: st
   return object?.spec?.image ?? kollaImage(scope, name, dependencyRelease(scope, dependency));
 }
 
-function kollaImage<Spec>({ settings }: RenderContext<Spec>, name: string, release: string): string {
+/** Returns the Kolla image `<prefix>/<name>:<release>-<distro>`. */
+export function kollaImage<Spec>({ settings }: RenderContext<Spec>, name: string, release: string): string {
   return `${settings.imagePrefix}/${name}:${release}-${settings.distro}`;
 }
 

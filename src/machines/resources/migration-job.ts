@@ -58,9 +58,39 @@ export function withMigrationBudget<Spec>(job: ManagedResource<Spec>): readonly 
         : undefined,
   );
   return [
-    { ...job, runningMigration: (scope) => listComponentPods(scope, job.id).find(isMigrating) },
+    { ...deferDuringBackups(job), runningMigration: (scope) => listComponentPods(scope, job.id).find(isMigrating) },
     { ...budget, observe: (scope) => ({ ...budget.observe(scope), nonBlocking: true }) },
   ];
+}
+
+/** Identifies the Job of a backup that dumps the databases. A dump and a migration wait for each other (ADR 49). */
+export const backupJob = { kind: 'OpenStackBackup', id: 'upload' } as const;
+
+/** Returns a Pod that is dumping the databases or is about to. */
+export function findActiveBackup(pods: readonly CachedPod[]): CachedPod | undefined {
+  const isBackup = ({ metadata: { labels } }: CachedPod): boolean =>
+    labels?.[Label.component] === backupJob.id && labels[Label.name] === backupJob.kind.toLowerCase();
+  // The dump runs in an init container, so it has ended when the main container starts.
+  return pods.find((pod) => isBackup(pod) && isStarting(pod) && !isNodeUnreachable(pod));
+}
+
+/** Returns a Pod that is migrating a database or is about to. */
+export function findActiveMigration(pods: readonly CachedPod[]): CachedPod | undefined {
+  return pods.find((pod) => pod.metadata.labels?.[Label.migration] !== undefined && (isMigrating(pod) || isStarting(pod)));
+}
+
+function deferDuringBackups<Spec>(job: ManagedResource<Spec>): ManagedResource<Spec> {
+  return {
+    ...job,
+    observe: (scope) => {
+      const observation = job.observe(scope);
+      const { action, ...rest } = observation;
+      const backup = action?.verb === 'create' ? findActiveBackup(scope.lookup.namespacePods()) : undefined;
+      if (backup === undefined) return observation;
+      const message = `Job/${job.name(scope)} is waiting for the database dump in Pod/${backup.metadata.name} to finish`;
+      return { ...rest, health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + MIGRATION_POLL_MS };
+    },
+  };
 }
 
 function isMigrating(pod: CachedPod): boolean {
@@ -102,10 +132,7 @@ export function deferUpdatesDuringMigrations<Spec>(workload: ManagedResource<Spe
         !restartsPods(action, listComponentPods(scope, workload.id))
       )
         return observation;
-      const migration = scope.lookup
-        .podsOfDependents()
-        .filter((pod) => pod.metadata.labels?.[Label.migration] !== undefined)
-        .find((pod) => isMigrating(pod) || isStarting(pod));
+      const migration = findActiveMigration(scope.lookup.podsOfDependents());
       if (migration === undefined) return observation;
       const workloadLabel = `${workload.type.kind}/${workload.name(scope)}`;
       const message = `The operator will update ${workloadLabel} when the database migration in Pod/${migration.metadata.name} has finished`;

@@ -107,6 +107,7 @@ export function generatedSecret<Spec>(options: GeneratedSecretOptions<Spec>): Ma
       ? {}
       : { rotationTargets: [options.rotate.target, ...(options.rotate.separateKeys ?? [])] }),
     rotationRestarts: options.rotate?.restarts,
+    encryptsData: options.encryptsData,
     name: (scope) => managedResourceName(scope, options.id),
     observe: (scope) => observeGeneratedSecret(scope, options, resource),
   };
@@ -439,8 +440,8 @@ export function userSecret<Spec>(options: {
       }
       if (live.invalidKeys?.includes(options.key) === true) {
         const problem =
-          options.key === 'ca.crt'
-            ? 'is not in PEM format. Store only the certificates, without comments, blank lines or Windows line endings'
+          options.key === 'ca.crt' || options.key.endsWith('.pem')
+            ? `is not in PEM format. Store only the ${options.key === 'ca.crt' ? 'certificates' : 'key'}, without comments, blank lines or Windows line endings`
             : 'is empty or contains a line break. Store the value without a trailing newline, for example with printf or echo -n';
         const message = `Secret/${name} (spec.${options.field}): the key '${options.key}' ${problem}`;
         return { health: 'blocked', completed: false, stalled: true, reason: 'SecretInvalid', message, involvedObject };

@@ -225,7 +225,7 @@ function selectSecretKeys(names: readonly string[]): readonly string[] {
  */
 function isValidSecretValue(key: string, value: string): boolean {
   const text = Buffer.from(value, 'base64').toString();
-  if (/^(tls|ca)\.(crt|key)$/.test(key)) return isPem(text);
+  if (/^((tls|ca)\.(crt|key)|(public|private)\.pem)$/.test(key)) return isPem(text);
   return (/^[0-9]+$/.test(key) ? /^[-\w]{43}=$/ : /^[^\r\n\0]+$/).test(text);
 }
 

@@ -144,7 +144,8 @@ export async function buildClusterSnapshot(
     query: (query) => caches.query(query),
     isServed: (type) => caches.isServed(type),
     diagnosis: (uid) => context.podEventDiagnoser.messageFor(uid),
-    listLabeled: (type) => caches.listByOwner(type, namespace, kind.declaration.kind, cr.metadata.name),
+    listLabeled: (type, owner = { kind: kind.declaration.kind, name: cr.metadata.name }) =>
+ caches.listByOwner(type, namespace, owner.kind, owner.name),
     nodesRunning: (dependency, component) =>
       nodeNamesOf(
         caches

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { type ASTNode, parse } from '@marcbachmann/cel-js';
 import { isRecord, type JsonObject } from '../json.ts';
@@ -225,6 +226,10 @@ class Compiler {
     const a = this.compile(left, scope);
     const b = this.compile(right, scope);
     const isEquality = op === '==' || op === '!=';
+    // Kubernetes ignores the order of some list types, so objects that contain such lists are not supported.
+    const isPlainObject = a.type.kind === 'object' && !JSON.stringify(a.type).includes('x-kubernetes-list-type');
+    if (isEquality && isPlainObject && isDeepStrictEqual(a.type, b.type))
+      return { type: BOOL, run: (env) => isDeepStrictEqual(a.run(env), b.run(env)) === (op === '==') };
     const isSupported = isEquality
       ? isOrderedCelType(a.type) || ['string', 'bool'].includes(a.type.kind)
       : isOrderedCelType(a.type);

@@ -7,7 +7,7 @@ import { readClusterInfo, kubectl } from '../support/kubectl.ts';
 
 useDeploymentFixture([galeraNamespace], () => deploySingleMariaDB());
 
-/** Runs the `mariadb` client in a database Pod, in the way that docs/operate/backup.md describes. */
+/** Runs the `mariadb` client in a database Pod, in the way that docs/operate/manual-backup.md describes. */
 function runClient(input: string, ...args: string[]): Promise<string> {
   const client = ['mariadb', '--defaults-file=/etc/mariadb/admin.cnf', ...args];
   return kubectl(['exec', '-i', '-n', galeraNamespace, 'm-0', '--', ...client], input);

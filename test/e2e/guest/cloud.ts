@@ -170,6 +170,12 @@ const microversions = 'compute 2.96,volume 3.0';
 const serviceAddresses = new Map<string, string>();
 let adminToken: Promise<string> | undefined;
 
+/** Discards the cached Service addresses and token. Call it after the cloud has been recreated or restored. */
+export function resetApiClient(): void {
+  serviceAddresses.clear();
+  adminToken = undefined;
+}
+
 async function send(service: keyof typeof endpoints, method: string, path: string, body?: object, token = '') {
   const [name, portAndPath] = endpoints[service];
   const getAddress = ['get', '-n', namespace, `service/${cloudName}-${name}`, '-o', 'jsonpath={.spec.clusterIP}'];

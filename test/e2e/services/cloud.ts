@@ -24,9 +24,9 @@ export const gatewayAddress = '10.90.0.1';
 export const gatewayCaFile = join(toolCacheDir, 'clusters/node/gateway/ca.crt');
 
 /** Deploys the cloud, unless it exists. */
-export async function ensureServicesCloud(): Promise<void> {
+export async function ensureServicesCloud(spec: object = {}): Promise<void> {
   if ((await getObject(namespace, 'namespace', namespace)) !== undefined) return;
-  await deployControlPlane();
+  await applyServicesCloud(spec);
   await waitForCondition(namespace, controlPlane, 'Ready', 540);
   await createGuestImageAndFlavor();
   await createNetwork({ name: 'private' }, { cidr: '10.1.0.0/24' });
@@ -37,7 +37,8 @@ export function patchCloud(spec: object): Promise<string> {
   return kubectl(['patch', '-n', namespace, controlPlane, '--type=merge', '-p', JSON.stringify({ spec })]);
 }
 
-async function deployControlPlane(): Promise<void> {
+/** Installs the operator and applies the control plane. The fields of `spec` replace the default ones. */
+export async function applyServicesCloud(spec: object): Promise<void> {
   runClusterScript('images/build.sh', '--guest');
   runClusterScript('images/load.sh');
   runClusterScript('gateway.sh', publicDomain);
@@ -61,6 +62,7 @@ async function deployControlPlane(): Promise<void> {
       ceph: (await startCeph(namespace)).spec,
       cinder: {},
       endpoints: { public: { domains: [publicDomain], gateway, consoles: true } },
+      ...spec,
     },
   });
 }

@@ -4,7 +4,7 @@ import { namespace } from '../guest/cloud.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { ensureServicesCloud } from './cloud.ts';
 
-beforeAll(ensureServicesCloud);
+beforeAll(() => ensureServicesCloud());
 beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dumpClusterState([namespace])), 120_000));
 
 // Each module registers its tests.

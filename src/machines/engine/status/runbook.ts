@@ -8,6 +8,7 @@ import {
   retryJobCommand,
   type RunbookEntry,
 } from './runbook-entry.ts';
+import { backupRunbook } from './backup-runbook.ts';
 import { identityRunbook } from './identity-runbook.ts';
 import { storageRunbook } from './storage-runbook.ts';
 
@@ -142,6 +143,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
 
   // Problems with Ceph and storage locations
   ...storageRunbook,
+  ...backupRunbook,
 
   // Problems with LDAP directories and OpenID Connect providers
   ...identityRunbook,
@@ -357,7 +359,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     description:
       'The database volume was replaced and may not contain the original data. The operator waits for your confirmation. Restore a backup, and then set the annotation `openstack.k8s.io/accept-data` on the MariaDB custom resource to `ID=restored`. To continue with empty databases instead, set it to `ID=empty`. Replace `ID` with the volume ID from the condition message.',
     commands: [describeResourceCommand],
-    docsPage: 'operate/backup.md',
+    docsPage: 'operate/restore.md',
   },
   VolumeReplaced: {
     requiresUserAction: true,

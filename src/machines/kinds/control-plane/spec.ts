@@ -67,6 +67,19 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
   release: releaseField.describe(
     `OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (${defaultRelease} unless the operator runs with the --release flag).`,
   ),
+  backupBeforeUpgrade: z
+    .strictObject({
+      maxAgeMinutes: z
+        .int()
+        .min(1)
+        .max(10_080)
+        .default(60)
+        .describe('Maximum age of the latest backup when the upgrade starts, in minutes. Defaults to 60.'),
+    })
+    .optional()
+    .describe(
+      'If set, an upgrade of spec.release starts only when a recent backup exists. The operator does not create that backup. An empty object ({}) is enough to require it.',
+    ),
   availability: z
     .enum(['Single', 'HA'])
     .optional()

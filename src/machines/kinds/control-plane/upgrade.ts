@@ -1,9 +1,10 @@
 /** The `Upgrade` workflow of a control plane, which changes the release of one service at a time (ADR 21, ADR 39). */
 
-import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
+import { lastBackupTime } from '../../openstack/backup-time.ts';
 import {
   isSchemaCompatible,
   releaseInImageTag,
@@ -14,6 +15,7 @@ import {
 import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 import { migratingSchemaState } from '../../openstack/service-upgrade.ts';
 import { releaseRejectedState, rollbackStatePrefix, upgradeWorkflowName } from '../../openstack/upgrade-workflow.ts';
+import { mariadb } from '../mariadb/index.ts';
 import type { ControlPlaneSpec } from './spec.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
@@ -104,6 +106,9 @@ export function defineControlPlaneUpgrade(
       const ownState = (isRollback ? rollingBackState : upgradingState)(kind);
       const skipsWait =
         isRollback && state !== rollbackRejectedState && (service.isFailing || isChangingRelease(service));
+      const missingBackup = isRollback || service !== progress[0] ? undefined : describeMissingBackup(scope);
+      if (missingBackup !== undefined)
+        return { currentRelease: service.release, message: `The upgrade to release ${target} ${missingBackup}` };
       if (state === ownState || skipsWait) return undefined;
       const current = progress.find((other) =>
         state === pointOfNoReturnState
@@ -149,6 +154,16 @@ export function defineControlPlaneUpgrade(
       return { release, rollback: describeRollback(deployed, from, target) };
     },
   };
+}
+
+/** Explains the wait if `spec.backupBeforeUpgrade` is set and the latest backup is too old. */
+function describeMissingBackup(scope: Scope): string | undefined {
+  const { maxAgeMinutes } = scope.cr.spec.backupBeforeUpgrade ?? {};
+  if (maxAgeMinutes === undefined) return undefined;
+  const { type } = mariadb;
+  const live = scope.lookup.get(type, { namespace: scope.namespace, name: managedResourceName(scope, 'mariadb') });
+  if (live !== undefined && scope.now - lastBackupTime(live, scope.now) <= maxAgeMinutes * 60_000) return undefined;
+  return `is waiting for a backup that is at most ${maxAgeMinutes} minutes old (spec.backupBeforeUpgrade). Create an OpenStackBackup`;
 }
 
 function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: UpgradeInputs): ServiceProgress | undefined {

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { Annotation } from '../../engine/annotations.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
+import { lastBackupTime } from '../../openstack/backup-time.ts';
 
 /**
  * The spec field for the maximum age of the last backup, in hours. After that time, the `BackedUp` condition expires.
@@ -12,16 +13,10 @@ export const backupMaxAgeHoursField = z
   .max(8760)
   .default(48)
   .describe(
-    'Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which `kubectl openstack backup` sets. The operator does not create a backup in response. Defaults to 48.',
+    'Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which each OpenStackBackup sets. The operator does not create a backup in response. Defaults to 48.',
   );
 
 const hourMs = 3_600_000;
-
-/**
- * How far in the future a backup's timestamp may be. The timestamp comes from the backup client's clock, which can be
- * ahead of the operator's.
- */
-const clockSkewMs = 10 * 60_000;
 
 /** Returns the `BackedUp` condition. The client that creates a backup records its time in an annotation. */
 export function backedUpCondition({
@@ -30,14 +25,14 @@ export function backedUpCondition({
   namespace,
 }: RenderContext<{ readonly backupMaxAgeHours: number }>): ConditionInput {
   const type = 'BackedUp';
-  const advice = `Create a backup: kubectl openstack backup -n ${namespace} --file cloud.sql`;
+  const advice = `Create an OpenStackBackup or an OpenStackBackupSchedule in the namespace ${namespace}`;
   const time = Date.parse(cr.metadata.annotations?.[Annotation.backedUpAt] ?? '');
   if (Number.isNaN(time)) {
     return { type, status: 'Unknown', reason: 'NoBackupRecorded', message: `No backup is recorded. ${advice}` };
   }
   const backupTime = `${new Date(time).toISOString().slice(0, 16)}Z`;
   const latest = `The latest recorded backup is dated ${backupTime}`;
-  if (time > now + clockSkewMs) {
+  if (time !== lastBackupTime(cr, now)) {
     const message = `The latest recorded backup is dated ${backupTime}, which is in the future. Correct the clock of the machine that ran the backup command. ${advice}`;
     return { type, status: 'Unknown', reason: 'BackupTimeInvalid', message };
   }

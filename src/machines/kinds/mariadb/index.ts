@@ -116,7 +116,7 @@ export const mariadb = defineKind(
     podDefaults: ({ cr }) => (cr.spec.galeraEnabled ? { sysctls: tcpKeepaliveSysctls } : {}),
     scaleTarget: 'server',
     checkpointSecret: 'root-password',
-    allowFrom: { dependents: [3306] },
+    allowFrom: { dependents: [3306], otherKinds: { OpenStackBackup: [3306], OpenStackRestore: [3306] } },
     workflows: [serverCertificate.caRollover, galeraCertificate.caRollover, mariadbStatefulSetOptions.membership],
     steps: {
       SecretsReady: {

@@ -1,0 +1,267 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { encryptKeyFile, generateBackupKeyPair } from '../../../../test/support/backup-keys.ts';
+import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../test/support/test-cluster.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import type { PodBehavior } from '../../../sandbox/nodes/behavior.ts';
+import { Annotation, Label } from '../../engine/annotations.ts';
+
+const keyPair = generateBackupKeyPair();
+const common = { controlPlaneRef: 'c', storage: { claimName: 'backups' } };
+const backupSpec = { ...common, publicKeySecretName: 'keys' };
+const restoreSpec = { ...common, privateKeySecretName: 'keys' };
+const [minute, hour] = [60_000, 3_600_000];
+const cloudSpec = { release: '2025.2', ovnNetwork: {}, nova: { virtType: 'fake' }, barbican: {} };
+
+async function startCloud() {
+  const cluster = await createReadyCluster([['OpenStackControlPlane', 'c', cloudSpec]], { delays: 'realistic' });
+  const { admin, world, clock, cr, typeOf } = cluster;
+  let operator = await cluster.start();
+  onTestFinished(() => {
+    operator.kill();
+    world.stop();
+  });
+  const data = Object.fromEntries(Object.entries(keyPair).map(([key, pem]) => [key, btoa(pem)]));
+  await admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'keys' }, data });
+  await admin.create(Builtin.PersistentVolumeClaim, {
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { namespace, name: 'backups' },
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+  });
+  const controlPlane = () => cr('OpenStackControlPlane', 'c');
+  return {
+    ...cluster,
+    controlPlane,
+    patch: (kind: string, name: string, body: object) => admin.mergePatch(typeOf(kind), { namespace, name }, body),
+    names: (type: string) => world.api.store.list(typeOf(type)).map(({ metadata }) => metadata.name),
+    job: (name: string) => cluster.get(Builtin.Job, name),
+    override: (component: string, behavior: PodBehavior) =>
+      world.overridePodBehavior(({ metadata }) => metadata.labels?.[Label.component] === component, behavior),
+    until: async (condition: () => boolean) => {
+      if (await clock.advanceUntil(condition)) return;
+      const all = ['OpenStackControlPlane', 'OpenStackBackup', 'OpenStackRestore'].map(typeOf);
+      const messages = all.flatMap((type) => world.api.store.list(type).map((each) => conditionOf(each, 'Ready')));
+      throw new Error(`not reached: ${String(condition)}\n${JSON.stringify(messages, undefined, 1)}`);
+    },
+    restartOperator: async (whileStopped: () => Promise<unknown>) => {
+      operator.kill();
+      await whileStopped();
+      operator = await cluster.start();
+    },
+  };
+}
+
+type Cloud = Awaited<ReturnType<typeof startCloud>>;
+const reasonOf = (resource: KubeObject | undefined) => conditionOf(resource, 'Ready')?.reason;
+
+describe('OpenStackBackup', () => {
+  it('records the backup only after its verification, and prunes only after that', async () => {
+    const { apply, cr, controlPlane, job, override, until } = await startCloud();
+    const repair = override('verify', { exitCode: 1 });
+    await apply('OpenStackBackup', 'b', { ...backupSpec, keep: 2 });
+    const backup = () => cr('OpenStackBackup', 'b');
+    await until(() => conditionOf(backup(), 'Stalled')?.status === 'True');
+    expect(backup()?.status).toMatchObject({ state: 'Uploaded' });
+    expect([backup()?.status?.['backupID'], job('b-prune')]).toEqual([undefined, undefined]);
+    expect(conditionOf(controlPlane(), 'BackedUp')?.reason).toBe('NoBackupRecorded');
+
+    repair();
+    await until(() => isReady(backup()) && conditionOf(controlPlane(), 'BackedUp')?.status === 'True');
+    expect(backup()?.status?.['backupID']).toMatch(/^b-\w{8}$/);
+    expect(job('b-prune')).toBeDefined();
+  });
+
+  it('does not run again when it is exported and imported', async () => {
+    const { apply, clock, cr, job, until } = await startCloud();
+    await apply('OpenStackBackup', 'b', backupSpec, { annotations: { [Annotation.completed]: 'b-1' } });
+    await until(() => isReady(cr('OpenStackBackup', 'b')));
+    await clock.advance(minute);
+    expect([cr('OpenStackBackup', 'b')?.status?.['backupID'], job('b-upload')]).toEqual(['b-1', undefined]);
+  });
+
+  it('delays a schema migration until its dump has finished', async () => {
+    const { apply, clock, cr, job, override, patch, until, world } = await startCloud();
+    const migration = job('c-keystone-db-sync')?.metadata.uid;
+    // The main container starts only after the dump, which is an init container.
+    const finish = override('upload', { pullMs: 20 * minute });
+    await apply('OpenStackBackup', 'b', backupSpec);
+    await until(() => world.api.store.list(Builtin.Pod).some(({ metadata }) => metadata.name.startsWith('b-upload')));
+    await patch('OpenStackControlPlane', 'c', { spec: { release: '2026.1' } });
+    await clock.advance(10 * minute);
+    expect([undefined, migration]).toContain(job('c-keystone-db-sync')?.metadata.uid);
+    expect(cr('Keystone', 'c-keystone')?.status?.waitingFor).toContain('Pod/b-upload');
+    finish();
+    await until(() => ![undefined, migration].includes(job('c-keystone-db-sync')?.metadata.uid));
+  });
+
+  it('waits while a schema migration is running or has failed', async () => {
+    const { apply, clock, cr, job, override, patch, until } = await startCloud();
+    override('db-sync', { runMs: 5 * minute, exitCode: 1 });
+    await patch('OpenStackControlPlane', 'c', { spec: { release: '2026.1' } });
+    await until(() => cr('Keystone', 'c-keystone')?.status?.waitingFor?.includes('db-sync is running') === true);
+    await apply('OpenStackBackup', 'b', backupSpec);
+    await clock.advance(12 * minute);
+    expect([cr('OpenStackBackup', 'b')?.status?.state, job('b-upload')]).toEqual(['SecretsReady', undefined]);
+  });
+
+  it('does not back up a replaced database volume', async () => {
+    const { admin, apply, clock, cr, job, until } = await startCloud();
+    await admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-c-mariadb-0' });
+    await admin.delete(Builtin.Pod, { namespace, name: 'c-mariadb-0' });
+    await until(() => reasonOf(cr('MariaDB', 'c-mariadb')) === 'DataReplaced');
+    await apply('OpenStackBackup', 'b', backupSpec);
+    await clock.advance(3 * minute);
+    expect(conditionOf(cr('MariaDB', 'c-mariadb'), 'Available')?.status).toBe('True');
+    expect([reasonOf(cr('OpenStackBackup', 'b')), job('b-upload')]).toEqual(['DependencyNotReady', undefined]);
+  });
+
+  it('releases an upgrade that requires a recent backup', async () => {
+    const { apply, clock, controlPlane, cr, patch, until } = await startCloud();
+    const old = new Date(clock.now() - 2 * hour).toISOString();
+    await patch('MariaDB', 'c-mariadb', { metadata: { annotations: { [Annotation.backedUpAt]: old } } });
+    await patch('OpenStackControlPlane', 'c', { spec: { release: '2026.1', backupBeforeUpgrade: {} } });
+    await clock.advance(5 * minute);
+    expect(cr('Keystone', 'c-keystone')?.spec?.release).toBe('2025.2');
+    expect(controlPlane()?.status?.waitingFor).toContain('spec.backupBeforeUpgrade');
+    await apply('OpenStackBackup', 'b', backupSpec);
+    await until(() => cr('Keystone', 'c-keystone')?.spec?.release === '2026.1');
+  });
+});
+
+describe('OpenStackBackupSchedule', () => {
+  it('keeps its completed backups while newer ones fail, and recovers', async () => {
+    const { apply, clock, cr, names, override, until } = await startCloud();
+    const schedule = () => cr('OpenStackBackupSchedule', 's');
+    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '30 * * * *', keep: 2 });
+    await until(() => isReady(schedule()));
+    expect(names('OpenStackBackup')).toEqual([]);
+    await clock.advance(Date.parse(String(schedule()?.status?.['nextBackupTime'])) - clock.now() + 2.5 * hour);
+    const completed = names('OpenStackBackup');
+    expect(completed.map((name) => cr('OpenStackBackup', name)?.status?.state)).toEqual(['Ready', 'Ready']);
+    expect(schedule()?.status?.['lastBackupID']).toBe(cr('OpenStackBackup', completed[1]!)?.status?.['backupID']);
+    expect(schedule()?.status?.outages ?? []).toEqual([]);
+
+    const repair = override('upload', { exitCode: 1 });
+    await clock.advance(3 * hour);
+    expect(names('OpenStackBackup')).toEqual([...completed, expect.any(String)]);
+    expect(schedule()?.status).toMatchObject({ state: 'Degraded', cause: { kind: 'OpenStackBackup' } });
+    repair();
+    await until(() => isReady(schedule()) && names('OpenStackBackup').length === 2);
+    expect(names('OpenStackBackup')[0]).toBe(completed[1]);
+  });
+
+  it('reports a control plane that does not exist', async () => {
+    const { apply, cr, until } = await startCloud();
+    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '0 2 * * *', controlPlaneRef: 'typo' });
+    await until(() => reasonOf(cr('OpenStackBackupSchedule', 's')) === 'ControlPlaneNotFound');
+  });
+});
+
+describe('OpenStackRestore', () => {
+  const services = ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican'];
+  const keys = { 'keystone-credential-keys': { 0: `${'a'.repeat(43)}=`, 7: `${'b'.repeat(43)}=` }, 'barbican-kek': { kek: 'k' } };
+  const checkOutput = (release = '2025.2', names = services) => ({
+    terminationMessage: `backup b-1 ${names.map((name) => `${name}=${release}`).join()} ${encryptKeyFile(keys, keyPair['public.pem'])}`,
+  });
+  const readKeys = ({ get }: Cloud) =>
+    Object.fromEntries(
+      Object.keys(keys).map((name) => {
+        const entries = Object.entries(get(Builtin.Secret, `c-${name}`)?.data ?? {});
+        return [name, Object.fromEntries(entries.map(([key, value]) => [key, atob(value)]))];
+      }),
+    );
+  const listPods = ({ world }: Cloud, pattern: RegExp) =>
+    world.api.store.list(Builtin.Pod).flatMap(({ metadata }) => (pattern.test(metadata.name) ? [metadata.uid] : []));
+  const databaseClients = /-(api|neutron-server|conductor|scheduler)-/;
+
+  it('imports while the services are stopped, restores the keys, and reruns the setup Jobs', async () => {
+    const cloud = await startCloud();
+    const { apply, controlPlane, cr, job, override, until } = cloud;
+    const [sync, caches] = [job('c-nova-db-sync')?.metadata.uid, listPods(cloud, /memcached|nova-compute-0/)];
+    override('check', checkOutput());
+    const finish = override('import', { hang: true });
+    await apply('OpenStackRestore', 'r', restoreSpec);
+    await until(() => job('r-import') !== undefined);
+    expect(listPods(cloud, databaseClients)).toEqual([]);
+
+    await apply('OpenStackBackup', 'b', backupSpec);
+    await apply('OpenStackRestore', 'other', restoreSpec);
+    await until(() => cr('OpenStackRestore', 'other')?.status?.cause?.name === 'r');
+    expect([job('b-upload'), job('other-import')]).toEqual([undefined, undefined]);
+    expect(readKeys(cloud)).not.toEqual(keys);
+    await cloud.admin.delete(cloud.typeOf('OpenStackRestore'), { namespace, name: 'other' });
+
+    finish();
+    await until(() => isReady(cr('OpenStackRestore', 'r')));
+    expect([isReady(controlPlane()), readKeys(cloud)]).toEqual([true, keys]);
+    expect(job('c-nova-db-sync')?.metadata.uid).not.toBe(sync);
+    expect(job('c-neutron-ovn-sync')).toBeDefined();
+    expect(caches).toHaveLength(2);
+    expect(listPods(cloud, /memcached|nova-compute-0/).filter((uid) => !caches.includes(uid))).toHaveLength(2);
+    await until(() => isReady(cr('OpenStackBackup', 'b')));
+  });
+
+  it.each([
+    { problem: 'a failed check', check: { exitCode: 1 }, reason: 'JobFailed' },
+    { problem: 'another release', check: checkOutput('2026.1'), reason: 'BackupIncompatible' },
+    { problem: 'a missing service', check: checkOutput('2025.2', [...services, 'heat']), reason: 'BackupIncompatible' },
+  ])('changes nothing after $problem', async ({ check, reason }) => {
+    const { apply, cr, override, until, world } = await startCloud();
+    const listVersions = () =>
+      world.api.store.list(Builtin.Deployment).map(({ metadata }) => metadata.resourceVersion);
+    const before = listVersions();
+    override('check', check);
+    await apply('OpenStackRestore', 'r', restoreSpec);
+    await until(() => conditionOf(cr('OpenStackRestore', 'r'), 'Stalled')?.status === 'True');
+    expect(reasonOf(cr('OpenStackRestore', 'r'))).toBe(reason);
+    expect(listVersions()).toEqual(before);
+    expect(cr('MariaDB', 'c-mariadb')?.metadata.annotations).not.toHaveProperty([Annotation.restore]);
+  });
+
+  it('imports only once if the operator restarts and the status is lost in every state', async () => {
+    const cloud = await startCloud();
+    const { admin, apply, clock, cr, job, override, restartOperator, typeOf, until } = cloud;
+    const restore = () => cr('OpenStackRestore', 'r');
+    override('check', checkOutput());
+    await apply('OpenStackRestore', 'r', restoreSpec);
+    const [states, imports] = [new Set<string | undefined>([undefined]), new Set<string | undefined>([undefined])];
+    while (!states.has('Ready')) {
+      await until(() => !states.has(restore()?.status?.state));
+      states.add(restore()?.status?.state);
+      imports.add(job('r-import')?.metadata.uid);
+      await restartOperator(() => admin.update(typeOf('OpenStackRestore'), { ...restore()!, status: {} }, { subresource: 'status' }));
+    }
+    const pods = listPods(cloud, databaseClients);
+    await admin.delete(Builtin.Job, { namespace, name: 'r-import' });
+    await admin.delete(Builtin.Secret, { namespace, name: 'keys' });
+    await clock.advance(5 * minute);
+    expect([...states]).toEqual(expect.arrayContaining(['Compatible', 'ServicesStopped', 'ServicesResumed']));
+    expect([imports.size, job('r-import'), isReady(restore())]).toEqual([2, undefined, true]);
+    expect([listPods(cloud, databaseClients), readKeys(cloud)]).toEqual([pods, keys]);
+  });
+
+  it('keeps the services stopped after a failed import, until another restore succeeds', async () => {
+    const cloud = await startCloud();
+    const { admin, apply, clock, cr, override, typeOf, until } = cloud;
+    override('check', checkOutput());
+    const repair = override('import', { exitCode: 1 });
+    await apply('OpenStackRestore', 'r', restoreSpec);
+    await until(() => reasonOf(cr('OpenStackRestore', 'r')) === 'JobFailed');
+    await admin.delete(typeOf('OpenStackRestore'), { namespace, name: 'r' });
+    await clock.advance(2 * minute);
+    expect(listPods(cloud, databaseClients)).toEqual([]);
+    repair();
+    await apply('OpenStackRestore', 'second', restoreSpec);
+    await until(() => isReady(cr('OpenStackRestore', 'second')));
+  });
+
+  it('recovers a control plane whose database volume was replaced', async () => {
+    const { admin, apply, cr, override, until } = await startCloud();
+    await admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-c-mariadb-0' });
+    await admin.delete(Builtin.Pod, { namespace, name: 'c-mariadb-0' });
+    await until(() => reasonOf(cr('MariaDB', 'c-mariadb')) === 'DataReplaced');
+    override('check', checkOutput());
+    await apply('OpenStackRestore', 'r', restoreSpec);
+    await until(() => isReady(cr('OpenStackRestore', 'r')));
+  });
+});

@@ -1,0 +1,220 @@
+/** The OpenStackBackup kind, which creates one encrypted backup (ADR 49). */
+
+import { z } from 'zod';
+import { Annotation } from '../../engine/annotations.ts';
+import { asset } from '../../engine/asset.ts';
+import { isJobRunInvalidated } from '../../engine/checkpoint.ts';
+import { defineKind, type KindDefinition } from '../../engine/kind.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import { getControllerRef } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { lastBackupTime } from '../../openstack/backup-time.ts';
+import { qualifiedDatabaseName } from '../../openstack/database.ts';
+import { dbSyncJobId } from '../../openstack/db-sync.ts';
+import { schemaRelease } from '../../openstack/releases.ts';
+import { upgradeWorkflowName } from '../../openstack/upgrade-workflow.ts';
+import { getLiveJob, type BlockedResult } from '../../resources/job.ts';
+import { backupJob, findActiveMigration } from '../../resources/migration-job.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import {
+  annotate,
+  componentName,
+  describeObject,
+  getControlPlane,
+  getMariaDB,
+  isWaiting,
+  listKeySecrets,
+  listServices,
+  requireAvailableMariaDB,
+  restoreOf,
+  waitFor,
+  type DataKinds,
+} from './cloud.ts';
+import { archiveContainer, databaseContainer, jobWithTimeout, publicKeySecret, s3Credentials } from './containers.ts';
+import { backupFields, immutableSpecRule, keepField, minimalCommonSpec } from './spec.ts';
+import { customResourceType, getMilestone, runOnce, task } from './tasks.ts';
+
+const dumpScript = asset(import.meta.url, 'scripts/dump.sh');
+
+const spec = z.strictObject({
+  ...backupFields,
+  keep: keepField
+    .optional()
+    .describe(
+      'Number of backups to keep, including this one. After this backup is verified, the operator deletes older backups that have the same schedule, or the same name if there is no schedule. If omitted, nothing is deleted.',
+    ),
+});
+
+type Spec = z.output<typeof spec>;
+type Scope = RenderContext<Spec>;
+
+const type = customResourceType(backupJob.kind);
+const keysDirectory = '/etc/keys';
+/** The checkpoint entry that holds the creation time of the Job that dumped the databases. */
+const startTimeKey = 'start-time';
+
+function backupID(scope: Scope): string {
+  return getMilestone(scope, 'completed') ?? `${scope.name}-${scope.cr.metadata.uid?.slice(-8)}`;
+}
+
+/** Returns the services that have a database schema, with the release of that schema. */
+function listMigratedServices(scope: Scope, kinds: DataKinds) {
+  return listServices(scope, kinds).flatMap(({ checkpoint, ...service }) =>
+    checkpoint?.jobs[dbSyncJobId] === undefined ? [] : [{ ...service, checkpoint, release: schemaRelease(checkpoint) }],
+  );
+}
+
+/** Returns the reason why a dump that starts now could be empty or inconsistent. */
+function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
+  const mariadb = requireAvailableMariaDB(scope);
+  if (isWaiting(mariadb)) return mariadb;
+  const restore = restoreOf(mariadb);
+  if (restore !== undefined)
+    return waitFor(scope, mariadb, `Waiting for OpenStackRestore/${restore} to unlock ${describeObject(mariadb)}`);
+  const migration = findActiveMigration(scope.lookup.namespacePods());
+  if (migration !== undefined)
+    return waitFor(scope, migration, `Waiting for the database migration in ${describeObject(migration)} to finish`);
+  const withoutStatus = listServices(scope, kinds).find(({ checkpoint }) => checkpoint === undefined);
+  if (withoutStatus !== undefined)
+    return waitFor(scope, withoutStatus.live, `Waiting for the status of ${describeObject(withoutStatus.live)}`);
+  const services = listMigratedServices(scope, kinds);
+  const unsettled = services.find(
+    ({ checkpoint: { jobs, jobOutputs, dataID } }) =>
+      isJobRunInvalidated(jobs[dbSyncJobId] ?? {}) ||
+      jobOutputs[dbSyncJobId] !== undefined ||
+      dataID !== mariadb.status?.dataID,
+  );
+  if (unsettled !== undefined) {
+    const message = `Waiting for ${describeObject(unsettled.live)}, whose database was replaced or is not completely migrated`;
+    return waitFor(scope, unsettled.live, message, 'DependencyNotReady');
+  }
+  const controlPlane = getControlPlane(scope) ?? mariadb;
+  const isUpgrading =
+    controlPlane.status?.workflows?.some(({ name }) => name === upgradeWorkflowName) === true &&
+    new Set(services.map(({ release }) => release)).size > 1;
+  if (!isUpgrading && services.some(({ kind }) => kind.type.kind === 'Keystone')) return undefined;
+  const change = isUpgrading ? 'upgrade' : 'first deployment';
+  return waitFor(scope, controlPlane, `Waiting for the ${change} of ${describeObject(controlPlane)} to finish`);
+}
+
+const inputs = (scope: Scope) => ({ backup: backupID(scope) });
+
+/** Declares the Job that dumps the databases in an init container, and then encrypts and uploads them. */
+function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
+  const job = jobWithTimeout<Spec>({
+    id: backupJob.id,
+    inputs,
+    container: (scope) => {
+      const { cr, name } = scope;
+      const services = listMigratedServices(scope, kinds);
+      const releases = Object.fromEntries(services.map(({ kind, release }) => [kind.service.name, release]));
+      const backup = { id: backupID(scope), series: getControllerRef(cr)?.name ?? name, releases };
+      const dump = databaseContainer(scope, 'dump', dumpScript, {
+        env: {
+          KEYS: keysDirectory,
+          KEYSTONE_DATABASE: qualifiedDatabaseName(componentName(scope, 'keystone'), 'keystone'),
+          ...(cr.spec.testRestore && { TEST_RESTORE: 'true' }),
+        },
+        mounts: services
+          .flatMap(({ kind }) => listKeySecrets(kind))
+          .map((suffix) => ({ path: `${keysDirectory}/${suffix}`, secret: componentName(scope, suffix) })),
+      });
+      return { ...archiveContainer(scope, 'upload', backup, cr.spec.publicKeySecretName), initContainers: [dump] };
+    },
+    checkpointOnSuccess: (scope) => ({
+      jobOutputs: { [startTimeKey]: getLiveJob(scope, backupJob.id)?.metadata.creationTimestamp },
+    }),
+  });
+  return {
+    ...job,
+    observe: (scope) => {
+      const { action, ...observation } = job.observe(scope);
+      const blocker = action?.verb === 'create' ? findDumpBlocker(scope, kinds) : undefined;
+      return { ...observation, ...(blocker ? { ...blocker.blocked, health: 'blocked' } : action && { action }) };
+    },
+  };
+}
+
+function archiveJob(id: 'verify' | 'prune'): ManagedResource<Spec> {
+  return jobWithTimeout<Spec>({
+    id,
+    inputs,
+    container: (scope) => archiveContainer(scope, id, { id: backupID(scope), keep: scope.cr.spec.keep }),
+  });
+}
+
+/** Declares the task that updates the `BackedUp` condition of the control plane. */
+function recordBackupTime({ mariadb: kind }: DataKinds): ManagedResource<Spec> {
+  return task<Spec>({
+    id: 'record',
+    type: kind.type,
+    name: (scope) => componentName(scope, 'mariadb'),
+    done: 'The time of the backup is recorded',
+    next: (scope) => {
+      const [mariadb, time] = [getMariaDB(scope), scope.checkpoint.jobOutputs[startTimeKey]];
+      if (scope.checkpoint.jobs['verify'] === undefined || time === undefined)
+        return { blocked: { ...waitFor(scope, scope.cr, 'Waiting for the verification').blocked, nonBlocking: true } };
+      if (mariadb === undefined || mariadb.metadata.annotations?.[Annotation.backedUpAt] === time) return undefined;
+      if (lastBackupTime(mariadb, scope.now) > Date.parse(time)) return undefined;
+      return annotate(kind.type, mariadb, { [Annotation.backedUpAt]: time }, 'recording the time of the backup');
+    },
+  });
+}
+
+export function defineBackup(kinds: DataKinds): KindDefinition {
+  return defineKind(
+    {
+      kind: type.kind,
+      plural: type.plural,
+      shortNames: ['osbackup'],
+      description:
+        'OpenStackBackup creates one encrypted backup of the databases and encryption keys of a control plane. It becomes Ready when the stored backup is verified. Deleting the resource keeps the stored backup.',
+      spec,
+      minimalSpec: { ...minimalCommonSpec, publicKeySecretName: 'backup-public-key' },
+      maxNameLength: 45,
+      rules: [immutableSpecRule],
+      status: z.object({
+        backupID: z
+          .string()
+          .max(64)
+          .optional()
+          .describe('ID of the backup, for spec.backupID of an OpenStackRestore. Set when the backup is verified.'),
+      }),
+      columns: [{ name: 'Backup-ID', jsonPath: '.status.backupID' }],
+    },
+    {
+      version: 1,
+      steps: runOnce<Spec>(type, 'completed', backupID, {
+        SecretsReady: {
+          description: 'The Secrets with the public key and the storage credentials exist.',
+          completeWhen: 'Secrets exist',
+          resources: [
+            publicKeySecret<Spec>(),
+            ...s3Credentials<Spec>(),
+          ],
+        },
+        Uploaded: {
+          description: 'The databases and the encryption keys are dumped, encrypted and uploaded.',
+          completeWhen: 'upload Job succeeded',
+          resources: [uploadJob(kinds)],
+        },
+        Verified: {
+          description: 'The stored files match their checksums, and the backup can be restored.',
+          completeWhen: 'verify Job succeeded',
+          resources: [archiveJob('verify'), recordBackupTime(kinds)],
+        },
+        Pruned: {
+          description: 'The backups beyond spec.keep are deleted from the storage.',
+          completeWhen: 'old backups deleted',
+          resources: [
+            optionalResource(archiveJob('prune'), ({ cr }) =>
+              cr.spec.keep === undefined ? { ...unneeded, message: 'spec.keep is not set' } : undefined,
+            ),
+          ],
+        },
+      }),
+      status: (scope) =>
+        (getMilestone(scope, 'completed') ?? scope.checkpoint.jobs['verify']) ? { backupID: backupID(scope) } : {},
+    },
+  );
+}

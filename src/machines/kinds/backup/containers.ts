@@ -1,0 +1,115 @@
+/** The Secrets and containers of the backup and restore Jobs. */
+
+import { asset } from '../../engine/asset.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { mysqlUid } from '../../openstack/database.ts';
+import { kollaImage } from '../../openstack/images.ts';
+import { releaseForNewResources, specRelease } from '../../openstack/releases.ts';
+import { kollaVenvBinary } from '../../openstack/service-container.ts';
+import { jobResource } from '../../resources/job.ts';
+import type { ContainerMount, ContainerOptions, PodScheduling } from '../../resources/pod-spec.ts';
+import { userSecret } from '../../resources/secret.ts';
+import { componentName, getMariaDB } from './cloud.ts';
+import type { CommonSpec } from './spec.ts';
+
+const archiveScript = asset(import.meta.url, 'scripts/archive.py');
+
+type Scope = RenderContext<CommonSpec>;
+
+const workDirectory = '/tmp';
+const secretsDirectory = '/etc/backup';
+const volumeDirectory = '/backups';
+
+/** Declares the user's Secret with the S3 credentials. */
+export function s3Credentials<Spec extends CommonSpec>(): ManagedResource<Spec>[] {
+  return (['accessKeyID', 'secretAccessKey'] as const).map((key) =>
+    userSecret<Spec>({
+      id: `s3-${key.toLowerCase()}`,
+      name: ({ storage }) => storage.s3?.secretName,
+      key,
+      field: 'storage.s3.secretName',
+    }),
+  );
+}
+
+/** Declares the user's Secret with the public key. */
+export function publicKeySecret<Spec extends { readonly publicKeySecretName: string }>(): ManagedResource<Spec> {
+  const field = 'publicKeySecretName';
+  return userSecret<Spec>({ id: 'public-key', name: (spec) => spec[field], key: 'public.pem', field });
+}
+
+/** Declares a Job whose deadline is `spec.timeoutMinutes` instead of the operator's default. */
+export function jobWithTimeout<Spec extends CommonSpec>(
+  options: Parameters<typeof jobResource<Spec>>[0],
+): ManagedResource<Spec> {
+  const job = jobResource(options);
+  const observe = (scope: RenderContext<Spec>) =>
+    job.observe({ ...scope, settings: { ...scope.settings, jobDeadlineSeconds: scope.cr.spec.timeoutMinutes * 60 } });
+  return { ...job, observe };
+}
+
+/** The Jobs run on the nodes that the MariaDB may use. */
+function baseContainer(scope: Scope, name: string) {
+  const { nodeSelector, tolerations } = (getMariaDB(scope)?.spec ?? {}) as PodScheduling;
+  return { name, user: mysqlUid, scheduling: { nodeSelector, tolerations, resources: scope.cr.spec.resources } };
+}
+
+function releaseOf(scope: Scope, kind: string): string | undefined {
+  return specRelease(scope.getCustomResource(kind, componentName(scope, kind.toLowerCase())));
+}
+
+/**
+ * Returns a container that runs one command of `archive.py`. It uses Kolla's Glance image, which has boto3. A custom
+ * image of Glance is not used, because it would receive the data of all services.
+ */
+export function archiveContainer(
+  scope: Scope,
+  command: 'upload' | 'verify' | 'prune' | 'check' | 'download',
+  backup: object,
+  keySecretName?: string,
+): ContainerOptions {
+  const { controlPlaneRef, storage } = scope.cr.spec;
+  const release = releaseOf(scope, 'Glance') ?? releaseOf(scope, 'MariaDB') ?? releaseForNewResources(scope);
+  return {
+    ...baseContainer(scope, command),
+    image: kollaImage(scope, 'glance-api', release),
+    command: [kollaVenvBinary('python3'), '-c', archiveScript, command],
+    env: {
+      BACKUP: JSON.stringify({ controlPlane: controlPlaneRef, ...backup }),
+      STORAGE: JSON.stringify(storage.s3 ?? { path: volumeDirectory }),
+      SECRETS: secretsDirectory,
+      WORK: workDirectory,
+      OUTPUT: '/dev/termination-log',
+    },
+    mounts: [
+      { path: workDirectory, empty: true },
+      storage.s3 === undefined
+        ? { path: volumeDirectory, claim: storage.claimName ?? '' }
+        : { path: `${secretsDirectory}/s3`, secret: storage.s3.secretName },
+      ...(keySecretName === undefined ? [] : [{ path: `${secretsDirectory}/encryption`, secret: keySecretName }]),
+    ],
+  };
+}
+
+/** Returns a container that runs a Bash script with the MariaDB image and the root login options as arguments. */
+export function databaseContainer(
+  scope: Scope,
+  name: string,
+  script: string,
+  { env = {}, mounts = [] }: { readonly env?: Record<string, string>; readonly mounts?: readonly ContainerMount[] } = {},
+): ContainerOptions {
+  const release = releaseOf(scope, 'MariaDB') ?? releaseForNewResources(scope);
+  const secret = componentName(scope, 'mariadb', 'config');
+  return {
+    ...baseContainer(scope, name),
+    image: getMariaDB(scope)?.spec?.image ?? kollaImage(scope, 'mariadb-server', release),
+    command: ['bash', '-c', script, name, '--defaults-file=/etc/database/admin.cnf', '--ssl-ca=/etc/database/ca.crt'],
+    env: { WORK: workDirectory, ...env },
+    mounts: [
+      { path: workDirectory, empty: true },
+      ...['admin.cnf', 'ca.crt'].map((file) => ({ path: `/etc/database/${file}`, secret, file })),
+      ...mounts,
+    ],
+  };
+}

@@ -1,0 +1,291 @@
+/** The OpenStackRestore kind, which replaces the databases and encryption keys of a control plane (ADR 49). */
+
+import { z } from 'zod';
+import { Builtin } from '../../../kube/object.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import { asset } from '../../engine/asset.ts';
+import { jobOutputPatterns } from '../../engine/job-outputs.ts';
+import { defineKind, type KindDefinition } from '../../engine/kind.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { isTrustedSecret } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { isResourceNotReady } from '../../engine/status/dependencies.ts';
+import { dbSyncJobId } from '../../openstack/db-sync.ts';
+import { specRelease } from '../../openstack/releases.ts';
+import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
+import { objectNameField } from '../../resources/field-validation.ts';
+import { getLiveJob, isBlocked, type BlockedResult } from '../../resources/job.ts';
+import { rotateAction, secretDigest, userSecret } from '../../resources/secret.ts';
+import {
+  annotate,
+  componentName,
+  describeObject,
+  getControlPlane,
+  isWaiting,
+  listKeySecrets,
+  listServices,
+  requireAvailableMariaDB,
+  requireMariaDB,
+  waitFor,
+  type DataKinds,
+} from './cloud.ts';
+import { archiveContainer, databaseContainer, jobWithTimeout, s3Credentials } from './containers.ts';
+import { resumeServices, stopServices } from './service-pause.ts';
+import { commonFields, immutableSpecRule, minimalCommonSpec } from './spec.ts';
+import { customResourceType, getMilestone, runOnce, task, type TaskProgress } from './tasks.ts';
+
+const importScript = asset(import.meta.url, 'scripts/import.sh');
+
+const spec = z.strictObject({
+  ...commonFields,
+  backupID: objectNameField('a backup')
+    .optional()
+    .describe('ID of the backup to restore. Defaults to the newest verified backup of the control plane in the storage.'),
+  privateKeySecretName: objectNameField('a Secret').describe(
+    'Name of a Secret whose key private.pem holds the RSA private key that decrypts the backup. Delete the Secret after the restore.',
+  ),
+});
+
+type Spec = z.output<typeof spec>;
+type Scope = RenderContext<Spec>;
+
+const type = customResourceType('OpenStackRestore');
+const controlPlaneType = customResourceType('OpenStackControlPlane');
+/** The checkpoint entry that holds the creation time of the Job that imported the databases. */
+const importTimeKey = 'import-time';
+
+/** The result of the `check` Job. */
+interface CheckedBackup {
+  readonly id: string;
+  /** The release of each service's schema, by service name. */
+  readonly releases: Readonly<Record<string, string>>;
+  /** The encrypted keys, in base64. */
+  readonly keys: string;
+}
+
+function getCheckedBackup({ checkpoint }: Scope): CheckedBackup | undefined {
+  const [, id, releases = '', keys = ''] = checkpoint.jobOutputs['check']?.split(' ') ?? [];
+  if (id === undefined) return undefined;
+  return { id, keys, releases: Object.fromEntries(releases.split(',').map((entry) => entry.split('='))) };
+}
+
+/** Calls `next` once the backup is checked. */
+function withCheckedBackup<T>(scope: Scope, next: (backup: CheckedBackup) => T): T | BlockedResult {
+  const backup = getCheckedBackup(scope);
+  return backup === undefined ? waitFor(scope, scope.cr, 'Waiting for the check of the backup') : next(backup);
+}
+
+/** Calls `next` once the backup is imported. */
+function withImportedBackup(scope: Scope, next: (backup: CheckedBackup) => TaskProgress): TaskProgress {
+  return withCheckedBackup(scope, (backup) =>
+    scope.checkpoint.jobs['import']?.['backup'] === backup.id
+      ? next(backup)
+      : waitFor(scope, scope.cr, 'Waiting for the import of the databases'),
+  );
+}
+
+const checkJob = jobWithTimeout<Spec>({
+  id: 'check',
+  inputs: (scope) => {
+    const mariadb = requireMariaDB(scope);
+    if (isWaiting(mariadb)) return mariadb;
+    const secret = scope.cr.spec.privateKeySecretName;
+    return { privateKey: secretDigest(scope, { secret, key: 'private.pem', providedBy: 'user' }) ?? '' };
+  },
+  container: (scope) =>
+    archiveContainer(scope, 'check', { id: scope.cr.spec.backupID }, scope.cr.spec.privateKeySecretName),
+  output: { pattern: jobOutputPatterns.backup, missingMessage: 'it does not describe a backup' },
+});
+
+/** Returns the reason why the backup does not fit the control plane, or why that is not known yet. */
+function checkCompatibility(scope: Scope, kinds: DataKinds, { id, releases }: CheckedBackup): TaskProgress {
+  const controlPlane = getControlPlane(scope);
+  if (controlPlane === undefined) return requireMariaDB(scope) as BlockedResult;
+  const incompatible = (problem: string): BlockedResult => {
+    const { blocked } = waitFor(scope, controlPlane, `Backup ${id} ${problem}`, 'BackupIncompatible');
+    return { blocked: { ...blocked, stalled: true } };
+  };
+  const services = listServices(scope, kinds);
+  const results = Object.entries(releases).flatMap(([name, release]) => {
+    const kind = kinds.services.find(({ service }) => service.name === name);
+    if (kind === undefined) return incompatible(`contains the unknown service ${name}. Upgrade the operator`);
+    if (!kind.service.controlPlane.isRequired && !(name in (controlPlane.spec ?? {})))
+      return incompatible(`contains ${kind.type.kind}. Add spec.${name} to ${describeObject(controlPlane)}`);
+    const { live, checkpoint } = services.find((service) => service.kind === kind) ?? {};
+    const actual = specRelease(live) ?? release;
+    if (actual !== release)
+      return incompatible(
+        `contains ${kind.type.kind} ${release}, but ${describeObject(controlPlane)} runs ${actual}. Restore the backup into a control plane with spec.release "${release}"`,
+      );
+    if (checkpoint?.jobs[dbSyncJobId] !== undefined) return [];
+    const message = `Waiting for ${describeObject(controlPlane)} to create the database of ${kind.type.kind}`;
+    return waitFor(scope, controlPlane, message, 'DependencyNotReady');
+  });
+  return results.find(({ blocked }) => blocked.stalled) ?? results[0];
+}
+
+const importJob = jobWithTimeout<Spec>({
+  id: 'import',
+  inputs: (scope) => {
+    const mariadb = requireMariaDB(scope);
+    if (isWaiting(mariadb)) return mariadb;
+    const database = mariadb.status?.dataID;
+    const inputs = withCheckedBackup(scope, ({ id }) => ({ backup: id, database: database ?? '' }));
+    return isBlocked(inputs) || database !== undefined
+      ? inputs
+      : waitFor(scope, mariadb, `Waiting for the status of ${describeObject(mariadb)}`);
+  },
+  container: (scope) => {
+    const backup = { id: getCheckedBackup(scope)?.id };
+    const download = archiveContainer(scope, 'download', backup, scope.cr.spec.privateKeySecretName);
+    return { ...databaseContainer(scope, 'import', importScript), initContainers: [download] };
+  },
+  checkpointOnSuccess: (scope) => ({
+    jobOutputs: { [importTimeKey]: getLiveJob(scope, 'import')?.metadata.creationTimestamp },
+  }),
+});
+
+/** Declares the task that replaces the contents of one Secret with the keys in the backup. */
+function restoreKeys({ type: owner, service }: OpenStackServiceKind, suffix: string): ManagedResource<Spec> {
+  const next = (scope: Scope, { id, releases, keys }: CheckedBackup): TaskProgress => {
+    if (!(service.name in releases)) return undefined;
+    const { namespace, lookup, cr } = scope;
+    const name = componentName(scope, suffix);
+    const live = lookup.get(Builtin.Secret, { namespace, name });
+    if (live === undefined || !isTrustedSecret(scope, live, `${owner.kind}/${componentName(scope, service.name)}`)) {
+      const message = `Secret/${name} is missing or does not belong to the control plane. Recreate or adopt it`;
+      return waitFor(scope, cr, message, 'SecretLost');
+    }
+    const nonce = `restore=${cr.metadata.uid}/${id}`;
+    if (live.metadata.annotations?.[Annotation.rotatedFor] === nonce) return undefined;
+    const keySecret = { namespace, name: cr.spec.privateKeySecretName };
+    const { resourceVersion } = lookup.get(Builtin.Secret, keySecret)?.metadata ?? {};
+    const generator = { generate: 'backup', encrypted: keys, privateKey: { ...keySecret, resourceVersion } } as const;
+    return { ...rotateAction(scope, live, { [suffix]: generator }, `restoring the keys of backup ${id}`), nonce };
+  };
+  return task<Spec>({
+    id: suffix,
+    type: Builtin.Secret,
+    name: (scope) => componentName(scope, suffix),
+    done: `The keys of ${owner.kind} match its database`,
+    next: (scope) => withImportedBackup(scope, (backup) => next(scope, backup)),
+  });
+}
+
+/** Sets the annotation that makes the services rerun their setup Jobs, and waits until the MariaDB has handled it. */
+function acceptData(scope: Scope, kinds: DataKinds, backup: CheckedBackup): TaskProgress {
+  const mariadb = requireMariaDB(scope);
+  if (isWaiting(mariadb)) return mariadb;
+  const releases = [...new Set(Object.values(backup.releases))];
+  const suffix = [...(releases.length === 1 ? releases : []), scope.cr.metadata.uid?.slice(-8)].join(':');
+  const value = `${mariadb.status?.dataID}=restored:${suffix}`;
+  if (mariadb.status?.['acceptedData'] === value) return undefined;
+  return mariadb.metadata.annotations?.[Annotation.acceptData] === value
+    ? waitFor(scope, mariadb, `Waiting for ${describeObject(mariadb)} to accept the restored data`)
+    : annotate(kinds.mariadb.type, mariadb, { [Annotation.acceptData]: value }, 'confirming the restored data');
+}
+
+function waitForControlPlane(scope: Scope): TaskProgress {
+  const controlPlane = getControlPlane(scope);
+  if (controlPlane === undefined) return requireMariaDB(scope) as BlockedResult;
+  const message = `Waiting for ${describeObject(controlPlane)} to become Ready`;
+  return isResourceNotReady(controlPlane) ? waitFor(scope, controlPlane, message, 'DependencyNotReady') : undefined;
+}
+
+const restoredID = (scope: Scope): string | undefined =>
+  getMilestone(scope, 'completed') ?? getCheckedBackup(scope)?.id;
+
+export function defineRestore(kinds: DataKinds): KindDefinition {
+  const controlPlaneTask = (id: string, done: string, next: (scope: Scope) => TaskProgress) =>
+    task<Spec>({ id, type: controlPlaneType, name: (scope) => componentName(scope), done, next });
+
+  const untilImported = runOnce<Spec>(type, 'importedAt', (scope) => scope.checkpoint.jobOutputs[importTimeKey] ?? '', {
+    SecretsReady: {
+      description: 'The Secrets with the private key and the storage credentials exist.',
+      completeWhen: 'Secrets exist',
+      resources: [
+        userSecret<Spec>({
+          id: 'private-key',
+          name: (cr) => cr.privateKeySecretName,
+          key: 'private.pem',
+          field: 'privateKeySecretName',
+        }),
+        ...s3Credentials<Spec>(),
+      ],
+    },
+    Checked: {
+      description: 'The backup is complete, and the private key decrypts it. Nothing has been changed.',
+      completeWhen: 'check Job succeeded',
+      resources: [checkJob],
+    },
+    Compatible: {
+      description: 'The control plane has the services and releases of the backup. Nothing has been changed.',
+      completeWhen: 'services and releases match',
+      resources: [
+        controlPlaneTask('compatibility', 'The control plane matches the backup', (scope) =>
+          withCheckedBackup(scope, (backup) => checkCompatibility(scope, kinds, backup)),
+        ),
+      ],
+    },
+    ServicesStopped: {
+      description: 'The services that use the databases are paused and have no running Pods.',
+      completeWhen: 'Pods terminated',
+      resources: [
+        controlPlaneTask('stop', 'The services are stopped', (scope) => {
+          const mariadb = requireAvailableMariaDB(scope);
+          return isWaiting(mariadb) ? mariadb : stopServices(scope, kinds, mariadb);
+        }),
+      ],
+    },
+    Imported: {
+      description: 'The databases contain the data of the backup.',
+      completeWhen: 'import Job succeeded',
+      resources: [importJob],
+    },
+    KeysRestored: {
+      description: 'The Secrets contain the encryption keys of the backup, and the MariaDB has accepted the data.',
+      completeWhen: 'keys written',
+      resources: [
+        ...kinds.services.flatMap((kind) => listKeySecrets(kind).map((suffix) => restoreKeys(kind, suffix))),
+        controlPlaneTask('accept', 'The MariaDB has accepted the data', (scope) =>
+          withImportedBackup(scope, (backup) => acceptData(scope, kinds, backup)),
+        ),
+      ],
+    },
+  });
+
+  const untilCompleted = runOnce<Spec>(type, 'completed', (scope) => restoredID(scope) ?? 'unknown', {
+    ServicesResumed: {
+      description: 'The services are resumed. They rerun their setup Jobs and start their Pods.',
+      completeWhen: 'pause removed',
+      resources: [controlPlaneTask('resume', 'The services are resumed', (scope) => resumeServices(scope, kinds))],
+    },
+    Completed: {
+      description: 'The control plane has become Ready with the restored data.',
+      completeWhen: 'control plane Ready',
+      resources: [controlPlaneTask('ready', 'The control plane is Ready', waitForControlPlane)],
+    },
+  });
+
+  return defineKind(
+    {
+      kind: type.kind,
+      plural: type.plural,
+      shortNames: ['osrestore'],
+      description:
+        'OpenStackRestore replaces the databases and encryption keys of a control plane with a backup. It runs once, and stops the OpenStack APIs while it imports the data.',
+      spec,
+      minimalSpec: { ...minimalCommonSpec, privateKeySecretName: 'backup-private-key' },
+      rules: [immutableSpecRule],
+      status: z.object({
+        backupID: z.string().max(64).optional().describe('ID of the selected backup. Set when the backup is checked.'),
+      }),
+      columns: [{ name: 'Backup-ID', jsonPath: '.status.backupID' }],
+    },
+    {
+      version: 1,
+      steps: { ...untilImported, ...untilCompleted },
+      status: (scope) => (restoredID(scope) === undefined ? {} : { backupID: restoredID(scope) }),
+    },
+  );
+}

@@ -1,0 +1,61 @@
+#!/bin/bash
+# Writes a consistent dump, the encryption keys and the schema revisions to $WORK. Fails if the schema or a key changes
+# meanwhile, because mariadb-dump can then succeed with an inconsistent result.
+#
+# Arguments: the login options of the MariaDB client. $KEYS has one directory per Secret. If $TEST_RESTORE is set, the
+# script also loads the dump into a scratch server.
+set -euo pipefail
+
+login=("$@")
+query() { mariadb "${login[@]}" --batch --skip-column-names --execute "$1"; }
+fail() { echo "$1" >&2; exit 1; }
+not_system="NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys')"
+list_columns="SELECT table_schema, table_name, column_name, column_type FROM information_schema.columns
+  WHERE table_schema $not_system ORDER BY BINARY table_schema, BINARY table_name, ordinal_position"
+
+list_revisions() {
+  query "SELECT table_schema FROM information_schema.tables WHERE table_name = 'alembic_version' ORDER BY 1" |
+    while read -r database; do
+      query "SELECT '$database', version_num FROM \`$database\`.alembic_version ORDER BY 2"
+    done
+}
+list_keys() { (cd "$KEYS" && grep '' ./*/*); }
+
+revisions=$(list_revisions)
+columns=$(query "$list_columns")
+keys=$(list_keys)
+for secret in "$KEYS"/*; do
+  mkdir -p "$WORK/keys/${secret##*/}"
+  cp --dereference "$secret"/* "$WORK/keys/${secret##*/}"
+done
+echo "$revisions" >"$WORK/revisions"
+# This ID survives a restore, and differs in a new, empty cloud.
+query "SELECT id FROM \`$KEYSTONE_DATABASE\`.role WHERE name = 'admin' AND domain_id = '<<null>>'" >"$WORK/cloud-id"
+
+databases=$(query "SELECT schema_name FROM information_schema.schemata WHERE schema_name $not_system")
+dump=$WORK/databases.sql.gz
+# shellcheck disable=SC2086 # $databases is a list.
+mariadb-dump "${login[@]}" --single-transaction --quick --routines --hex-blob --max-allowed-packet=1G \
+  --add-drop-database --databases $databases | gzip >"$dump"
+[[ $(gzip -dc "$dump" | tail -n 1) == '-- Dump completed'* ]] || fail 'The dump is incomplete.'
+[[ $(list_revisions) == "$revisions" && $(query "$list_columns") == "$columns" ]] ||
+  fail 'The database schema changed or became unreadable during the dump.'
+[[ $(list_keys) == "$keys" ]] || fail 'An encryption key changed during the dump.'
+[ -n "${TEST_RESTORE:-}" ] || exit 0
+
+options=(--no-defaults "--datadir=$WORK/scratch" "--tmpdir=$WORK")
+login=(--no-defaults "--socket=$WORK/scratch.sock" --skip-ssl)
+mariadb-install-db "${options[@]}" >/dev/null 2>&1 || fail 'The scratch server could not be initialized.'
+mariadbd "${options[@]}" "--socket=$WORK/scratch.sock" "--user=$(id -un)" --skip-networking --skip-grant-tables \
+  --max-allowed-packet=1G --innodb-flush-log-at-trx-commit=0 2>/dev/null &
+server=$!
+trap 'kill $server && wait $server; rm -rf "$WORK/scratch"' EXIT
+until query 'SELECT 1' >/dev/null 2>&1; do
+  kill -0 $server 2>/dev/null || fail 'The scratch server did not start.'
+  sleep 0.2
+done
+# The text of an SQL error can contain row data, so only its code and line number are reported.
+gzip -dc "$dump" | mariadb "${login[@]}" --binary-mode --max-allowed-packet=1G 2>"$WORK/errors" ||
+  fail "The test restore failed: $(grep -aoE '^ERROR [0-9]+[^:]*' "$WORK/errors")"
+[[ $(list_revisions) == "$revisions" && $(query "$list_columns") == "$columns" ]] ||
+  fail 'The test restore produced a different schema.'

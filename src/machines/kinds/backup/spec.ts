@@ -1,0 +1,86 @@
+/** The spec fields that backups, schedules and restores share. */
+
+import { z } from 'zod';
+import type { CelValidationRule } from '../../engine/kind.ts';
+import { schedulingFields } from '../../openstack/spec-fields.ts';
+import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
+
+const s3Field = z.strictObject({
+  endpoint: patternStringField(
+    253,
+    /^https?:\/\/[-A-Za-z0-9.]+(:[0-9]{1,5})?$/,
+    'endpoint must be a URL without a path or credentials, such as https://s3.example.org',
+  ).describe('URL of the S3 API, such as https://s3.example.org.'),
+  bucket: patternStringField(
+    63,
+    /^[a-z0-9][-a-z0-9.]+[a-z0-9]$/,
+    'bucket must be an S3 bucket name without a path. To use a folder, set prefix',
+  ).describe('Name of an existing bucket.'),
+  prefix: patternStringField(
+    200,
+    /^[-A-Za-z0-9_]+(\/[-A-Za-z0-9_]+)*$/,
+    'prefix must contain only letters, digits, hyphens, underscores and inner slashes, such as sites/berlin',
+  )
+    .optional()
+    .describe('Folder in the bucket. Use a separate folder for each cloud. Defaults to the root of the bucket.'),
+  region: patternStringField(63, /^[-A-Za-z0-9_]+$/, 'region must contain only letters, digits, hyphens and underscores')
+    .default('us-east-1')
+    .describe('Region of the bucket. Defaults to us-east-1.'),
+  secretName: objectNameField('a Secret').describe(
+    'Name of a Secret with the keys accessKeyID and secretAccessKey. If the Secret also has the key ca.crt, the Jobs trust only that CA.',
+  ),
+});
+
+const storageField = z
+  .strictObject({
+    s3: s3Field.optional().describe('S3-compatible bucket that stores the backups.'),
+    claimName: objectNameField('a PersistentVolumeClaim')
+      .optional()
+      .describe('Name of an existing PersistentVolumeClaim that stores the backups.'),
+  })
+  .meta(
+    celValidations({
+      rule: 'has(self.s3) != has(self.claimName)',
+      message: 'storage must specify exactly one of s3 and claimName',
+    }),
+  )
+  .describe('Location of the backups. Specify either s3 or claimName.');
+
+export const commonFields = {
+  controlPlaneRef: objectNameField('an OpenStackControlPlane', 20).describe(
+    'Name of the OpenStackControlPlane in this namespace.',
+  ),
+  storage: storageField,
+  timeoutMinutes: z
+    .int()
+    .min(1)
+    .max(2880)
+    .default(240)
+    .describe('Time after which a Job is stopped and retried, in minutes. Defaults to 240.'),
+  resources: schedulingFields.resources,
+};
+
+export type CommonSpec = z.output<z.ZodObject<typeof commonFields>>;
+
+export const keepField = z.int().min(1).max(200);
+
+/** The fields that a schedule passes to its backups. */
+export const backupFields = {
+  ...commonFields,
+  publicKeySecretName: objectNameField('a Secret').describe(
+    'Name of a Secret whose key public.pem holds the RSA public key that encrypts the backup. Keep the private key outside the cluster.',
+  ),
+  testRestore: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for a copy of the databases. Defaults to false.',
+    ),
+};
+
+export const minimalCommonSpec = { controlPlaneRef: 'cloud', storage: { claimName: 'backups' } };
+
+export const immutableSpecRule: CelValidationRule = {
+  rule: 'self == oldSelf',
+  message: 'spec must not change, because this resource runs only once. Delete the resource and create a new one',
+};
