@@ -16,3 +16,6 @@ resources:
   - heats.yaml
   - horizons.yaml
   - openstackcontrolplanes.yaml
+  - openstackbackups.yaml
+  - openstackbackupschedules.yaml
+  - openstackrestores.yaml

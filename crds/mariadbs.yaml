@@ -324,7 +324,7 @@ spec:
                       - value
                 backupMaxAgeHours:
                   default: 48
-                  description: Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which `kubectl openstack backup` sets. The operator does not create a backup in response. Defaults to 48.
+                  description: Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which each OpenStackBackup sets. The operator does not create a backup in response. Defaults to 48.
                   type: integer
                   minimum: 1
                   maximum: 8760

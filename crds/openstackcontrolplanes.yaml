@@ -99,6 +99,16 @@ spec:
                     - "2025.2"
                     - "2026.1"
                     - "2026.2"
+                backupBeforeUpgrade:
+                  description: If set, an upgrade of spec.release starts only when a recent backup exists. The operator does not create that backup. An empty object ({}) is enough to require it.
+                  type: object
+                  properties:
+                    maxAgeMinutes:
+                      default: 60
+                      description: Maximum age of the latest backup when the upgrade starts, in minutes. Defaults to 60.
+                      type: integer
+                      minimum: 1
+                      maximum: 10080
                 availability:
                   description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
                   type: string
@@ -1170,7 +1180,7 @@ spec:
                           - value
                     backupMaxAgeHours:
                       default: 48
-                      description: Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which `kubectl openstack backup` sets. The operator does not create a backup in response. Defaults to 48.
+                      description: Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which each OpenStackBackup sets. The operator does not create a backup in response. Defaults to 48.
                       type: integer
                       minimum: 1
                       maximum: 8760

@@ -24,7 +24,10 @@ spec:
           - memcacheds
           - neutrons
           - novas
+          - openstackbackups
+          - openstackbackupschedules
           - openstackcontrolplanes
+          - openstackrestores
           - ovnnetworks
           - placements
           - rabbitmqs

@@ -10,7 +10,9 @@ rules:
   - apiGroups:
       - openstack.k8s.io
     resources:
+      - openstackbackupschedules
       - openstackcontrolplanes
+      - openstackrestores
     verbs:
       - get
       - list
@@ -29,6 +31,7 @@ rules:
       - memcacheds
       - neutrons
       - novas
+      - openstackbackups
       - ovnnetworks
       - placements
       - rabbitmqs
@@ -52,7 +55,10 @@ rules:
       - memcacheds/status
       - neutrons/status
       - novas/status
+      - openstackbackups/status
+      - openstackbackupschedules/status
       - openstackcontrolplanes/status
+      - openstackrestores/status
       - ovnnetworks/status
       - placements/status
       - rabbitmqs/status
@@ -71,7 +77,10 @@ rules:
       - memcacheds/finalizers
       - neutrons/finalizers
       - novas/finalizers
+      - openstackbackups/finalizers
+      - openstackbackupschedules/finalizers
       - openstackcontrolplanes/finalizers
+      - openstackrestores/finalizers
       - ovnnetworks/finalizers
       - placements/finalizers
       - rabbitmqs/finalizers

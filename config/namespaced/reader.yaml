@@ -43,7 +43,10 @@ rules:
       - memcacheds.openstack.k8s.io
       - neutrons.openstack.k8s.io
       - novas.openstack.k8s.io
+      - openstackbackups.openstack.k8s.io
+      - openstackbackupschedules.openstack.k8s.io
       - openstackcontrolplanes.openstack.k8s.io
+      - openstackrestores.openstack.k8s.io
       - ovnnetworks.openstack.k8s.io
       - placements.openstack.k8s.io
       - rabbitmqs.openstack.k8s.io

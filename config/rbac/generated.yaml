@@ -9,7 +9,9 @@ rules:
   - apiGroups:
       - openstack.k8s.io
     resources:
+      - openstackbackupschedules
       - openstackcontrolplanes
+      - openstackrestores
     verbs:
       - get
       - list
@@ -28,6 +30,7 @@ rules:
       - memcacheds
       - neutrons
       - novas
+      - openstackbackups
       - ovnnetworks
       - placements
       - rabbitmqs
@@ -51,7 +54,10 @@ rules:
       - memcacheds/status
       - neutrons/status
       - novas/status
+      - openstackbackups/status
+      - openstackbackupschedules/status
       - openstackcontrolplanes/status
+      - openstackrestores/status
       - ovnnetworks/status
       - placements/status
       - rabbitmqs/status
@@ -70,7 +76,10 @@ rules:
       - memcacheds/finalizers
       - neutrons/finalizers
       - novas/finalizers
+      - openstackbackups/finalizers
+      - openstackbackupschedules/finalizers
       - openstackcontrolplanes/finalizers
+      - openstackrestores/finalizers
       - ovnnetworks/finalizers
       - placements/finalizers
       - rabbitmqs/finalizers
@@ -283,7 +292,10 @@ rules:
       - memcacheds.openstack.k8s.io
       - neutrons.openstack.k8s.io
       - novas.openstack.k8s.io
+      - openstackbackups.openstack.k8s.io
+      - openstackbackupschedules.openstack.k8s.io
       - openstackcontrolplanes.openstack.k8s.io
+      - openstackrestores.openstack.k8s.io
       - ovnnetworks.openstack.k8s.io
       - placements.openstack.k8s.io
       - rabbitmqs.openstack.k8s.io

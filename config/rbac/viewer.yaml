@@ -20,7 +20,10 @@ rules:
       - memcacheds
       - neutrons
       - novas
+      - openstackbackups
+      - openstackbackupschedules
       - openstackcontrolplanes
+      - openstackrestores
       - ovnnetworks
       - placements
       - rabbitmqs
