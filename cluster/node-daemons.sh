@@ -33,9 +33,11 @@ state = "$containerd_run"
 C
 # Make /run/netns a mount point now. Otherwise, a later "ip netns add" would hide the entries of running Pods.
 ip netns add oso-prepare; ip netns delete oso-prepare
-# Mount propagation from a Pod to its node requires a shared mount. On systemd hosts, / is already shared.
-mkdir -p /var/lib/nova
-findmnt -no PROPAGATION -T /var/lib/nova | grep -q shared || { mount --bind /var/lib/nova /var/lib/nova; mount --make-shared /var/lib/nova; }
+for path in "${node_state_paths[@]}"; do
+  mkdir -p "$node_home/host$path" "$path"
+  [ "$path" -ef "$node_home/host$path" ] || mount --bind "$node_home/host$path" "$path"
+done
+mount --make-shared /var/lib/nova   # mount propagation from a Pod to its node requires a shared mount
 PATH=/usr/sbin:/usr/bin:/sbin:/bin spawn containerd /usr/bin/containerd -c "$node_home/containerd.toml"
 wait_for 30 "containerd ready" containerd /usr/bin/ctr -a "$containerd_sock" version
 "$here/images/load.sh"

@@ -11,8 +11,7 @@ run_node() {   # runs inside the node's namespaces
   ip route add default via 10.89.0.1
   for peer in {1..9}; do [ "$peer" = "$node_number" ] || ip route add "10.88.$((peer - 1)).0/24" via "10.89.0.$peer"; done
   ip link add "$bridge" type bridge; ip addr add "$node_ip/24" dev "$bridge"; ip link set "$bridge" up
-  for path in "${node_state_paths[@]}"; do mkdir -p "$node_home/host$path" "$path"; mount --bind "$node_home/host$path" "$path"; done
-  mount --make-shared /var/lib/nova; mount --make-rshared /run
+  mount --make-rshared /run
   [ ! -d /var/lib/kubelet ] || mount -t tmpfs tmpfs /var/lib/kubelet
   rm -rf "${node_home:?}"/{ipam,daemons/run}
   "$here/node-daemons.sh"

@@ -69,6 +69,9 @@ for group in /sys/fs/cgroup/{,*/}{kubepods,node[2-9],openstack-libvirt,machine};
     if [ -d "$group" ] && [ $SECONDS -lt $deadline ]; then sleep 0.1; else break; fi
   done
 done
+for path in "${node_state_paths[@]}"; do
+  if [ "$path" -ef "$node_home/host$path" ]; then umount -l "$path"; fi
+done
 if [ -x "$bin/kube-proxy" ]; then timeout 30 "$bin/kube-proxy" --cleanup >/dev/null 2>&1 || true; fi
 for iptables in iptables ip6tables; do   # chains created by the kubelet
   "$iptables" -D INPUT -j KUBE-FIREWALL || true; "$iptables" -D OUTPUT -j KUBE-FIREWALL || true

@@ -17,7 +17,7 @@ exec unshare --net --mount --uts --pid --cgroup --fork --kill-child --mount-proc
     mkdir "$path"; mount -t cgroup -o "$(tr , "\n" <<<"$options" | grep -vE "^(rw|relatime|nosuid|nodev|noexec)$" | paste -sd,)" cgroup "$path"
   done <<<"$groups"
   # Remove the bind mounts of the host node. containerd would find them even after other mounts have hidden them.
-  for path in /run/netns /var/lib/nova; do while mountpoint -q "$path"; do umount -l "$path"; done; done
+  for path in /run/netns '"${node_state_paths[*]}"'; do while mountpoint -q "$path"; do umount -l "$path"; done; done
   mount -t tmpfs tmpfs /run; mkdir -p /run/lock
   hostname "$0"; ip link set lo up
   exec "$@"' "$name" "$@"

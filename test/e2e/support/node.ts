@@ -1,5 +1,7 @@
 import { execFileSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { toolCacheDir } from '../../support/tools.ts';
 
 /** With `KEEP_NODE=1`, tests reuse a running node with everything on it, and leave it running. */
 export const shouldKeepNode = process.env['KEEP_NODE'] !== undefined;
@@ -22,6 +24,8 @@ export function startNode(releases: readonly string[]): void {
   if (!shouldKeepNode) {
     runScript('cluster/stop.sh', '--name', 'node', '--wipe');
     runScript('cluster/ceph.sh', 'wipe');
+    // nova-compute does not start on a node that has the instances of another cloud.
+    rmSync(join(toolCacheDir, 'node/host'), { recursive: true, force: true });
   }
   runScript('cluster/node-start.sh', ...releases);
 }
