@@ -4,7 +4,7 @@ import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/obje
 import { Annotation, KubernetesLabel } from '../../src/machines/engine/annotations.ts';
 import { defineKind, type KindDefinition } from '../../src/machines/engine/kind.ts';
 import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
-import { kinds } from '../../src/machines/index.ts';
+import { cloudKinds, kinds } from '../../src/machines/index.ts';
 import { valueAtPath, ScenarioContext } from '../scenarios/harness.ts';
 import { createTestCa } from '../support/certificates.ts';
 import {
@@ -36,8 +36,9 @@ it('an API with 4 replicas becomes Ready', async () => {
 
 // Checks that the operator does not mistake API server defaults for drift. Reconciling every spec on a real API server
 // is too slow, so the test has two parts. The operator must find no drift in the sandbox (the simulated cluster). A
-// real API server must then store each applied object exactly as the sandbox did.
-it.each(kinds.map(({ type }) => type.kind))('%s › no field value causes false drift', async (kind) => {
+// real API server must then store each applied object exactly as the sandbox did. The backup kinds create only Jobs,
+// which the operator does not check for drift.
+it.each(cloudKinds.map(({ type }) => type.kind))('%s › no field value causes false drift', async (kind) => {
   const applied = new Map<string, AppliedObject>();
   for (const spec of specsCoveringAllFields(kind)) {
     const { objects, repairs } = await reconcileInSandbox(kind, spec);

@@ -106,7 +106,11 @@ it('restores the rows and the keys of the newest verified backup, and drops newe
 });
 
 it.each([
-  { problem: 'another key', damage: () => writeFiles('secrets/encryption', generateBackupKeyPair()), error: /another key/ },
+  {
+    problem: 'another key',
+    damage: () => writeFiles('secrets/encryption', generateBackupKeyPair()),
+    error: /another key/,
+  },
   { problem: 'a truncated dump', damage: () => truncateDump('b'), error: /checksum/ },
   { problem: 'a missing file', damage: () => rmSync(path('storage/b/keys.json.enc')), error: /incomplete/ },
   {
@@ -116,7 +120,9 @@ it.each([
       const before = await sha256();
       truncateDump('b');
       const manifest = readFileSync(path('storage/b/manifest.json'), 'utf8');
-      writeFiles('storage/b', { 'manifest.json': manifest.replace(before.slice(0, 64), (await sha256()).slice(0, 64)) });
+      writeFiles('storage/b', {
+        'manifest.json': manifest.replace(before.slice(0, 64), (await sha256()).slice(0, 64)),
+      });
     },
     error: /cannot be decrypted/,
   },
@@ -144,7 +150,11 @@ it('prunes only after a verified backup, and only the backups of the same series
 
 it.each([
   { event: 'mariadb-dump fails after its output', after: 'exit 2', error: /^$/ },
-  { event: 'a column is added', after: 'mariadb "$1" -e "ALTER TABLE keystone.role ADD x INT"', error: /schema changed/ },
+  {
+    event: 'a column is added',
+    after: 'mariadb "$1" -e "ALTER TABLE keystone.role ADD x INT"',
+    error: /schema changed/,
+  },
   { event: 'a key is rotated', after: 'echo new >"$KEYS/barbican-kek/new-kek"', error: /key changed/ },
 ])('fails the dump if $event', async ({ after, error }) => {
   const wrapper = `#!/bin/sh\nPATH=\${PATH#*:} mariadb-dump "$@"\n${after}\n`;

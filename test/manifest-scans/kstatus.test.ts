@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { kinds } from '../../src/machines/index.ts';
+import { cloudKinds } from '../../src/machines/index.ts';
 import { recordResourceLifecycles, type LifecycleStage, type LifecycleSnapshot } from './lifecycle.ts';
 import { toolPath } from '../support/tools.ts';
 
@@ -46,7 +46,7 @@ beforeAll(async () => {
 });
 
 describe('kstatus, which Flux and other tools use to wait for resources', () => {
-  it.each(kinds.map(({ type, stepNames }) => ({ kind: type.kind, stepNames })))(
+  it.each(cloudKinds.map(({ type, stepNames }) => ({ kind: type.kind, stepNames })))(
     'computes the expected status of $kind in every lifecycle stage and state',
     ({ kind, stepNames }) => {
       const actual: Partial<Record<LifecycleStage, string[]>> = {};

@@ -3,7 +3,7 @@ import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
 import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
-import { kinds } from '../../src/machines/index.ts';
+import { cloudKinds } from '../../src/machines/index.ts';
 import {
   disableSpecValidation,
   conditionOf,
@@ -32,7 +32,7 @@ export async function recordResourceLifecycles(): Promise<readonly LifecycleSnap
   const snapshots: LifecycleSnapshot[] = [];
   for (const [name, runStage] of Object.entries(lifecycleStages(cloud))) {
     const stage = name as LifecycleStage;
-    const subscriptions = kinds.map(({ type }) =>
+    const subscriptions = cloudKinds.map(({ type }) =>
       store.subscribe(type, ({ type: change, object }) => {
         if (change !== 'DELETED' && isTopLevel(object)) snapshots.push({ stage, object });
       }),
@@ -53,7 +53,7 @@ function lifecycleStages(cloud: TestCluster) {
   let stopOperator = (): void => {};
   let clearFault = (): void => {};
   const topLevelResources = (): KubeObject[] =>
-    kinds.flatMap(({ type }) => world.api.store.list(type)).filter(isTopLevel);
+    cloudKinds.flatMap(({ type }) => world.api.store.list(type)).filter(isTopLevel);
   const waitForAll = async (predicate: (cr: KubeObject) => boolean): Promise<void> => {
     if (await clock.advanceUntil(() => topLevelResources().every(predicate))) return;
     throw new Error(`timed out waiting for ${JSON.stringify(topLevelResources().find((cr) => !predicate(cr)))}`);
@@ -76,7 +76,7 @@ function lifecycleStages(cloud: TestCluster) {
     'it is created while the operator is down': async () => {
       await admin.mergePatch(Builtin.Namespace, { name: namespace }, slowStepsPatch);
       await createCephKeySecrets(admin, namespace);
-      for (const { type } of kinds) await admin.create(type, loadSample(type.kind));
+      for (const { type } of cloudKinds) await admin.create(type, loadSample(type.kind));
     },
     'the operator starts': async () => {
       await startOperator();
@@ -123,7 +123,7 @@ function lifecycleStages(cloud: TestCluster) {
       await waitForAll(isReady);
     },
     'its spec has a field from a newer operator': async () => {
-      for (const { type } of kinds) await disableSpecValidation(admin, type);
+      for (const { type } of cloudKinds) await disableSpecValidation(admin, type);
       await patch(() => ({ spec: { fromLater: true } }));
       await waitForAll(hasCondition('Stalled'));
     },

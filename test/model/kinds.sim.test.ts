@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import { kinds } from '../../src/machines/index.ts';
+import { cloudKinds } from '../../src/machines/index.ts';
 import { isNightly } from '../support/tier.ts';
 import { assertModelPasses } from './suite.ts';
 
@@ -8,7 +8,9 @@ import { assertModelPasses } from './suite.ts';
  * because each path first deploys other services. Unlisted kinds and the nightly tier replay all paths.
  */
 const gateStride: Readonly<Record<string, number>> = {
-  ...Object.fromEntries(kinds.filter(({ plan }) => plan.dependencies?.['identity']).map(({ type }) => [type.kind, 10])),
+  ...Object.fromEntries(
+    cloudKinds.filter(({ plan }) => plan.dependencies?.['identity']).map(({ type }) => [type.kind, 10]),
+  ),
   Keystone: 3,
   Neutron: 40,
   Nova: 60,
@@ -16,7 +18,7 @@ const gateStride: Readonly<Record<string, number>> = {
 };
 
 describe('the operator follows the paths of the state machine', () => {
-  for (const kind of kinds) {
+  for (const kind of cloudKinds) {
     const stride = gateStride[kind.declaration.kind] ?? 1;
     // Keystone represents all services in the paths with alternative faults.
     const transitionsOnly = stride > 1 && kind.declaration.kind !== 'Keystone';

@@ -6,7 +6,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { kinds } from '../../src/machines/index.ts';
+import { cloudKinds } from '../../src/machines/index.ts';
 import { buildStateMachineGraph } from '../../src/web/diagram/graph.ts';
 import { findDiagramDirectory, hashTransitions, type TransitionCoverage } from '../../src/web/diagrams.ts';
 import { clusteredSpecByKind } from '../support/clustered-specs.ts';
@@ -27,7 +27,7 @@ const { values, positionals } = parseArgs({
     write: { type: 'boolean', default: false },
   },
 });
-const names = kinds.map(({ declaration }) => declaration.kind);
+const names = cloudKinds.map(({ declaration }) => declaration.kind);
 const unknown = positionals.filter((name) => !names.some((known) => known.toLowerCase() === name.toLowerCase()));
 if (unknown.length > 0) {
   console.error(`unknown kind ${unknown.join(', ')}; valid kinds are ${names.join(', ')}`);
@@ -38,7 +38,7 @@ if (values.write && (every !== 1 || values.members)) {
   console.error('--write cannot be combined with --every or --members');
   process.exit(2);
 }
-const selected = kinds.filter(
+const selected = cloudKinds.filter(
   ({ declaration: { kind } }) =>
     (!values.members || kind in clusteredSpecByKind) &&
     (positionals.length === 0 || positionals.some((name) => name.toLowerCase() === kind.toLowerCase())),
@@ -52,7 +52,7 @@ let failed = 0;
 for (const kind of selected) {
   const spec = values.members ? threeMemberSpec(kind) : {};
   const report = await runModelTest(kind, {
-    kinds,
+    kinds: cloudKinds,
     ...clusterOptions,
     transitionsOnly: values.transitions,
     every,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { V1Container, V1PodSpec } from '@kubernetes/client-node';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { kinds } from '../../src/machines/index.ts';
+import { cloudKinds } from '../../src/machines/index.ts';
 import { createCephKeySecrets } from './ceph.ts';
 import { isReady, namespace, createTestCluster } from './test-cluster.ts';
 
@@ -33,7 +33,7 @@ export async function renderSamples(): Promise<RenderedSamples> {
   const resources = await Promise.all(
     files.map(async (file) => parse(await readFile(join('samples', file), 'utf8')) as Sample),
   );
-  const standaloneKinds = kinds.map(({ type }) => type.kind).filter((kind) => kind !== 'OpenStackControlPlane');
+  const standaloneKinds = cloudKinds.map(({ type }) => type.kind).filter((kind) => kind !== 'OpenStackControlPlane');
   const missing = standaloneKinds.filter((kind) => !resources.some((resource) => resource.kind === kind));
   if (missing.length > 0) throw new Error(`samples/ has no sample for ${missing.join(', ')}`);
   // Deploys RabbitMQ first, so that the broker enables TLS before any Job runs. A Job that ran earlier would be checked

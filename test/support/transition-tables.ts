@@ -400,6 +400,18 @@ function withOperatingStates(rows: readonly TransitionTableRow[], steps: readonl
  * independent of the implementation. Kinds with the same steps share a table.
  */
 const baseTables: Readonly<Record<string, readonly TransitionTableRow[]>> = {
+  'SecretsReady Uploaded Verified Pruned': sequentialStepRows('SecretsReady', 'Uploaded', 'Verified', 'Pruned'),
+  'SecretsReady Scheduled': sequentialStepRows('SecretsReady', 'Scheduled'),
+  'SecretsReady Checked Compatible ServicesStopped Imported KeysRestored ServicesResumed Completed': sequentialStepRows(
+    'SecretsReady',
+    'Checked',
+    'Compatible',
+    'ServicesStopped',
+    'Imported',
+    'KeysRestored',
+    'ServicesResumed',
+    'Completed',
+  ),
   Deployed: workloadOnlyRows,
   'Deployed NodesReady': sequentialStepRows('Deployed', 'NodesReady'),
   'SecretsReady Deployed': serverRows,

@@ -76,7 +76,9 @@ export function findActiveBackup(pods: readonly CachedPod[]): CachedPod | undefi
 
 /** Returns a Pod that is migrating a database or is about to. */
 export function findActiveMigration(pods: readonly CachedPod[]): CachedPod | undefined {
-  return pods.find((pod) => pod.metadata.labels?.[Label.migration] !== undefined && (isMigrating(pod) || isStarting(pod)));
+  return pods.find(
+    (pod) => pod.metadata.labels?.[Label.migration] !== undefined && (isMigrating(pod) || isStarting(pod)),
+  );
 }
 
 function deferDuringBackups<Spec>(job: ManagedResource<Spec>): ManagedResource<Spec> {

@@ -145,7 +145,7 @@ export async function buildClusterSnapshot(
     isServed: (type) => caches.isServed(type),
     diagnosis: (uid) => context.podEventDiagnoser.messageFor(uid),
     listLabeled: (type, owner = { kind: kind.declaration.kind, name: cr.metadata.name }) =>
- caches.listByOwner(type, namespace, owner.kind, owner.name),
+      caches.listByOwner(type, namespace, owner.kind, owner.name),
     nodesRunning: (dependency, component) =>
       nodeNamesOf(
         caches

@@ -15,6 +15,7 @@ import {
   stringFieldCases,
   invalidValueCase,
 } from './field-cases.ts';
+import { backupValidationCases } from './backup.ts';
 import { publicEndpointCases } from './endpoints.ts';
 import { extraConfigCases } from './extra-config.ts';
 import { keystoneIdentityCases } from './identity.ts';
@@ -140,6 +141,7 @@ const galeraOptions = [{ key: 'gcache.size', value: '1G' }];
 const spread = enumFieldCases('spread', ['Required', 'Preferred']);
 
 export const validationCasesByKind: Readonly<Record<string, KindValidationCases>> = {
+  ...backupValidationCases,
   MariaDB: {
     fields: {
       ...clusterableServerFields('galeraEnabled'),
@@ -309,6 +311,9 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
     fields: {
       release: releaseFieldCases,
       ...cloudMetadataCases,
+      backupBeforeUpgrade: objectFieldCases('backupBeforeUpgrade', {
+        maxAgeMinutes: integerFieldCases('backupBeforeUpgrade.maxAgeMinutes', 10_080, 1),
+      }),
       availability: {
         ...enumFieldCases('availability', ['Single', 'HA']),
         invalidUpdates: [

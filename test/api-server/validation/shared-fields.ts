@@ -49,6 +49,12 @@ export const secretNameCases = (path: string): FieldValidationCases =>
     boundary: 'a'.repeat(63),
   });
 
+export const cronScheduleCases = (path: string): FieldValidationCases =>
+  stringFieldCases(path, 100, ['', '@daily', '0 24 * * *', '0 0 3 * * *'], {
+    typical: '0 3 * * 0',
+    boundary: `${'1,'.repeat(45)}59 * * * *`,
+  });
+
 const issuerField = (field: string) => ({
   path: `tls.issuerRef.${field}`,
   toSpec: (value: unknown) => ({ tls: { issuerRef: { name: 'site', [field]: value } } }),
@@ -330,10 +336,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
       typical: true,
       boundary: false,
     },
-    schedule: stringFieldCases('housekeeping.schedule', 100, ['', '@daily', '0 24 * * *', '0 0 3 * * *'], {
-      typical: '0 3 * * 0',
-      boundary: `${'1,'.repeat(45)}59 * * * *`,
-    }),
+    schedule: cronScheduleCases('housekeeping.schedule'),
     retentionDays: integerFieldCases('housekeeping.retentionDays', 3650, 1),
   }),
   nodeRollout: nodeRolloutCases,

@@ -31,7 +31,15 @@ const remove = (resource: string) => kubectl(['delete', '-n', namespace, resourc
 function listStoredBackups(): string[] {
   const login = ['--aws-sigv4', 'aws:amz:us-east-1:s3', '-u', 'test-access-key:test-secret-key'];
   const url = `${runClusterScript('s3.sh').trim()}/backups`;
-  const xml = execFileSync('curl', ['-fs', '--noproxy', '*', ...login, '-H', 'x-amz-content-sha256: UNSIGNED-PAYLOAD', url]);
+  const xml = execFileSync('curl', [
+    '-fs',
+    '--noproxy',
+    '*',
+    ...login,
+    '-H',
+    'x-amz-content-sha256: UNSIGNED-PAYLOAD',
+    url,
+  ]);
   return Array.from(xml.toString().matchAll(/<Key>cloud\/([^/]+)\/manifest\.json/g), ([, id = '']) => id);
 }
 
@@ -92,7 +100,8 @@ describe('Backup and restore', () => {
       CREATE TABLE a (id INT PRIMARY KEY, n INT) SELECT 1 AS id, 0 AS n; CREATE TABLE z LIKE a; INSERT INTO z VALUES (1, 0);
       CREATE TABLE ballast (id INT PRIMARY KEY, value BLOB); INSERT INTO ballast SELECT seq, RANDOM_BYTES(1024) FROM seq_1_to_40000;
       CREATE TABLE stop (id INT PRIMARY KEY)`);
-    const transfer = 'USE bank; BEGIN; UPDATE a SET n = n + 1; UPDATE z SET n = n - 1; COMMIT; DO SLEEP(0.2); SELECT * FROM stop';
+    const transfer =
+      'USE bank; BEGIN; UPDATE a SET n = n + 1; UPDATE z SET n = n - 1; COMMIT; DO SLEEP(0.2); SELECT * FROM stop';
     const loop = `until [ -n "$(mariadb --defaults-file=/etc/mariadb/admin.cnf -e '${transfer}' || sleep 1)" ]; do :; done`;
     const host = await kubectl([
       ...['exec', '-n', namespace, members[0]!, '--', 'mariadb', '--defaults-file=/etc/mariadb/admin.cnf'],
@@ -146,21 +155,27 @@ describe('Backup and restore', () => {
     const login = { methods: ['password'], password: { user: { ...user, domain: { id: 'default' } } } };
     await api('identity', 'POST', '/auth/tokens', { auth: { identity: login } });
     await api('identity', 'GET', `/projects/${ids.project}`);
-    expect(await api('identity', 'GET', `/credentials/${ids.credential}`)).toMatchObject({ credential: { blob: payload } });
+    expect(await api('identity', 'GET', `/credentials/${ids.credential}`)).toMatchObject({
+      credential: { blob: payload },
+    });
     expect(await apiText('keyManager', `/secrets/${ids.secret}/payload`)).toBe(payload);
     expect((await find('network', 'name=private')).id).toBe(ids.network);
     const newServer = await bootInstance('from-restored-image', { host: 'node1', securityGroup: 'default' });
-    await api('compute', 'POST', `/servers/${newServer.id}/os-volume_attachments`, { volumeAttachment: { volumeId: ids.volume } });
+    await api('compute', 'POST', `/servers/${newServer.id}/os-volume_attachments`, {
+      volumeAttachment: { volumeId: ids.volume },
+    });
     const isAttached = async () =>
       (await api<{ volume: { status: string } }>('volume', 'GET', `/volumes/${ids.volume}`)).volume.status === 'in-use';
     await waitFor('the restored volume to be attached', 60, isAttached, 2000);
     await api('compute', 'POST', `/servers/${ids.server}/action`, { reboot: { type: 'HARD' } });
     const hasBooted = async () =>
-      (await api<{ server: { status: string } }>('compute', 'GET', `/servers/${ids.server}`)).server.status === 'ACTIVE' &&
-      (await consoleLog(ids.server)).includes('GUEST ready');
+      (await api<{ server: { status: string } }>('compute', 'GET', `/servers/${ids.server}`)).server.status ===
+        'ACTIVE' && (await consoleLog(ids.server)).includes('GUEST ready');
     await waitFor('the restored instance to boot', 180, hasBooted, 3000);
 
-    const balances = await Promise.all(members.map((member) => sql('SELECT a.n > 0, a.n + z.n FROM bank.a, bank.z', member)));
+    const balances = await Promise.all(
+      members.map((member) => sql('SELECT a.n > 0, a.n + z.n FROM bank.a, bank.z', member)),
+    );
     expect(balances.map((text) => text.trim().split('\n').at(-1))).toEqual(members.map(() => '1\t0'));
   });
 });

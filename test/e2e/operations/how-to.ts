@@ -39,7 +39,11 @@ export function variantOf(file: string, name: string, spec: object = {}): KubeOb
 /** Runs the commands of one section that match `filter`. Rejects if one of them fails. */
 export async function runSection(page: 'backup' | 'restore', heading: string, filter = /./): Promise<void> {
   const { bin, kubeconfig } = readClusterInfo();
-  const env = { ...process.env, KUBECONFIG: kubeconfig, PATH: [resolve('bin'), bin, process.env['PATH']].join(delimiter) };
+  const env = {
+    ...process.env,
+    KUBECONFIG: kubeconfig,
+    PATH: [resolve('bin'), bin, process.env['PATH']].join(delimiter),
+  };
   for (const text of commandsUnderHeadings(pathOf(page), heading).filter((command) => filter.test(command))) {
     const command = text.replace('-n openstack', `-n ${namespace}`);
     const { stdout } = await promisify(execFile)('bash', ['--norc', '-c', command], { cwd: directory, env });

@@ -1,4 +1,4 @@
-/** Checks the tuning, the node selector and the additional metadata of a cloud that was created with `specPatch`. */
+/** Checks the tuning, the node selector and the additional metadata of the running cloud. */
 import { execFile } from 'node:child_process';
 import { delimiter } from 'node:path';
 import { promisify } from 'node:util';
@@ -8,18 +8,7 @@ import { cloudName, namespace } from '../guest/cloud.ts';
 import { patchCloud } from '../services/cloud.ts';
 import { commandsUnderHeadings } from '../support/docs-shell.ts';
 import { kubectl, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
-
-/** The tuning settings are those of the examples in docs/configure/tuning.md. */
-export const specPatch = {
-  nodeSelector: { 'kubernetes.io/os': 'linux' },
-  podLabels: { team: 'cloud' },
-  mariadb: { resources: { requests: { memory: '1Gi' } }, extraConfig: [{ key: 'max_allowed_packet', value: '64M' }] },
-  rabbitmq: {
-    resources: { requests: { memory: '256Mi' }, limits: { memory: '1Gi' } },
-    extraConfig: [{ key: 'consumer_timeout', value: '3600000' }],
-  },
-  ovnNetwork: { inactivityProbeSeconds: 30 },
-};
+import { cloudSpec } from './spec.ts';
 
 const managed = 'app.kubernetes.io/managed-by=openstack-operator';
 
@@ -48,7 +37,7 @@ describe('Tuning and placement', () => {
     for (const { metadata, spec } of pods) {
       const isOnComputeNode =
         metadata.ownerReferences?.[0]?.kind === 'DaemonSet' || metadata.name.includes('-drain-guard-');
-      expect(metadata.labels, metadata.name).toMatchObject(specPatch.podLabels);
+      expect(metadata.labels, metadata.name).toMatchObject(cloudSpec.podLabels);
       expect('kubernetes.io/os' in ((spec as V1PodSpec).nodeSelector ?? {}), metadata.name).toBe(!isOnComputeNode);
     }
   });

@@ -159,7 +159,10 @@ describe('OpenStackBackupSchedule', () => {
 
 describe('OpenStackRestore', () => {
   const services = ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican'];
-  const keys = { 'keystone-credential-keys': { 0: `${'a'.repeat(43)}=`, 7: `${'b'.repeat(43)}=` }, 'barbican-kek': { kek: 'k' } };
+  const keys = {
+    'keystone-credential-keys': { 0: `${'a'.repeat(43)}=`, 7: `${'b'.repeat(43)}=` },
+    'barbican-kek': { kek: 'k' },
+  };
   const checkOutput = (release = '2025.2', names = services) => ({
     terminationMessage: `backup b-1 ${names.map((name) => `${name}=${release}`).join()} ${encryptKeyFile(keys, keyPair['public.pem'])}`,
   });
@@ -207,8 +210,7 @@ describe('OpenStackRestore', () => {
     { problem: 'a missing service', check: checkOutput('2025.2', [...services, 'heat']), reason: 'BackupIncompatible' },
   ])('changes nothing after $problem', async ({ check, reason }) => {
     const { apply, cr, override, until, world } = await startCloud();
-    const listVersions = () =>
-      world.api.store.list(Builtin.Deployment).map(({ metadata }) => metadata.resourceVersion);
+    const listVersions = () => world.api.store.list(Builtin.Deployment).map(({ metadata }) => metadata.resourceVersion);
     const before = listVersions();
     override('check', check);
     await apply('OpenStackRestore', 'r', restoreSpec);
@@ -229,7 +231,9 @@ describe('OpenStackRestore', () => {
       await until(() => !states.has(restore()?.status?.state));
       states.add(restore()?.status?.state);
       imports.add(job('r-import')?.metadata.uid);
-      await restartOperator(() => admin.update(typeOf('OpenStackRestore'), { ...restore()!, status: {} }, { subresource: 'status' }));
+      await restartOperator(() =>
+        admin.update(typeOf('OpenStackRestore'), { ...restore()!, status: {} }, { subresource: 'status' }),
+      );
     }
     const pods = listPods(cloud, databaseClients);
     await admin.delete(Builtin.Job, { namespace, name: 'r-import' });

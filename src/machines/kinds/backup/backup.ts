@@ -188,10 +188,7 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
         SecretsReady: {
           description: 'The Secrets with the public key and the storage credentials exist.',
           completeWhen: 'Secrets exist',
-          resources: [
-            publicKeySecret<Spec>(),
-            ...s3Credentials<Spec>(),
-          ],
+          resources: [publicKeySecret<Spec>(), ...s3Credentials<Spec>()],
         },
         Uploaded: {
           description: 'The databases and the encryption keys are dumped, encrypted and uploaded.',

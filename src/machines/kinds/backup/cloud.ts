@@ -63,7 +63,9 @@ export function listKeySecrets({ service, managedResources }: OpenStackServiceKi
 export function listPodsOf(scope: Scope, kind: string, name: string): CachedPod[] {
   return scope.lookup
     .namespacePods()
-    .filter(({ metadata: { labels } }) => labels?.[Label.name] === kind.toLowerCase() && labels[Label.instance] === name);
+    .filter(
+      ({ metadata: { labels } }) => labels?.[Label.name] === kind.toLowerCase() && labels[Label.instance] === name,
+    );
 }
 
 /** Returns the name of the OpenStackRestore that has locked or paused a component. */

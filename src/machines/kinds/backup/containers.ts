@@ -49,10 +49,14 @@ export function jobWithTimeout<Spec extends CommonSpec>(
   return { ...job, observe };
 }
 
-/** The Jobs run on the nodes that the MariaDB may use. */
+/** The Jobs run on the nodes that the MariaDB may use, and their Pods have its additional labels and annotations. */
 function baseContainer(scope: Scope, name: string) {
-  const { nodeSelector, tolerations } = (getMariaDB(scope)?.spec ?? {}) as PodScheduling;
-  return { name, user: mysqlUid, scheduling: { nodeSelector, tolerations, resources: scope.cr.spec.resources } };
+  const { nodeSelector, tolerations, podLabels, podAnnotations } = (getMariaDB(scope)?.spec ?? {}) as PodScheduling;
+  return {
+    name,
+    user: mysqlUid,
+    scheduling: { nodeSelector, tolerations, podLabels, podAnnotations, resources: scope.cr.spec.resources },
+  };
 }
 
 function releaseOf(scope: Scope, kind: string): string | undefined {
@@ -97,7 +101,10 @@ export function databaseContainer(
   scope: Scope,
   name: string,
   script: string,
-  { env = {}, mounts = [] }: { readonly env?: Record<string, string>; readonly mounts?: readonly ContainerMount[] } = {},
+  {
+    env = {},
+    mounts = [],
+  }: { readonly env?: Record<string, string>; readonly mounts?: readonly ContainerMount[] } = {},
 ): ContainerOptions {
   const release = releaseOf(scope, 'MariaDB') ?? releaseForNewResources(scope);
   const secret = componentName(scope, 'mariadb', 'config');

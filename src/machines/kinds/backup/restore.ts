@@ -40,7 +40,9 @@ const spec = z.strictObject({
   ...commonFields,
   backupID: objectNameField('a backup')
     .optional()
-    .describe('ID of the backup to restore. Defaults to the newest verified backup of the control plane in the storage.'),
+    .describe(
+      'ID of the backup to restore. Defaults to the newest verified backup of the control plane in the storage.',
+    ),
   privateKeySecretName: objectNameField('a Secret').describe(
     'Name of a Secret whose key private.pem holds the RSA private key that decrypts the backup. Delete the Secret after the restore.',
   ),

@@ -23,7 +23,11 @@ const s3Field = z.strictObject({
   )
     .optional()
     .describe('Folder in the bucket. Use a separate folder for each cloud. Defaults to the root of the bucket.'),
-  region: patternStringField(63, /^[-A-Za-z0-9_]+$/, 'region must contain only letters, digits, hyphens and underscores')
+  region: patternStringField(
+    63,
+    /^[-A-Za-z0-9_]+$/,
+    'region must contain only letters, digits, hyphens and underscores',
+  )
     .default('us-east-1')
     .describe('Region of the bucket. Defaults to us-east-1.'),
   secretName: objectNameField('a Secret').describe(

@@ -1,0 +1,108 @@
+import { mergePatch } from '../../../src/sandbox/json.ts';
+import {
+  celRuleMatching,
+  integerFieldCases,
+  invalidValueCase,
+  nestAtPath,
+  stringFieldCases,
+  unknownFieldCase,
+  type FieldValidationCases,
+} from './field-cases.ts';
+import { cronScheduleCases, secretNameCases } from './shared-fields.ts';
+
+const s3 = { endpoint: 'https://s3.example.org', bucket: 'backups', secretName: 's3' };
+
+/** Locates a field of an otherwise valid `storage.s3`. */
+const s3Field = (name: string) => ({
+  path: `storage.s3.${name}`,
+  toSpec: (value: unknown) => mergePatch({ storage: { s3 } }, nestAtPath(`storage.s3.${name}`, value)) as object,
+});
+
+const storageCases: FieldValidationCases = {
+  invalid: [
+    ...[
+      stringFieldCases(s3Field('endpoint'), 253, ['s3.example.org', 'https://key:secret@s3', 'https://s3/bucket'], {}),
+      stringFieldCases(s3Field('bucket'), 63, ['', 'Backups', 'backups/cloud'], {}),
+      stringFieldCases(s3Field('prefix'), 200, ['', '/cloud', 'cloud/', '../cloud'], {}),
+      stringFieldCases(s3Field('region'), 63, ['', 'eu west'], {}),
+      stringFieldCases(s3Field('secretName'), 63, ['', 'Mine'], {}),
+      secretNameCases('storage.claimName'),
+    ].flatMap(({ invalid }) => invalid),
+    ...Object.keys(s3).map((name) => invalidValueCase(s3Field(name), null, 'Required value')),
+    ...[{}, { s3, claimName: 'backups' }].map((value) =>
+      invalidValueCase('storage', value, celRuleMatching('self.s3')),
+    ),
+    ...['storage', 'storage.s3'].flatMap((path) => [
+      unknownFieldCase(path),
+      invalidValueCase(path, [], 'must be of type object: "array"'),
+    ]),
+  ],
+  typical: { s3: { ...s3, prefix: 'sites/berlin', region: 'eu-central-1' } },
+  boundary: { claimName: 'a'.repeat(63) },
+};
+
+const commonFields = {
+  controlPlaneRef: stringFieldCases('controlPlaneRef', 20, ['', 'Cloud'], {
+    typical: 'cloud',
+    boundary: 'a'.repeat(20),
+  }),
+  storage: storageCases,
+  timeoutMinutes: integerFieldCases('timeoutMinutes', 2880, 1),
+};
+
+const backupFields = {
+  ...commonFields,
+  keep: integerFieldCases('keep', 200, 1),
+  publicKeySecretName: secretNameCases('publicKeySecretName'),
+  testRestore: {
+    invalid: [invalidValueCase('testRestore', 'yes', 'must be of type boolean: "string"')],
+    typical: true,
+    boundary: false,
+  },
+};
+
+const immutableSpec = {
+  timeoutMinutes: {
+    ...commonFields.timeoutMinutes,
+    invalidUpdates: [
+      {
+        description: 'a change of the spec',
+        spec: {},
+        patch: { timeoutMinutes: 5 },
+        field: 'spec',
+        expectedError: celRuleMatching('self == oldSelf'),
+      },
+    ],
+  },
+};
+
+/** Returns a minimal spec, and the cases that omit the spec or one of its fields. */
+function requiring(fields: object) {
+  const minimal = { controlPlaneRef: 'cloud', storage: { claimName: 'backups' }, ...fields };
+  const invalid = [
+    { description: 'no spec', field: 'spec', expectedError: 'Required value' },
+    ...Object.keys(minimal).map((name) => invalidValueCase(name, null, 'Required value')),
+  ];
+  return { minimal, invalid };
+}
+
+export const backupValidationCases = {
+  OpenStackBackup: {
+    ...requiring({ publicKeySecretName: 'key' }),
+    maxNameLength: 45,
+    fields: { ...backupFields, ...immutableSpec },
+  },
+  OpenStackBackupSchedule: {
+    ...requiring({ publicKeySecretName: 'key', schedule: '0 2 * * *' }),
+    fields: { ...backupFields, schedule: cronScheduleCases('schedule') },
+  },
+  OpenStackRestore: {
+    ...requiring({ privateKeySecretName: 'key' }),
+    fields: {
+      ...commonFields,
+      ...immutableSpec,
+      backupID: secretNameCases('backupID'),
+      privateKeySecretName: secretNameCases('privateKeySecretName'),
+    },
+  },
+};
