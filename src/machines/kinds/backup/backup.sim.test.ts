@@ -232,7 +232,7 @@ describe('OpenStackRestore', () => {
       states.add(restore()?.status?.state);
       imports.add(job('r-import')?.metadata.uid);
       await restartOperator(() =>
-        admin.update(typeOf('OpenStackRestore'), { ...restore()!, status: {} }, { subresource: 'status' }),
+        admin.mergePatch(typeOf('OpenStackRestore'), { namespace, name: 'r' }, { status: null }, { subresource: 'status' }),
       );
     }
     const pods = listPods(cloud, databaseClients);
