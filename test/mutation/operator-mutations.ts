@@ -172,7 +172,13 @@ export const operatorMutations: readonly Mutation[] = [
   {
     id: 'ovsdb-without-tcp-listener',
     description: 'ovsdb-server listens only on Unix sockets, so no other Pod can connect.',
-    edits: [{ before: '--remote="', code: 'pssl:', after: '$$$:0.0.0.0" --private-key', replacement: 'punix:' }],
+    edits: [
+      {
+        before: 'fi printf "{"databases": {"%s": {}}, "remotes": {"punix:%s": {}, "',
+        code: 'pssl:',
+        replacement: 'punix:',
+      },
+    ],
   },
   {
     id: 'northd-without-databases',

@@ -7,7 +7,7 @@ import { listTransitions } from '../../../test/model/graph.ts';
 import { descendantStates, transitionsOf } from '../../machines/engine/machine/machine.ts';
 import { getCompiledMachine } from '../../machines/engine/machine/next-state.ts';
 import type { Workflow } from '../../machines/engine/workflow.ts';
-import { kinds } from '../../machines/index.ts';
+import { cloudKinds, kinds } from '../../machines/index.ts';
 import { findDiagramDirectory, loadTransitionCoverage, loadDiagrams } from '../diagrams.ts';
 import {
   type BoundingBox,
@@ -37,17 +37,25 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
 
     it('matches the current state machine', () => expect(geometry.hash).toBe(graph.hash));
 
-    it('has current model test coverage (update with: npx node test/model/run.ts --transitions --write)', () => {
-      const { transitions, byClusterChange, byStatusRestore } = loadTransitionCoverage(diagrams, folder).get(name) ?? {
-        transitions: 0,
-        byClusterChange: [],
-        byStatusRestore: [],
-      };
-      const drawn = listTransitions(getCompiledMachine(kind)).map(({ from, to }) => `${from}>${to}`);
-      expect(drawn).toHaveLength(transitions);
-      expect([...byClusterChange, ...byStatusRestore].filter((transition) => !drawn.includes(transition))).toEqual([]);
-      expect(byClusterChange.length).toBeGreaterThan(transitions / 2);
-    });
+    // The backup kinds have no model tests.
+    it.runIf(cloudKinds.includes(kind))(
+      'has current model test coverage (update with: npx node test/model/run.ts --transitions --write)',
+      () => {
+        const { transitions, byClusterChange, byStatusRestore } = loadTransitionCoverage(diagrams, folder).get(
+          name,
+        ) ?? {
+          transitions: 0,
+          byClusterChange: [],
+          byStatusRestore: [],
+        };
+        const drawn = listTransitions(getCompiledMachine(kind)).map(({ from, to }) => `${from}>${to}`);
+        expect(drawn).toHaveLength(transitions);
+        expect([...byClusterChange, ...byStatusRestore].filter((transition) => !drawn.includes(transition))).toEqual(
+          [],
+        );
+        expect(byClusterChange.length).toBeGreaterThan(transitions / 2);
+      },
+    );
 
     it('contains each transition of the state machine exactly once', () => {
       interface Node {

@@ -98,6 +98,7 @@ export const backupValidationCases = {
   },
   OpenStackRestore: {
     ...requiring({ privateKeySecretName: 'key' }),
+    maxNameLength: 30,
     fields: {
       ...commonFields,
       ...immutableSpec,

@@ -62,7 +62,7 @@ function statusOf(...[service, path]: [Parameters<typeof api>[0], string]): Prom
 const requests = [
   { service: 'keystone', type: 'identity', path: '/policies', rule: 'identity:list_policies' },
   { service: 'glance', type: 'image', path: '/tasks', rule: 'tasks_api_access' },
-  { service: 'neutron', type: 'network', path: '/quotas/default/details', rule: 'get_quota' },
+  { service: 'neutron', type: 'network', path: '/quotas', rule: 'get_quota' },
   {
     service: 'cinder',
     type: 'volume',
@@ -82,7 +82,7 @@ const denying = (rule: string) => ({ [rule]: 'rule:auditor', auditor: 'role:audi
 
 describe('Policy overrides', () => {
   afterAll(async () => {
-    await patchCloud(Object.fromEntries(requests.map(({ service }) => [service, { policyOverrides: null }])));
+    for (const { service } of requests) await changeService(service, { policyOverrides: null });
   });
 
   it.each(requests)('change what $service allows', async ({ service, type, path, rule }) => {
@@ -141,7 +141,6 @@ describe('extraConfig', () => {
   afterAll(async () => void (await patchCloud({ nova: { extraConfig: null }, neutron: { extraConfig: null } })));
 
   it('restarts only the components that read an option', async () => {
-    await changeService('nova', { policyOverrides: null });
     const extraConfig = [
       { file: 'nova.conf', section: 'filter_scheduler', key: 'host_subset_size', value: '2' },
       { file: 'nova.conf', section: 'quota', key: 'key_pairs', value: '77', components: ['api'] },
@@ -169,7 +168,6 @@ describe('extraConfig', () => {
       ...Array.from({ length: 127 }, (_, index) => option('site', `option_${index}`)),
       option('quotas', 'quota_router'),
     ];
-    await changeService('neutron', { policyOverrides: null });
     expect(await listRestartedComponents('neutron', { extraConfig })).toEqual(['server']);
     await waitFor('the new quota', 60, async () => {
       const { quota } = await api<{ quota: { router: number } }>('network', 'GET', '/quotas/default/default');

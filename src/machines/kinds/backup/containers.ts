@@ -3,6 +3,7 @@
 import { asset } from '../../engine/asset.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { mysqlUid } from '../../openstack/database.ts';
 import { kollaImage } from '../../openstack/images.ts';
 import { releaseForNewResources, specRelease } from '../../openstack/releases.ts';
@@ -23,9 +24,9 @@ const volumeDirectory = '/backups';
 
 /** Declares the user's Secret with the S3 credentials. */
 export function s3Credentials<Spec extends CommonSpec>(): ManagedResource<Spec>[] {
-  return (['accessKeyID', 'secretAccessKey'] as const).map((key) =>
+  return Object.entries({ 's3-key-id': 'accessKeyID', 's3-secret': 'secretAccessKey' }).map(([id, key]) =>
     userSecret<Spec>({
-      id: `s3-${key.toLowerCase()}`,
+      id,
       name: ({ storage }) => storage.s3?.secretName,
       key,
       field: 'storage.s3.secretName',
@@ -51,7 +52,8 @@ export function jobWithTimeout<Spec extends CommonSpec>(
 
 /** The Jobs run on the nodes that the MariaDB may use, and their Pods have its additional labels and annotations. */
 function baseContainer(scope: Scope, name: string) {
-  const { nodeSelector, tolerations, podLabels, podAnnotations } = (getMariaDB(scope)?.spec ?? {}) as PodScheduling;
+  const mariadb: StoredResource<PodScheduling> | undefined = getMariaDB(scope);
+  const { nodeSelector, tolerations, podLabels, podAnnotations } = mariadb?.spec ?? {};
   return {
     name,
     user: mysqlUid,

@@ -278,6 +278,7 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
         'OpenStackRestore replaces the databases and encryption keys of a control plane with a backup. It runs once, and stops the OpenStack APIs while it imports the data.',
       spec,
       minimalSpec: { ...minimalCommonSpec, privateKeySecretName: 'backup-private-key' },
+      maxNameLength: 30,
       rules: [immutableSpecRule],
       status: z.object({
         backupID: z.string().max(64).optional().describe('ID of the selected backup. Set when the backup is checked.'),

@@ -65,7 +65,7 @@ export function runOnce<Spec>(
   const resources = entries.flatMap(([, step]) => step.resources);
   const isMarked = (scope: RenderContext<Spec>): boolean => getMilestone(scope, milestone) !== undefined;
   const marker = task<Spec>({
-    id: `mark-${milestone.toLowerCase()}`,
+    id: milestone.toLowerCase(),
     type,
     name: (scope) => scope.name,
     done: `The annotation ${Annotation[milestone]} is set`,

@@ -67,13 +67,15 @@ describe.each([
     shell.write('answer', needsConversion);
     const { command, env = [] } = containerOf(id);
     const variables = Object.fromEntries(env.map(({ name, value = '' }) => [name, value]));
-    expect(shell.runCommand(command, { '/var/lib/openvswitch/': '' }, variables).status).toBe(0);
+    expect(shell.runCommand(command, { '/tmp/': '', '/var/lib/openvswitch/': '' }, variables).status).toBe(0);
     return shell.calls();
   };
 
   // detects-mutation: ovsdb-without-tcp-listener
   it('listens on the port of its Service, in addition to the default Unix socket', () => {
-    expect(start().at(-1)?.split(' ')).toContain(`--remote=pssl:${port}:0.0.0.0`);
+    expect(start().at(-1)?.split(' ')).toContain('--config-file=ovsdb-server.json');
+    const { remotes } = JSON.parse(shell.read('ovsdb-server.json')) as { remotes: object };
+    expect(Object.keys(remotes)).toEqual([`punix:/run/ovn/${file}_db.sock`, `pssl:${port}:0.0.0.0`]);
     expect(specOf(`${id}-member`).ports?.map((item) => item.port)).toEqual([port]);
     expect(containerOf(id).readinessProbe?.exec?.command?.at(-1)).toBe(`ssl:127.0.0.1:${port}`);
   });
