@@ -105,7 +105,7 @@ it('restores the rows and the keys of the newest verified backup, and drops newe
   expect(await server.query("SHOW TABLES FROM keystone LIKE 'later'")).toEqual([]);
 });
 
-it.each([
+it.each<{ problem: string; damage: () => unknown; error: RegExp }>([
   {
     problem: 'another key',
     damage: () => writeFiles('secrets/encryption', generateBackupKeyPair()),

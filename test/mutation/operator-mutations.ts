@@ -160,8 +160,11 @@ export const operatorMutations: readonly Mutation[] = [
     id: 'service-user-without-role',
     description: 'A service user has no role on the service project, so the service cannot validate tokens.',
     edits: [
-      { code: '$KEYSTONE.$REQUEST("PUT", f"{$ROLES}/{$ROLE[\'id\']}")', replacement: 'pass' },
-      { code: '$LOGIN($$$, "service").get_token()', replacement: 'pass' },
+      {
+        code: '$KEYSTONE.$REQUEST("PUT", f"{$SCOPE}/users/{$USER[\'id\']}/roles/{$ROLE[\'id\']}")',
+        replacement: 'pass',
+      },
+      { before: 'def ensure_password($$$) -> None: try:', code: '$SESSION.get_token()', replacement: 'pass' },
     ],
   },
   {
@@ -237,7 +240,7 @@ export const operatorMutations: readonly Mutation[] = [
     description: 'The nova-compute configuration contains the database password.',
     edits: [
       { before: 'api_database: $$$, database:', code: '$$$SECTION', after: ',', replacement: '$$$SECTION' },
-      { before: "'nova-compute.conf': $CONFIG('nova.conf', $EXTRA, {", replacement: 'database: $$$SECTION,' },
+      { before: '...computeConfigFiles(scope.cr.spec, {', replacement: 'database: $$$SECTION,' },
     ],
   },
   {

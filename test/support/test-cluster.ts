@@ -31,11 +31,11 @@ export interface TestCluster {
   readonly random: Random;
   /** A client with admin permissions and no watch lag. */
   readonly admin: KubeClient;
-  start(options?: Partial<OperatorOptions>): Promise<Operator>;
-  apply(kind: string, name: string, spec?: object, metadata?: object): Promise<KubeObject>;
-  get<T extends KubeObject>(type: ResourceType<T>, name: string): T | undefined;
-  cr(kind: string, name: string): StoredResource | undefined;
-  typeOf(kind: string): ResourceType;
+  readonly start: (options?: Partial<OperatorOptions>) => Promise<Operator>;
+  readonly apply: (kind: string, name: string, spec?: object, metadata?: object) => Promise<KubeObject>;
+  readonly get: <T extends KubeObject>(type: ResourceType<T>, name: string) => T | undefined;
+  readonly cr: (kind: string, name: string) => StoredResource | undefined;
+  readonly typeOf: (kind: string) => ResourceType;
 }
 
 /** The namespace in which tests create their resources. */

@@ -103,12 +103,8 @@ describe('Backup and restore', () => {
     const transfer =
       'USE bank; BEGIN; UPDATE a SET n = n + 1; UPDATE z SET n = n - 1; COMMIT; DO SLEEP(0.2); SELECT * FROM stop';
     const loop = `until [ -n "$(mariadb --defaults-file=/etc/mariadb/admin.cnf -e '${transfer}' || sleep 1)" ]; do :; done`;
-    const host = await kubectl([
-      ...['exec', '-n', namespace, members[0]!, '--', 'mariadb', '--defaults-file=/etc/mariadb/admin.cnf'],
-      '-BNe',
-      'SELECT @@hostname',
-    ]);
-    const writer = host.trim();
+    const client = ['mariadb', '--defaults-file=/etc/mariadb/admin.cnf', '-BNe', 'SELECT @@hostname'];
+    const writer = (await kubectl(['exec', '-n', namespace, members[0]!, '--', ...client])).trim();
     const survivor = members.find((member) => member !== writer)!;
     const load = kubectl(['exec', '-n', namespace, survivor, '--', 'sh', '-c', `exec 2>/dev/null; ${loop}`]);
 

@@ -285,7 +285,8 @@ def check() -> None:
         encrypted_keys = source.read()
     json.loads(b"".join(decrypt(io.BytesIO(encrypted_keys), private_key)))
     releases = ",".join(f"{service}={release}" for service, release in manifest["releases"].items())
-    Path(os.environ["OUTPUT"]).write_text(f"backup {manifest['id']} {releases} {base64.b64encode(encrypted_keys).decode()}")
+    keys = base64.b64encode(encrypted_keys).decode()
+    Path(os.environ["OUTPUT"]).write_text(f"backup {manifest['id']} {releases} {keys}")
 
 
 def download() -> None:

@@ -23,7 +23,7 @@ list_keys() { (cd "$KEYS" && grep '' ./*/*); }
 
 revisions=$(list_revisions)
 columns=$(query "$list_columns")
-keys=$(list_keys)
+key_contents=$(list_keys)
 for secret in "$KEYS"/*; do
   mkdir -p "$WORK/keys/${secret##*/}"
   cp --dereference "$secret"/* "$WORK/keys/${secret##*/}"
@@ -40,7 +40,7 @@ mariadb-dump "${login[@]}" --single-transaction --quick --routines --hex-blob --
 [[ $(gzip -dc "$dump" | tail -n 1) == '-- Dump completed'* ]] || fail 'The dump is incomplete.'
 [[ $(list_revisions) == "$revisions" && $(query "$list_columns") == "$columns" ]] ||
   fail 'The database schema changed or became unreadable during the dump.'
-[[ $(list_keys) == "$keys" ]] || fail 'An encryption key changed during the dump.'
+[[ $(list_keys) == "$key_contents" ]] || fail 'An encryption key changed during the dump.'
 [ -n "${TEST_RESTORE:-}" ] || exit 0
 
 options=(--no-defaults "--datadir=$WORK/scratch" "--tmpdir=$WORK")
