@@ -22,7 +22,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has a fault, but still handles requests"
-          description: A Pod, Job or dependency of a custom resource has failed. The service still handles requests, but it may have lost its redundancy.
+          description: A Pod, Job or dependency of a custom resource has failed. The service still handles requests, but it may have lost its redundancy. The alert also fires for the custom resources that require this service.
           runbook_url: docs/troubleshooting/alerts.md#openstackdegraded
       - alert: OpenStackStalled
         expr: max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Stalled"}) == 1

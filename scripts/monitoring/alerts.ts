@@ -61,7 +61,7 @@ const alerts: readonly AlertDefinition[] = [
     for: '10m',
     summary: `${resource} has a fault, but still handles requests`,
     meaning:
-      'A Pod, Job or dependency of a custom resource has failed. The service still handles requests, but it may have lost its redundancy.',
+      'A Pod, Job or dependency of a custom resource has failed. The service still handles requests, but it may have lost its redundancy. The alert also fires for the custom resources that require this service.',
     steps: [findCause, lookUpReason],
   },
   {

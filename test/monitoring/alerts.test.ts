@@ -71,7 +71,7 @@ const scenarios: readonly Scenario[] = [
   {
     title: 'a crashing API',
     run: withFaults(20, 'pod-crash:c-glance-api'),
-    alerts: forKinds('OpenStackUnavailable', ['Glance', controlPlane]),
+    alerts: ['OpenStackUnavailable', 'OpenStackStalled'].flatMap((alert) => forKinds(alert, ['Glance', controlPlane])),
   },
   {
     title: 'a missing Secret',
@@ -79,7 +79,7 @@ const scenarios: readonly Scenario[] = [
       await change({ keystone: { adminPasswordSecretName: 'missing' } });
       await recording.record(20);
     },
-    alerts: forKinds('OpenStackStalled', ['Keystone', controlPlane]),
+    alerts: forKinds('OpenStackDegraded', [...services, controlPlane]),
   },
   {
     title: 'a first deployment that does not finish',
@@ -93,7 +93,16 @@ const scenarios: readonly Scenario[] = [
       await cloud.change({ release: '2026.1' });
       await withFaults(250, 'job-hang:c-glance-db-sync')(cloud);
     },
-    alerts: forKinds('OpenStackChangeSlow', ['Glance', controlPlane]),
+    alerts: ['OpenStackDegraded', 'OpenStackStalled'].flatMap((alert) => forKinds(alert, ['Glance', controlPlane])),
+  },
+  {
+    title: 'an upgrade that waits for a backup',
+    run: async ({ change, recording }) => {
+      await recording.record(2);
+      await change({ release: '2026.1', backupBeforeUpgrade: { maxAgeMinutes: 1 } });
+      await recording.record(250);
+    },
+    alerts: forKinds('OpenStackChangeSlow', [controlPlane]),
   },
   {
     title: 'a lost compute node',
@@ -117,7 +126,7 @@ const scenarios: readonly Scenario[] = [
     run: withUnreadyPods('c-mariadb-1'),
     alerts: [
       ...forKinds('OpenStackClusterMemberDown', ['MariaDB'], { workflow: 'Membership' }),
-      ...forKinds('OpenStackDegraded', ['MariaDB', controlPlane]),
+      ...forKinds('OpenStackDegraded', ['MariaDB', ...services, controlPlane]),
     ],
   },
   {

@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import type { KubeObject, Service } from '../../src/kube/object.ts';
 import { SandboxProcess } from '../kubectl/sandbox.ts';
 import { releaseNamespace, renderMonitoring } from './chart-objects.ts';
@@ -29,6 +29,8 @@ beforeAll(async () => {
   await patchControlPlane({ tls: { enabled: true } });
   await sandbox.waitForAllReady();
   prometheusUrl = await startPrometheus();
+  // The quantile of the reconcile time is undefined unless the operator reconciles after the first scrape.
+  await vi.waitUntil(async () => (await queryValues(`up{job="${job}"}`)).includes(1), polling);
   await sandbox.sendFaultRequest('PUT', 'job-hang:cloud-glance-db-sync');
   await patchControlPlane({ release: '2026.1' });
 });
@@ -37,11 +39,7 @@ afterAll(async () => {
 });
 
 it.each(dashboard.panels.flatMap(({ targets }) => targets))('the panel query $expr returns data', async ({ expr }) => {
-  const query = async (): Promise<number[]> => {
-    const { result } = await request<{ result: { value: [number, string] }[] }>('query', { query: expand(expr) });
-    return result.map(({ value }) => Number(value[1])).filter(Number.isFinite);
-  };
-  await expect.poll(query, polling).not.toEqual([]);
+  await expect.poll(() => queryValues(expand(expr)), polling).not.toEqual([]);
 });
 
 it('offers the job and the namespace of the cloud in the dashboard variables', async () => {
@@ -92,6 +90,11 @@ async function list<T = KubeObject>(...args: string[]): Promise<T[]> {
 /** Replaces the dashboard variables, as Grafana does. */
 function expand(query: string): string {
   return query.replaceAll('$job', job).replaceAll('$namespace', namespace).replaceAll('$__rate_interval', '5m');
+}
+
+async function queryValues(query: string): Promise<number[]> {
+  const { result } = await request<{ result: { value: [number, string] }[] }>('query', { query });
+  return result.map(({ value }) => Number(value[1])).filter(Number.isFinite);
 }
 
 async function request<T>(path: string, parameters: Record<string, string> = {}): Promise<T> {

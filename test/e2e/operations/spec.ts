@@ -21,7 +21,7 @@ export const cloudSpec = {
   },
   memcached: small,
   ovnNetwork: { northboundDBReplicas: 1, southboundDBReplicas: 1, northdReplicas: 1, inactivityProbeSeconds: 30 },
-  keystone: { replicas: 1 },
+  keystone: { replicas: 1, resources: { requests: { cpu: '100m', memory: '384Mi' } } },
   glance: { ...small, rbd: {} },
   placement: small,
   neutron: small,

@@ -232,7 +232,12 @@ describe('OpenStackRestore', () => {
       states.add(restore()?.status?.state);
       imports.add(job('r-import')?.metadata.uid);
       await restartOperator(() =>
-        admin.mergePatch(typeOf('OpenStackRestore'), { namespace, name: 'r' }, { status: null }, { subresource: 'status' }),
+        admin.mergePatch(
+          typeOf('OpenStackRestore'),
+          { namespace, name: 'r' },
+          { status: null },
+          { subresource: 'status' },
+        ),
       );
     }
     const pods = listPods(cloud, databaseClients);
