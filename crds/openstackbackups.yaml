@@ -207,7 +207,7 @@ spec:
                   description: Name of a Secret whose key public.pem holds the RSA public key that encrypts the backup. Keep the private key outside the cluster.
                 testRestore:
                   default: false
-                  description: Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for a copy of the databases. Defaults to false.
+                  description: Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for the restored data. Defaults to false.
                   type: boolean
                 keep:
                   description: Number of backups to keep, including this one. After this backup is verified, the operator deletes older backups that have the same schedule, or the same name if there is no schedule. If omitted, nothing is deleted.

@@ -176,6 +176,7 @@ export default defineConfig({
           page('Disruption test results', '/test-results/disruptions'),
           page('Storage test results', '/test-results/storage'),
           page('Service and identity test results', '/test-results/services'),
+          page('Backup and recovery test results', '/test-results/operations'),
           page('Tempest results', '/test-results/tempest'),
           page('Performance', '/test-results/performance'),
         ],

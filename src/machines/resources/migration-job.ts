@@ -70,7 +70,7 @@ export const backupJob = { kind: 'OpenStackBackup', id: 'upload' } as const;
 export function findActiveBackup(pods: readonly CachedPod[]): CachedPod | undefined {
   const isBackup = ({ metadata: { labels } }: CachedPod): boolean =>
     labels?.[Label.component] === backupJob.id && labels[Label.name] === backupJob.kind.toLowerCase();
-  // The dump runs in an init container, so it has ended when the main container starts.
+  // The dump runs in an init container, so it is complete when the main container starts.
   return pods.find((pod) => isBackup(pod) && isStarting(pod) && !isNodeUnreachable(pod));
 }
 

@@ -24,7 +24,7 @@ const volumeDirectory = '/backups';
 
 /** Declares the user's Secret with the S3 credentials. */
 export function s3Credentials<Spec extends CommonSpec>(): ManagedResource<Spec>[] {
-  return Object.entries({ 's3-key-id': 'accessKeyID', 's3-secret': 'secretAccessKey' }).map(([id, key]) =>
+  return Object.entries({ 's3-key-id': 'accessKeyID', 's3-secret': 'secretAccessKey' } as const).map(([id, key]) =>
     userSecret<Spec>({
       id,
       name: ({ storage }) => storage.s3?.secretName,

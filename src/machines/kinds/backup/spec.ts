@@ -78,7 +78,7 @@ export const backupFields = {
     .boolean()
     .default(false)
     .describe(
-      'Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for a copy of the databases. Defaults to false.',
+      'Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for the restored data. Defaults to false.',
     ),
 };
 

@@ -47,10 +47,11 @@ it('does not offer a rollback when Keystone fails after the first Nova Pod is up
   operator = await cloud.start();
   const resume = cloud.world.overridePodBehavior(
     ({ metadata }) => metadata.name.startsWith('c-nova-online-migrations'),
-    { exitCode: 1 },
+    { hang: true },
   );
   await cloud.apply('OpenStackControlPlane', 'c', { ...spec, release: '2025.2' });
-  await waitFor(() => service('Nova')?.status?.workflows?.[0]?.state === 'MigratingData');
+  // The operator starts no Job of Nova while Keystone is down, so this Job must already be running.
+  await waitFor(() => service('Nova')?.status?.waitingFor?.includes('online-migrations is running') === true);
   breakKeystone();
   await waitFor(() => !isReady(service('Keystone')));
   resume();
