@@ -144,13 +144,17 @@ function lifecycleStages(cloud: TestCluster) {
 const networkNodeLabels = { 'openstack.k8s.io/network': `${namespace}.ovn` };
 
 /**
- * A namespace patch that delays a simulated Job and the metadata agent. Both start early. Without the delay, they would
+ * A namespace patch that delays two simulated Jobs and the metadata agent. They start early. Without the delay, they would
  * finish before a client could see the state that waits for them.
  */
 const slowStepsPatch = {
   metadata: {
     labels: { 'pod-security.kubernetes.io/enforce': 'privileged' },
-    annotations: { 'endpoint-create.sim/run-time': '1m', 'metadata-agent.sim/ready-delay': '2m' },
+    annotations: {
+      'bootstrap.sim/run-time': '1m',
+      'endpoint-create.sim/run-time': '1m',
+      'metadata-agent.sim/ready-delay': '2m',
+    },
   },
 };
 

@@ -3,10 +3,8 @@
 import { Cron } from 'croner';
 import { patternStringField } from './field-validation.ts';
 
-const listOf = (value: string): string => {
-  const item = `(${value}|(\\*|${value}-${value})(/[1-9][0-9]?)?)`;
-  return `${item}(,${item})*`;
-};
+/** The pattern is kept short, because the API server quotes it in its error message. */
+const listOf = (value: string): string => `(\\*|${value})([-,]${value}|,\\*|/[1-9][0-9]?)*`;
 const fieldValues = ['[0-5]?[0-9]', '([01]?[0-9]|2[0-3])', '(0?[1-9]|[12][0-9]|3[01])', '(0?[1-9]|1[0-2])', '[0-7]'];
 
 /** The schema of a cron expression with five numeric fields. The caller adds the description. */
