@@ -145,7 +145,8 @@ function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined
 
 /**
  * Postpones the run while the database or its schema is changing, and cancels a Job that has not started. A running Job
- * is canceled only if the data was replaced. A migration waits for it through the mutex.
+ * is canceled only if the MariaDB data was replaced. A schema migration waits for a running housekeeping Job, because
+ * both Jobs use `databaseJobMutex`.
  */
 function holdUntilSafe<Spec>(
   scope: RenderContext<Spec>,

@@ -114,8 +114,9 @@ const reservedAnnotationsRule: CelValidationRule = {
 
 /**
  * Returns the schemas of additional labels and annotations. If `checkedBy` is `operator`, a malformed key or value is
- * reported in the status instead of being rejected by the API server. The fields of components use this mode, because
- * their many copies of the format rules would add 12 KiB to the Helm release.
+ * reported in the status instead of being rejected by the API server. Components such as Nova use this mode.
+ * Repeating the format rules in the CRD of every component would add 12 KiB to the Helm release Secret, which is
+ * limited to 1 MiB.
  */
 export function extraMetadataFields(checkedBy: 'apiServer' | 'operator') {
   const isStrict = checkedBy === 'apiServer';

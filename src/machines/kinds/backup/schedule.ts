@@ -34,10 +34,10 @@ const dayMs = 24 * 3_600_000;
 const suffixFor = (time: number): string => new Date(time).toISOString().replaceAll(/\D/g, '').slice(0, 12);
 const suffixOf = ({ metadata }: StoredResource): string => metadata.name.slice(-12);
 const isCompleted = ({ metadata }: StoredResource): boolean => Annotation.completed in (metadata.annotations ?? {});
-/** A backup counts as failing while a retry is running too. */
-const isFailing = ({ status }: StoredResource): boolean =>
-  ['Retry', 'UserAction'].includes(status?.cause?.needs ?? '') ||
-  Object.keys(status?.machine?.attempts ?? {}).length > 0;
+const hasFailed = ({ status }: StoredResource): boolean => ['Retry', 'UserAction'].includes(status?.cause?.needs ?? '');
+/** Returns true if the backup has failed, or if the operator is retrying one of its Jobs. */
+const isFailing = (backup: StoredResource): boolean =>
+  hasFailed(backup) || Object.keys(backup.status?.machine?.attempts ?? {}).length > 0;
 
 export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
   /** Returns the backups of this schedule, newest first. */
@@ -61,8 +61,7 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
       const object = buildManagedObject(scope, { id: 'backups', type, retain: false, name }, 'backups');
       return { verb: 'create', type, object: { ...object, spec: backupSpec } };
     }
-    const isReplaceable = ['Retry', 'UserAction'].includes(unfinished.status?.cause?.needs ?? '');
-    return isReplaceable
+    return hasFailed(unfinished)
       ? buildDeleteAction(type, unfinished, 'Background', 'replacing this failed backup with the next scheduled one')
       : undefined;
   };
