@@ -80,7 +80,10 @@ export async function issueCertificate(
   const serial = Buffer.from(random.bytes(16));
   // Keeps the serial number positive and 16 bytes long.
   serial[0] = (serial[0]! & 0x3f) | 0x40;
-  const dnsNames = (request.dnsNames ?? []).map((value) => ({ type: 'dns' as const, value }));
+  const names = [
+    ...(request.dnsNames ?? []).map((value) => ({ type: 'dns' as const, value })),
+    ...(request.ipAddresses ?? []).map((value) => ({ type: 'ip' as const, value })),
+  ];
   const { algorithm, provider } = synchronousSigner(signerKey);
   const parameters = {
     serialNumber: serial.toString('hex'),
@@ -94,7 +97,7 @@ export async function issueCertificate(
       ...usageExtensions(x509, request, publicKey),
       new x509.SubjectKeyIdentifierExtension(keyID),
       ...(issuerKeyID === undefined ? [] : [new x509.AuthorityKeyIdentifierExtension(issuerKeyID)]),
-      ...(dnsNames.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(dnsNames)]),
+      ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
     ],
   };
   const certificate = await x509.X509CertificateGenerator.create(
@@ -146,9 +149,9 @@ function usageExtensions(x509: X509, { usage }: CertificateRequest, publicKey: K
   const flags = digitalSignature | (publicKey.asymmetricKeyType === 'rsa' ? keyEncipherment : 0);
   return [
     new x509.BasicConstraintsExtension(false, undefined, true),
-    // Mark the key usage as critical, except in console certificates. Older QEMU versions reject a critical key usage
+    // Mark the key usage as critical, except for libvirt and QEMU. Their older versions reject a critical key usage
     // that lacks keyEncipherment (crypto/tlscredsx509.c), and only RSA keys have that usage.
-    new x509.KeyUsagesExtension(flags, usage !== 'console'),
+    new x509.KeyUsagesExtension(flags, usage !== 'hypervisor'),
     new x509.ExtendedKeyUsageExtension(usage === 'server' ? [serverAuth] : [serverAuth, clientAuth]),
   ];
 }

@@ -4,6 +4,7 @@ import 'node:tls';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { afterEach, describe, expect, it } from 'vitest';
+import { testCeph } from '../../test/support/ceph.ts';
 import { createTestCa } from '../../test/support/certificates.ts';
 import {
   conditionOf,
@@ -181,7 +182,8 @@ describe('the certificates of a control plane', () => {
 
   it('gives no workload or Job access to a CA key', async () => {
     const settings = { ...defaultOperatorConfig, allowPrivileged: true };
-    await start(manifests);
+    const optionalServices = { barbican: {}, cinder: {}, heat: {}, horizon: {}, ceph: testCeph };
+    await start([['OpenStackControlPlane', 'c', { ...haSpec, ...optionalServices }]]);
     stopOperator();
     await startOperator(settings);
     const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
@@ -210,7 +212,18 @@ describe('the certificates of a control plane', () => {
       withCAKey.filter((name) => JSON.stringify(spec).includes(`"${name}"`)).map((name) => `${metadata.name}: ${name}`),
     );
     expect(exposed).toEqual([]);
-    expect(withCAKey).toContain('d-nova-transport-ca');
+    // A Pod could also create a CA, or derive its key from a shared seed. It would need code that signs certificates.
+    const signsCertificates = /CertificateBuilder|OpenSSL\.crypto|\bcerttool\b|\bopenssl (req|x509|ca)\b/;
+    const programs = [
+      ...secrets,
+      ...workloads.map(({ metadata, spec }) => [metadata.name, [JSON.stringify(spec)]] as const),
+    ];
+    expect(
+      programs.filter(([, texts]) => texts.some((text) => signsCertificates.test(text))).map(([name]) => name),
+    ).toEqual([]);
+    expect(withCAKey).toEqual(
+      expect.arrayContaining(['transport', 'libvirt-tls', 'qemu-tls'].map((id) => `d-nova-${id}-ca`)),
+    );
     expect(list(Builtin.DaemonSet).map(({ metadata }) => metadata.name)).toContain('c-ovn-controller');
   });
 

@@ -37,7 +37,7 @@ export async function startComputeCluster(spec: object = {}) {
     settings,
   });
   const { admin, clock, world } = cluster;
-  const operator = await cluster.start({ settings });
+  let operator = await cluster.start({ settings });
   const controlPlane = () => cluster.cr('OpenStackControlPlane', 'c');
   const waitFor = async (predicate: () => boolean): Promise<void> => {
     const succeeded = await clock.advanceUntil(predicate, 1_800_000);
@@ -80,6 +80,12 @@ export async function startComputeCluster(spec: object = {}) {
           neverReady: true,
         },
       ),
+    /** Stops the operator while `run` executes, for example to let many days pass. */
+    withOperatorStopped: async (run: () => Promise<unknown>) => {
+      operator.kill();
+      await run();
+      operator = await cluster.start({ settings });
+    },
     stop: () => {
       operator.kill();
       world.stop();

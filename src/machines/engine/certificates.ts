@@ -22,6 +22,8 @@ export interface ParsedCertificate {
   readonly authorityKeyID: string | undefined;
   /** The DNS subject alternative names. */
   readonly dnsNames: readonly string[];
+  /** The IP subject alternative names in canonical form (RFC 5952). Omitted if there are none. */
+  readonly ipAddresses?: readonly string[];
   /** The start of the validity period, in milliseconds since the epoch. */
   readonly notBefore: number;
   /** The end of the validity period, in milliseconds since the epoch. Undefined if the certificate never expires. */
@@ -44,7 +46,14 @@ export const CertificateSecretID = {
   serverCA: 'tls-ca',
   transport: 'transport',
   transportCA: 'transport-ca',
+  libvirt: 'libvirt-tls',
+  libvirtCA: 'libvirt-tls-ca',
+  qemu: 'qemu-tls',
+  qemuCA: 'qemu-tls-ca',
 } as const;
+
+/** The most IP addresses in one certificate. With IPv6, the PEM file then stays below the 64 KiB that libvirt reads. */
+export const maxCertificateAddresses = 2500;
 
 /** Key types for API certificates. Gateways and browsers do not accept Ed25519. */
 export const apiCertificateKeyTypes = ['ECDSA-P256', 'ECDSA-P384', 'RSA-2048', 'RSA-3072', 'RSA-4096'] as const;
@@ -62,10 +71,11 @@ export interface CertificateSubject {
 
 /** The content of a certificate to issue. Times are milliseconds since the epoch. */
 export interface CertificateRequest {
-  /** `server` allows server authentication. `peer` and `console` also allow client authentication. */
-  readonly usage: 'ca' | 'server' | 'peer' | 'console';
+  /** `server` allows server authentication. `peer` and `hypervisor` (libvirt and QEMU) also allow client authentication. */
+  readonly usage: 'ca' | 'server' | 'peer' | 'hypervisor';
   readonly subject: CertificateSubject;
   readonly dnsNames?: readonly string[];
+  readonly ipAddresses?: readonly string[];
   readonly notBefore: number;
   readonly notAfter: number;
 }

@@ -57,11 +57,11 @@ export interface CachedPod extends KubeObject {
   targetNodeName?: string;
   /**
    * The cached fields of the Pod's status. In each container status, `image` comes from the Pod spec, not from the
-   * container runtime.
+   * container runtime. Only host-network Pods have `hostIP`, which is in canonical form.
    */
   status?: Pick<
     Wire<V1PodStatus>,
-    'phase' | 'reason' | 'message' | 'conditions' | 'containerStatuses' | 'initContainerStatuses'
+    'phase' | 'hostIP' | 'reason' | 'message' | 'conditions' | 'containerStatuses' | 'initContainerStatuses'
   >;
 }
 

@@ -422,6 +422,7 @@ export function podFingerprint(pod: CachedPod): string {
     hasAnyPodStarted(pods),
     nodesWithReadyPods(pods),
     findUnreadyPod(pods),
+    pod.status?.hostIP,
   ]);
 }
 

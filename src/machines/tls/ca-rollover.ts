@@ -1,4 +1,5 @@
 import type { KubeObject } from '../../kube/object.ts';
+import { Annotation } from '../engine/annotations.ts';
 import { shortKeyID } from '../engine/certificates.ts';
 import type { CheckpointPatch } from '../engine/checkpoint.ts';
 import { cachedPerContext, managedResourceName, type CachedPod, type RenderContext } from '../engine/render-context.ts';
@@ -13,18 +14,23 @@ export type CARolloverState = 'Idle' | 'DistributingCA' | 'ReplacingCertificates
 /** The replacement of the dedicated CA of one certificate. */
 export interface CARollover<Spec> {
   readonly workflow: Workflow<Spec, CARolloverState>;
-  /** Returns a message that names the Pod for which the current state waits, or undefined if there is no such Pod. */
+  /** Returns a message about the Pods for which the current state waits, or undefined if there are none. */
   readonly describeWait: (scope: RenderContext<Spec>) => string | undefined;
   /** Records the old CAs until no Pod trusts them. No Secret lists them in the last state. */
   readonly checkpointPatch: (scope: RenderContext<Spec>) => CheckpointPatch;
 }
 
-interface CARolloverOptions<Spec> {
+export interface CARolloverOptions<Spec> {
   /** The name suffix of the certificate's Secret. The CA's Secret has the suffix `<id>-ca`. */
   readonly id: string;
   readonly isUnused?: (spec: Spec) => boolean;
   /** Distinguishes the workflow and its guards from those of the kind's main CA, as in `ClusterCARollover`. */
-  readonly qualifier?: 'Cluster' | 'Console';
+  readonly qualifier?: 'Cluster' | 'Console' | 'Libvirt' | 'QEMU';
+  /**
+   * Set if the Pods reload the Secret without a restart. The operator cannot observe a reload, so each state lasts until
+   * the Secret has been unchanged for this many milliseconds.
+   */
+  readonly reloadDelayMs?: number;
 }
 
 /** A rollover in progress. */
@@ -33,27 +39,26 @@ interface Rollover {
   readonly oldCAIDs: readonly string[];
   readonly isNewCATrusted: boolean;
   readonly isOldCAUnused: boolean;
-  /** The Pod that delays the rollover, and the reason as a clause. */
-  readonly blocker?: { readonly pod: KubeObject; readonly cause: string } | undefined;
+  /** The event that the rollover waits for, as a phrase that follows "waiting for". */
+  readonly blocker?: string | undefined;
 }
 
 /**
  * Defines the workflow that replaces a dedicated CA, so that the Pods trust each other at all times (ADR 31). Its state
  * is derived from the CA's Secret, the certificate's Secret and the Pods.
  */
-export function defineCARollover<Spec>({ id, isUnused, qualifier }: CARolloverOptions<Spec>): CARollover<Spec> {
+export function defineCARollover<Spec>(options: CARolloverOptions<Spec>): CARollover<Spec> {
+  const { id, isUnused, qualifier, reloadDelayMs } = options;
   const ca = qualifier === undefined ? 'CA' : `${qualifier.toLowerCase()} CA`;
   const [replaced, trusted, unused] = [`${ca} replaced`, `all Pods trust new ${ca}`, `no Pod uses old ${ca}`];
   const observe = cachedPerContext((scope: RenderContext<Spec>) =>
-    isUnused?.(scope.cr.spec) === true ? undefined : observeRollover(scope, id),
+    isUnused?.(scope.cr.spec) === true ? undefined : observeRollover(scope, options),
   );
   const describeWait = (scope: RenderContext<Spec>): string | undefined => {
-    const { pod, cause } = observe(scope)?.blocker ?? {};
-    return (
-      pod &&
-      `Secret/${managedResourceName(scope, id)}: the switch to a new CA is waiting for Pod/${pod.metadata.name} to be replaced, because ${cause}`
-    );
+    const blocker = observe(scope)?.blocker;
+    return blocker && `Secret/${managedResourceName(scope, id)}: the switch to a new CA is waiting for ${blocker}`;
   };
+  const load = reloadDelayMs === undefined ? 'restart to load' : 'reload';
   const progress = (step: number) => (scope: RenderContext<Spec>) => ({ step, total: 3, message: describeWait(scope) });
   const workflow = defineWorkflow<Spec, CARolloverState, string>({
     name: `${qualifier ?? ''}CARollover`,
@@ -70,17 +75,17 @@ export function defineCARollover<Spec>({ id, isUnused, qualifier }: CARolloverOp
         transitions: [{ guard: replaced, target: 'DistributingCA' }],
       },
       DistributingCA: {
-        description: 'The operator adds the new CA to the trust bundle, and the Pods restart to load it.',
+        description: `The operator adds the new CA to the trust bundle, and the Pods ${load} it.`,
         progress: progress(1),
         transitions: [{ guard: trusted, target: 'ReplacingCertificates' }],
       },
       ReplacingCertificates: {
-        description: 'The new CA signs a new certificate, and the Pods restart to load it.',
+        description: `The new CA signs a new certificate, and the Pods ${load} it.`,
         progress: progress(2),
         transitions: [{ guard: unused, target: 'RemovingOldCA' }],
       },
       RemovingOldCA: {
-        description: 'The operator removes the old CA from the trust bundle, and the Pods restart to load the bundle.',
+        description: `The operator removes the old CA from the trust bundle, and the Pods ${load} the bundle.`,
         progress: progress(3),
       },
     },
@@ -94,7 +99,10 @@ export function defineCARollover<Spec>({ id, isUnused, qualifier }: CARolloverOp
 
 const oldCAKey = (id: string): string => `${id}-old-ca`;
 
-function observeRollover<Spec>(scope: RenderContext<Spec>, id: string): Rollover | undefined {
+function observeRollover<Spec>(
+  scope: RenderContext<Spec>,
+  { id, reloadDelayMs }: CARolloverOptions<Spec>,
+): Rollover | undefined {
   const read = (suffix: string) => getCachedSecret(scope, managedResourceName(scope, suffix))?.certificates;
   const [current] = read(`${id}-ca`)?.chain ?? [];
   const { chain: [, issuer] = [], caCertificates: bundle = [] } = read(id) ?? {};
@@ -102,8 +110,10 @@ function observeRollover<Spec>(scope: RenderContext<Spec>, id: string): Rollover
   const newID = shortKeyID(current.subjectKeyID);
   const isInBundle = bundle.some(({ pem }) => pem === current.pem);
   const blockedBy = (cause: string, matches: Parameters<typeof findPod>[1]): Rollover['blocker'] => {
+    if (reloadDelayMs !== undefined)
+      return isRecentlyChanged(scope, id, reloadDelayMs) ? 'the Pods to reload the Secret' : undefined;
     const pod = findPod(scope, matches);
-    return pod && { pod, cause };
+    return pod && `Pod/${pod.metadata.name} to be replaced, because ${cause}`;
   };
   const oldCAIDs = bundle
     .filter((other) => other.pem !== current.pem && scope.now < earliestExpiryTime([other]))
@@ -129,7 +139,16 @@ function observeRollover<Spec>(scope: RenderContext<Spec>, id: string): Rollover
   const blocker = blockedBy('the Pod still trusts the previous CA', ({ caKeyIDs }) =>
     caKeyIDs.some((keyID) => removedIDs.includes(keyID)),
   );
-  return blocker && { oldCAIDs: removedIDs, isNewCATrusted: true, isOldCAUnused: true, blocker };
+  if (blocker === undefined) return undefined;
+  return { oldCAIDs: removedIDs, isNewCATrusted: true, isOldCAUnused: true, blocker };
+}
+
+/** Returns true if the operator changed the Secret within `delayMs`. A time far in the future comes from a wrong clock. */
+function isRecentlyChanged<Spec>(scope: RenderContext<Spec>, id: string, delayMs: number): boolean {
+  const changedAt = getCachedSecret(scope, managedResourceName(scope, id))?.metadata.annotations?.[
+    Annotation.rotatedAt
+  ];
+  return Math.abs(scope.now - Date.parse(changedAt ?? '')) < delayMs;
 }
 
 /** If a Pod still exists this long after its grace period, the operator assumes that its kubelet is down. */

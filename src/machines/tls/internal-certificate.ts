@@ -4,7 +4,7 @@ import { managedResourceName, type RenderContext, type CachedSecret } from '../e
 import type { Workflow } from '../engine/workflow.ts';
 import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../resources/secret.ts';
 import { mergePemBundles } from './ca-bundle.ts';
-import { defineCARollover, type CARollover } from './ca-rollover.ts';
+import { defineCARollover, type CARollover, type CARolloverOptions } from './ca-rollover.ts';
 import { selfSignedCASecret, readSigningCA, type SigningCA } from './ca.ts';
 import {
   earliestExpiryTime,
@@ -15,19 +15,18 @@ import {
 } from './lifetime.ts';
 import { defaultCertificateSubject, getCachedSecret } from './candidate-certificate.ts';
 
-interface InternalCertificateOptions<Spec> {
+interface InternalCertificateOptions<Spec> extends CARolloverOptions<Spec> {
   /**
    * The name suffix of the certificate's Secret. Rotation requests use the same name. The CA's Secret has the suffix
    * `<id>-ca`.
    */
-  readonly id: 'tls' | 'transport';
+  readonly id: 'tls' | 'transport' | 'libvirt-tls' | 'qemu-tls';
   readonly usage: Exclude<CertificateRequest['usage'], 'ca'>;
   readonly dnsNames?: (scope: RenderContext<Spec>) => readonly string[];
+  /** Returns IP addresses in canonical form. An added address causes a renewal, and a removed address does not. */
+  readonly ipAddresses?: (scope: RenderContext<Spec>) => readonly string[];
   /** The lifetime of the leaf certificate. Defaults to 90 days. */
   readonly lifetime?: CertificateLifetime;
-  readonly isUnused?: (spec: Spec) => boolean;
-  /** A prefix for the name of the CA rollover workflow. Set it unless this is the main CA of the kind. */
-  readonly qualifier?: 'Cluster' | 'Console';
 }
 
 /** A certificate and its dedicated CA. A kind must declare both the Secrets and the workflow. */
@@ -133,12 +132,24 @@ function planLeaf<Spec>(
   }
   if (state === 'ReplacingCertificates' && issuer.pem !== current.pem)
     return reissue('reissuing the certificate with the new CA, which all Pods now trust');
-  if (now >= renewAt) return reissue('reissuing the certificate because it is due for renewal');
+  const cause = now >= renewAt ? 'it is due for renewal' : describeMissingAddress(scope, options, leaf);
+  if (cause !== undefined) return reissue(`reissuing the certificate because ${cause}`);
   if (state === 'RemovingOldCA' && caCertificates.length > 1) {
     const reason = 'removing the previous CA from the trust bundle, because no Pod uses it';
     return { keys, renewal: { reason, keys: bundle() } };
   }
   return state === 'Idle' ? { keys, renewal: { requeueAt: renewAt } } : { keys, ...waitForPods(scope, rollover) };
+}
+
+/** Returns a clause that names a required IP address that the certificate lacks, or undefined if it has them all. */
+function describeMissingAddress<Spec>(
+  scope: RenderContext<Spec>,
+  options: InternalCertificateOptions<Spec>,
+  leaf: ParsedCertificate,
+): string | undefined {
+  const listed = new Set(leaf.ipAddresses);
+  const missing = options.ipAddresses?.(scope).find((address) => !listed.has(address));
+  return missing && `it lacks the IP address ${missing}`;
 }
 
 /** Plans no change until the next poll. `isOverdue` is true if the certificate must be replaced soon. */
@@ -171,6 +182,7 @@ function leafKeys<Spec>(
     usage: options.usage,
     subject: defaultCertificateSubject(scope, managedResourceName(scope, options.id === 'tls' ? '' : options.id)),
     dnsNames: options.dnsNames?.(scope) ?? [],
+    ...(options.ipAddresses && { ipAddresses: options.ipAddresses(scope) }),
     ...certificateValidityPeriod(scope.now, options.lifetime ?? leafCertificateLifetime, [ca.certificate]),
   };
   return {

@@ -1,15 +1,30 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { isIP, SocketAddress } from 'node:net';
 import { certificateID, type SecretCertificates, type ParsedCertificate } from '../../machines/engine/certificates.ts';
 
 /** The maximum size of the PEM data under one Secret key. It fits four RSA 4096 certificates. */
 const maxPemBytes = 8192;
 
+/** The maximum size of a certificate that lists the addresses of all compute nodes. */
+export const maxNodeCertificateBytes = 65_536;
+
+/** Returns an IP address in canonical form (RFC 5952), or undefined if the text is not an IP address. */
+export function canonicalIPAddress(address = ''): string | undefined {
+  const version = isIP(address);
+  if (version === 6) return new SocketAddress({ address, family: 'ipv6' }).address;
+  return version === 4 ? address : undefined;
+}
+
 /**
  * Parses `tls.crt`, `tls.key` and `ca.crt` from the base64-encoded `data` of a Secret. A value that cannot be parsed is
- * treated as missing.
+ * treated as missing. `maxLeafBytes` limits the size of `tls.crt`.
  */
-export function parseTlsSecretData(data: Readonly<Record<string, string>>): SecretCertificates {
-  const [tlsCertificates, caCertificates] = [parseCertificates(data['tls.crt']), parseCertificates(data['ca.crt'])];
+export function parseTlsSecretData(
+  data: Readonly<Record<string, string>>,
+  maxLeafBytes = maxPemBytes,
+): SecretCertificates {
+  const tlsCertificates = parseCertificates(data['tls.crt'], maxLeafBytes);
+  const caCertificates = parseCertificates(data['ca.crt']);
   // Sort the possible issuers by expiry, latest first. A CA appears twice if it was renewed with the same key.
   const signers = [...tlsCertificates, ...caCertificates].sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
   const chain = tlsCertificates.slice(0, 1);
@@ -56,13 +71,13 @@ function isSignedBy(certificate: X509Certificate, signer: X509Certificate): bool
   return tryParse(() => certificate.issuer === signer.subject && certificate.verify(signer.publicKey)) === true;
 }
 
-function parseCertificates(base64: string | undefined): X509Certificate[] {
-  const blocks = decodePem(base64).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+function parseCertificates(base64: string | undefined, maxBytes = maxPemBytes): X509Certificate[] {
+  const blocks = decodePem(base64, maxBytes).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   return tryParse(() => blocks.map((block) => new X509Certificate(block))) ?? [];
 }
 
-function decodePem(base64 = ''): string {
-  return base64.length > (maxPemBytes / 3) * 4 ? '' : Buffer.from(base64, 'base64').toString();
+function decodePem(base64 = '', maxBytes = maxPemBytes): string {
+  return base64.length > (maxBytes / 3) * 4 ? '' : Buffer.from(base64, 'base64').toString();
 }
 
 /** Returns undefined if `read` throws. OpenSSL throws on malformed input, which a user can put in any Secret. */
@@ -82,9 +97,9 @@ const extensions = {
 };
 
 function toCertificateView(certificate: X509Certificate): ParsedCertificate {
-  const names = (certificate.subjectAltName ?? '')
-    .split(', ')
-    .flatMap((name) => /^DNS:([-\w.*]+)$/.exec(name)?.[1] ?? []);
+  const altNames = (certificate.subjectAltName ?? '').split(', ');
+  const names = altNames.flatMap((name) => /^DNS:([-\w.*]+)$/.exec(name)?.[1] ?? []);
+  const ipAddresses = altNames.flatMap((name) => canonicalIPAddress(/^IP Address:(.+)$/.exec(name)?.[1]) ?? []);
   const hex = certificate.raw.toString('hex');
   return {
     pem: certificate.toString(),
@@ -93,6 +108,7 @@ function toCertificateView(certificate: X509Certificate): ParsedCertificate {
     subjectKeyID: extensions.subjectKeyID.exec(hex)?.[1],
     authorityKeyID: extensions.authorityKeyID.exec(hex)?.[1],
     dnsNames: names.slice(0, 16),
+    ...(ipAddresses.length === 0 ? {} : { ipAddresses }),
     notBefore: Date.parse(certificate.validFrom),
     // Omit `notAfter` for the year 9999, which marks a certificate that never expires (RFC 5280, 4.1.2.5).
     ...(certificate.validTo.includes(' 9999 ') ? {} : { notAfter: Date.parse(certificate.validTo) }),

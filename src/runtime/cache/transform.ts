@@ -23,7 +23,12 @@ import {
   type CachedPod,
 } from '../../machines/engine/render-context.ts';
 import { isPem } from '../../machines/engine/secret-template.ts';
-import { certificateIDsByKey, parseTlsSecretData } from './certificates.ts';
+import {
+  canonicalIPAddress,
+  certificateIDsByKey,
+  maxNodeCertificateBytes,
+  parseTlsSecretData,
+} from './certificates.ts';
 import { truncateName, trimMetadata } from './trim-metadata.ts';
 
 /**
@@ -183,14 +188,6 @@ function trimSecret(secret: KubeObject & Pick<Secret, 'data'>, digest: KeyedDige
   const invalidKeys = isUserProvided
     ? keys.filter((key) => data[key] !== undefined && !isValidSecretValue(key, data[key]))
     : [];
-  const hasCertificates = isManaged
-    ? Object.values<unknown>(CertificateSecretID).includes(metadata.labels?.[Label.component])
-    : 'tls.crt' in data || 'ca.crt' in data;
-  // Track certificate IDs for every operator-managed Secret except the API certificate. When the API certificate
-  // changes, the API Pods are replaced anyway (their configuration digest changes). The console proxy reloads it
-  // without a restart.
-  const isTracked = isManaged && metadata.labels?.[Label.component] !== CertificateSecretID.api;
-  const certificateIDs = isTracked ? certificateIDsByKey(data, keys) : undefined;
   return {
     apiVersion,
     kind,
@@ -201,9 +198,34 @@ function trimSecret(secret: KubeObject & Pick<Secret, 'data'>, digest: KeyedDige
       keys.flatMap((key) => (data[key] === undefined ? [] : [[key, digestOf(data[key])] as const])),
     ),
     ...(invalidKeys.length === 0 ? {} : { invalidKeys }),
-    ...(hasCertificates ? { certificates: parseTlsSecretData(data) } : {}),
-    ...omitUndefined({ certificateIDs, externallyModifiedAt: externalWriteTime?.slice(0, 32) }),
+    ...omitUndefined(isManaged ? parseManagedCertificates(data, keys, metadata) : parseUserCertificates(data)),
+    ...omitUndefined({ externallyModifiedAt: externalWriteTime?.slice(0, 32) }),
     ...(isManaged && hasRestoredCheckpoint(secret) ? { hasRestoredCheckpoint: true } : {}),
+  };
+}
+
+type CachedCertificates = { readonly [Key in 'certificates' | 'certificateIDs']?: CachedSecret[Key] | undefined };
+
+function parseUserCertificates(data: Readonly<Record<string, string>>): CachedCertificates {
+  return 'tls.crt' in data || 'ca.crt' in data ? { certificates: parseTlsSecretData(data) } : {};
+}
+
+/**
+ * Parses the certificates of an operator-managed Secret. A change of `certificateIDs` restarts the Pods that mount the
+ * Secret, so two types of certificate have none. Compute nodes reload the migration certificates. The console proxy
+ * reloads the API certificate, and the API Pods restart anyway, because their configuration digest changes.
+ */
+function parseManagedCertificates(
+  data: Readonly<Record<string, string>>,
+  keys: readonly string[],
+  { labels }: KubeObject['metadata'],
+): CachedCertificates {
+  const id = labels?.[Label.component];
+  if (id === CertificateSecretID.libvirt || id === CertificateSecretID.qemu)
+    return { certificates: parseTlsSecretData(data, maxNodeCertificateBytes) };
+  return {
+    certificates: Object.values<unknown>(CertificateSecretID).includes(id) ? parseTlsSecretData(data) : undefined,
+    certificateIDs: id === CertificateSecretID.api ? undefined : certificateIDsByKey(data, keys),
   };
 }
 
@@ -251,6 +273,7 @@ function trimPod(pod: KubeObject & Pick<Pod, 'spec' | 'status'>): CachedPod {
       deletionTimestamp,
     }).filter(([, value]) => value !== undefined),
   );
+  const nodeAddress = hostNetworkAddress(pod);
   const view: CachedPod = {
     apiVersion: 'v1',
     kind: 'Pod',
@@ -260,6 +283,7 @@ function trimPod(pod: KubeObject & Pick<Pod, 'spec' | 'status'>): CachedPod {
       ...(status.phase === undefined ? {} : { phase: status.phase }),
       ...(status.reason === undefined ? {} : { reason: status.reason }),
       ...(status.message === undefined ? {} : { message: status.message }),
+      ...nodeAddress,
       conditions: (status.conditions ?? []).filter(({ type }) => type === 'PodScheduled' || type === 'Ready'),
       ...(status.initContainerStatuses === undefined
         ? {}
@@ -270,7 +294,12 @@ function trimPod(pod: KubeObject & Pick<Pod, 'spec' | 'status'>): CachedPod {
     },
   };
   if (JSON.stringify(view).length <= maxPodBytes) return view;
-  return { ...view, status: { phase: truncateName(status.phase ?? 'Unknown') } };
+  return { ...view, status: { phase: truncateName(status.phase ?? 'Unknown'), ...nodeAddress } };
+}
+
+function hostNetworkAddress({ spec, status }: Pick<Pod, 'spec' | 'status'>): { hostIP?: string } {
+  const hostIP = spec?.hostNetwork === true ? canonicalIPAddress(status?.hostIP) : undefined;
+  return hostIP === undefined ? {} : { hostIP };
 }
 
 /** Returns the node of a Pod. The DaemonSet controller names the node in an affinity term until the Pod is bound. */

@@ -1,4 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { runKubectlPlugin } from '../../support/plugin.ts';
@@ -145,6 +146,19 @@ async function rollOut(component: string, change: () => Promise<unknown>, second
   await waitUntilSettled(seconds);
 }
 
+const listLibvirtPods = () => listObjects(namespace, 'pods', '-l', 'app.kubernetes.io/component=libvirt');
+const certificateNames = ['libvirt', 'qemu'];
+
+/** Returns one value of a Secret of Nova. */
+async function readSecret(suffix: string, key: string): Promise<string> {
+  const secret = await getObject(namespace, 'secret', `${cloudName}-nova-${suffix}`);
+  return atob((secret?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
+}
+
+/** Runs a shell script in the container that installs the migration credentials of a node. */
+const runInLibvirtPod = (pod: string, script: string) =>
+  kubectl(['exec', '-n', namespace, pod, '-c', 'nova-ssh', '--', 'sh', '-ec', script]);
+
 const patchSpec = (spec: object) =>
   kubectl(['patch', '-n', namespace, controlPlane, '--type=merge', '-p', JSON.stringify({ spec })]);
 const powerOff = (node: string) => execFileSync('bash', ['cluster/node-join.sh', '--power-off', node.slice(-1)]);
@@ -176,6 +190,30 @@ describe('Instances on two compute nodes', () => {
     await runAction(guest, liveMigration);
     expect(await hostOf(guest)).toBe(otherNode(source));
   }
+
+  it('run on nodes that have certificates from the CAs of the operator, and no CA key', async () => {
+    const pods = await listLibvirtPods();
+    expect(pods).toHaveLength(computeNodes.length);
+    for (const name of certificateNames) {
+      const ca = new X509Certificate(await readSecret(`${name}-tls-ca`, 'tls.crt'));
+      const caKey = (await readSecret(`${name}-tls-ca`, 'tls.key')).split('\n')[1] ?? '';
+      for (const { metadata, spec, status } of pods) {
+        const read = (file: string) =>
+          runInLibvirtPod(metadata.name, `cat /run/nova-migration/current/${name}/${file}`);
+        const readLeaf = async () => new X509Certificate(await read('server-cert.pem'));
+        const namesNode = async () => (await readLeaf()).checkIP((status as { hostIP: string }).hostIP) !== undefined;
+        await waitFor(`the ${name} certificate to name the node of ${metadata.name}`, 120, namesNode, 2000);
+        expect((await readLeaf()).verify(ca.publicKey)).toBe(true);
+        expect(JSON.stringify(spec)).not.toContain('-tls-ca');
+        const files = await runInLibvirtPod(
+          metadata.name,
+          'cat /etc/nova-migration/*/* /run/nova-migration/current/*/*',
+        );
+        // Compare outside `expect`, so that a failure prints no key.
+        expect([files.includes('PRIVATE KEY'), files.includes(caKey)]).toEqual([true, false]);
+      }
+    }
+  });
 
   it('keep an open TCP connection during a live migration', async () => {
     await expectNoReboot([first], async () => {
@@ -257,25 +295,41 @@ describe('Instances on two compute nodes', () => {
     });
   });
 
-  it('can migrate after a rotation of the migration keys, which restarts no Pod', async () => {
+  it('can migrate during and after a rotation of the migration CAs and SSH keys, which restarts no Pod', async () => {
     const pods = await listPodRuns('libvirt');
-    const names = (await listObjects(namespace, 'pods', '-l', 'app.kubernetes.io/component=libvirt')).map(
-      ({ metadata }) => metadata.name,
-    );
-    const countIssues = async (pod: string) =>
-      (await kubectl(['logs', '-n', namespace, pod, '-c', 'nova-ssh'])).split('Issued credentials').length;
-    // After two rotations, the nodes reject the original credentials. A migration then proves that they were reloaded.
+    const names = (await listLibvirtPods()).map(({ metadata }) => metadata.name);
+    const readOnNodes = (file: string) =>
+      Promise.all(names.map((pod) => runInLibvirtPod(pod, `cat /run/nova-migration/current/${file}`)));
+    for (const name of certificateNames) {
+      const before = await readSecret(`${name}-tls-ca`, 'tls.crt');
+      await plugin('rotate', nova, `${name}-tls-ca`);
+      await waitFor(
+        `a new ${name} CA`,
+        60,
+        async () => (await readSecret(`${name}-tls-ca`, 'tls.crt')) !== before,
+        1000,
+      );
+    }
+    // In the end, the nodes reject the original credentials. A migration then proves that they were reloaded. For the
+    // SSH keys, that takes two rotations.
     for (const rotation of [1, 2]) {
-      const before = await Promise.all(names.map(countIssues));
+      const before = await readOnNodes('ssh/known_hosts');
       await plugin('rotate', nova, 'migration-keys');
-      for (const [index, pod] of names.entries())
-        await waitFor(`rotation ${rotation}`, 180, async () => (await countIssues(pod)) > (before[index] ?? 0), 2000);
+      const isLoaded = async () => (await readOnNodes('ssh/known_hosts')).every((text) => !before.includes(text));
+      await waitFor(`rotation ${rotation} of the SSH keys`, 180, isLoaded, 2000);
+      await liveMigrate(first);
+    }
+    for (const name of certificateNames) {
+      const ca = (await readSecret(`${name}-tls-ca`, 'tls.crt')).trim();
+      const isOnlyCA = async () => (await readOnNodes(`${name}/ca-cert.pem`)).every((bundle) => bundle.trim() === ca);
+      await waitFor(`the nodes to trust only the new ${name} CA`, 420, isOnlyCA, 5000);
     }
     await runAction(second, { migrate: null }, 'VERIFY_RESIZE');
     await runAction(second, { confirmResize: null });
     await liveMigrate(first);
+    await waitUntilSettled();
     expect(await listPodRuns('libvirt')).toEqual(pods);
-  });
+  }, 1_200_000);
 
   it('keep running during a configuration change and a password rotation, which do not restart libvirt', async () => {
     const pods = await listPodRuns('libvirt');

@@ -47,7 +47,7 @@ export function hasVncConsoles(spec: VncConsoleSpec): boolean {
  */
 export const consoleCertificate: InternalCertificate<VncConsoleSpec> = certificateWithDedicatedCA<VncConsoleSpec>({
   id: CertificateSecretID.transport,
-  usage: 'console',
+  usage: 'hypervisor',
   qualifier: 'Console',
   lifetime: { duration: 1095 * dayMs, renewBefore: 730 * dayMs },
   isUnused: (spec) => !hasVncConsoles(spec),

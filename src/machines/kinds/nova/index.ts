@@ -50,8 +50,9 @@ import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis
 import { computeLauncher } from './heartbeat.ts';
 import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
 import { novaHousekeepingTasks } from './housekeeping.ts';
-import { libvirtDaemonSet, migrationKeysSecret } from './libvirt.ts';
+import { libvirtDaemonSet } from './libvirt.ts';
 import { nodeMaintenance, nodeMaintenanceResources } from './maintenance.ts';
+import { migrationCARollovers, migrationSecrets } from './migration-credentials.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
 import { availabilityZonesJob } from './node-groups.ts';
 import { novaControlComponents } from './option-readers.ts';
@@ -197,8 +198,8 @@ export const nova = defineServiceKind({
   messaging: novaBrokerAccess,
   ceph: novaCeph,
   api: { port: novaApiPorts.api, otherServices: ['metadata', 'novncproxy'] },
-  secrets: [...consoleCertificate.secrets, migrationKeysSecret, libvirtSecrets],
-  workflows: [consoleCertificate.caRollover, nodeMaintenance],
+  secrets: [...consoleCertificate.secrets, ...migrationSecrets, libvirtSecrets],
+  workflows: [consoleCertificate.caRollover, ...migrationCARollovers, nodeMaintenance],
   files: renderNovaConfigFiles,
   configFileNames: ['nova.conf'],
   components: [...novaControlComponents, 'compute'],

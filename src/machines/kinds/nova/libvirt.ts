@@ -21,9 +21,9 @@ import type { ImageSpec } from '../../openstack/releases.ts';
 import { kollaVenvBinary } from '../../openstack/service-container.ts';
 import { daemonSetResource } from '../../resources/daemon-set.ts';
 import { minimalResourceRequests } from '../../resources/pod-spec.ts';
-import { generatedSecret } from '../../resources/secret.ts';
 import { openVSwitchRunMount } from '../ovn/node-agents.ts';
 import { qemuVncCertificateDirectory } from './consoles.ts';
+import { libvirtId, migrationSecretMounts, migrationSecretsDirectory } from './migration-credentials.ts';
 import { libvirtSecretsId, rbdDiskOptions, type StorageSpec } from './storage.ts';
 
 /** The fields of the Nova spec that the libvirt Pod depends on. */
@@ -33,7 +33,6 @@ export interface LibvirtSpec extends ImageSpec {
   readonly tolerations?: readonly object[] | undefined;
 }
 
-const migrationKeysId = 'migration-keys';
 const sshPort = 8022;
 
 /**
@@ -57,17 +56,6 @@ export const hypervisorMounts: readonly HostMount[] = [
   { path: novaStatePath, shared: true },
 ];
 
-/**
- * The keys from which each node derives its migration credentials. They rotate like Fernet keys: the next key is
- * distributed one rotation before its use, and the previous key stays valid until the next rotation.
- */
-export const migrationKeysSecret: ManagedResource<LibvirtSpec> = generatedSecret<LibvirtSpec>({
-  id: migrationKeysId,
-  keys: { '0': { generate: 'fernet', keep: 3 } },
-  isUnused: ({ virtType }) => virtType === 'fake',
-  rotate: { target: migrationKeysId, everyHours: () => 30 * 24 },
-});
-
 /** Returns the label that selects the compute nodes of this Nova. */
 export function computeNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
   return nodeRoleLabel('compute', scope.namespace, scope.name);
@@ -77,7 +65,7 @@ export function computeNodeSelector<Spec>(scope: RenderContext<Spec>): Record<st
 export function libvirtDaemonSet<Spec extends LibvirtSpec>(): ManagedResource<Spec> {
   return privilegedNodeAgent(
     daemonSetResource<Spec>({
-      id: 'libvirt',
+      id: libvirtId,
       isNodeLocal: true,
       image: (scope) => novaImage(scope, 'nova-libvirt'),
       config: (scope) => scope.digest(JSON.stringify(libvirtConfigFiles(scope))),
@@ -113,7 +101,7 @@ export function libvirtConfigSections(spec: StorageSpec): IniSections {
       virt_type: spec.virtType,
       live_migration_scheme: 'tls',
       live_migration_with_native_tls: true,
-      // The certificate of a node names this address. Node names are often not resolvable.
+      // The migration certificates name this address. Node names are often not resolvable.
       live_migration_inbound_addr: ['$my_ip'],
       // Slow down an instance that changes its memory faster than it is copied. It would otherwise block a drain.
       live_migration_permit_auto_converge: true,
@@ -192,16 +180,15 @@ function libvirtContainer(scope: RenderContext<LibvirtSpec>): KollaContainer {
 }
 
 function migrationServerContainer(scope: RenderContext<LibvirtSpec>): KollaContainer {
-  const keys = { path: '/etc/migration-keys', secret: managedResourceName(scope, migrationKeysId) };
   return {
     name: 'nova-ssh',
     image: novaImage(scope, 'nova-ssh'),
     command: [kollaVenvBinary('python3'), '/etc/ssh/migration_server.py'],
     files: ['sshd_config', 'migration_server.py'].map((key) => rootFile('/etc/ssh', key)),
-    env: { ...nodeAddressEnv, KEY_DIRECTORY: keys.path, OUTPUT_DIRECTORY: credentialsMount.path },
+    env: { ...nodeAddressEnv, SECRETS_DIRECTORY: migrationSecretsDirectory, OUTPUT_DIRECTORY: credentialsMount.path },
     // sshd needs these for each login. containerd grants them by default, but CRI-O does not.
     capabilities: ['AUDIT_WRITE', 'SYS_CHROOT'],
-    mounts: [keys, credentialsMount, { path: novaStatePath }],
+    mounts: [...migrationSecretMounts(scope), credentialsMount, { path: novaStatePath }],
     requests: minimalResourceRequests,
   };
 }

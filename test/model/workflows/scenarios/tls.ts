@@ -99,4 +99,6 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
   dedicatedCAScenario('Nova', 'ConsoleCARollover', 'transport-ca', {
     Nova: { virtType: 'kvm', consoleEndpoint: 'https://console.example.org' },
   }),
+  dedicatedCAScenario('Nova', 'LibvirtCARollover', 'libvirt-tls-ca', { Nova: { virtType: 'kvm' } }),
+  dedicatedCAScenario('Nova', 'QEMUCARollover', 'qemu-tls-ca', { Nova: { virtType: 'kvm' } }),
 ];

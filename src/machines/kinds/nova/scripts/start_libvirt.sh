@@ -77,7 +77,7 @@ stop() {
 }
 
 until [ -d "$pki" ]; do
-  echo "Waiting for the nova-ssh container to issue the certificate of this node"
+  echo "Waiting for the nova-ssh container to install the migration certificates"
   sleep 1
 done
 # libvirtd reloads certificates only from its default paths.
