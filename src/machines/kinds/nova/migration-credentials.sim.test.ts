@@ -62,7 +62,7 @@ describe('the migration certificates', () => {
       const summary = `issuer ${age(leaf(id).issuer)}, trusts ${trustedCAs(id).map(age).sort().join(' and ')}`;
       if (steps.at(-1)?.summary !== summary) steps.push({ at: cloud.clock.now(), summary });
       expect(isReady(nova())).toBe(true);
-      return steps.length > 1 && conditionOf(nova(), 'Progressing')?.status === 'False';
+      return steps.length > 1 && conditionOf(nova(), 'Progressing')?.status !== 'True';
     });
     expect(steps.map(({ summary }) => summary)).toEqual([
       'issuer old, trusts new and old',
@@ -85,6 +85,17 @@ describe('the migration certificates', () => {
     await cloud.clock.advance(300_000);
     expect(ids.flatMap(trustedCAs).filter((ca) => oldCAs.includes(ca))).toEqual([]);
     expect(recordAt(cloud.get(Builtin.Secret, 'c-nova-migration-keys'), 'data')).toHaveProperty('2');
+  });
+
+  it('trust only new CAs after their Secrets and those of the CAs are deleted', async () => {
+    const oldCAs = ids.flatMap(trustedCAs);
+    for (const id of ids)
+      for (const name of [`c-nova-${id}-ca`, `c-nova-${id}`])
+        await cloud.admin.delete(Builtin.Secret, { namespace, name });
+    await cloud.clock.advance(60_000);
+    expect(ids.flatMap(trustedCAs).map((ca) => oldCAs.includes(ca))).toEqual([false, false]);
+    expect([isReady(nova()), leaf('qemu-tls').checkIP('127.0.0.1')]).toEqual([true, '127.0.0.1']);
+    expectLibvirtNotRestarted();
   });
 
   it('are renewed after 60 days without a restart of libvirt', async () => {
