@@ -4,7 +4,7 @@ import 'node:tls';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { afterEach, describe, expect, it } from 'vitest';
-import { testCeph } from '../../test/support/ceph.ts';
+import { createCephKeySecrets, testCeph } from '../../test/support/ceph.ts';
 import { createTestCa } from '../../test/support/certificates.ts';
 import {
   conditionOf,
@@ -182,12 +182,21 @@ describe('the certificates of a control plane', () => {
 
   it('gives no workload or Job access to a CA key', async () => {
     const settings = { ...defaultOperatorConfig, allowPrivileged: true };
-    const optionalServices = { barbican: {}, cinder: {}, heat: {}, horizon: {}, ceph: testCeph };
-    await start([['OpenStackControlPlane', 'c', { ...haSpec, ...optionalServices }]]);
+    await start(manifests);
     stopOperator();
     await startOperator(settings);
     const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
     await cloud.admin.mergePatch(Builtin.Namespace, { name: 'default' }, { metadata: { labels } });
+    await createCephKeySecrets(cloud.admin, 'default');
+    const services = { barbican: {}, cinder: {}, heat: {}, horizon: {}, ceph: testCeph };
+    await cloud.admin.mergePatch(
+      cloud.typeOf('OpenStackControlPlane'),
+      { namespace: 'default', name: 'c' },
+      { spec: services },
+    );
+    const areReady = () =>
+      ['Barbican', 'Cinder', 'Heat', 'Horizon'].every((kind) => isReady(list(cloud.typeOf(kind))[0]));
+    expect(await cloud.clock.advanceUntil(areReady)).toBe(true);
     // Create a second Nova resource, so that the test also covers the certificates of libvirt compute nodes and
     // consoles.
     const nova = {
