@@ -132,7 +132,7 @@ function planLeaf<Spec>(
   }
   if (state === 'ReplacingCertificates' && issuer.pem !== current.pem)
     return reissue('reissuing the certificate with the new CA, which all Pods now trust');
-  const cause = now >= renewAt ? 'it is due for renewal' : describeMissingAddress(scope, options, leaf);
+  const cause = findRenewalCause(scope, options, leaf, renewAt);
   if (cause !== undefined) return reissue(`reissuing the certificate because ${cause}`);
   if (state === 'RemovingOldCA' && caCertificates.length > 1) {
     const reason = 'removing the previous CA from the trust bundle, because no Pod uses it';
@@ -141,12 +141,14 @@ function planLeaf<Spec>(
   return state === 'Idle' ? { keys, renewal: { requeueAt: renewAt } } : { keys, ...waitForPods(scope, rollover) };
 }
 
-/** Returns a clause that names a required IP address that the certificate lacks, or undefined if it has them all. */
-function describeMissingAddress<Spec>(
+/** Returns the reason to renew a working certificate as a clause, or undefined if there is none. */
+function findRenewalCause<Spec>(
   scope: RenderContext<Spec>,
   options: InternalCertificateOptions<Spec>,
   leaf: ParsedCertificate,
+  renewAt: number,
 ): string | undefined {
+  if (scope.now >= renewAt) return 'it is due for renewal';
   const listed = new Set(leaf.ipAddresses);
   const missing = options.ipAddresses?.(scope).find((address) => !listed.has(address));
   return missing && `it lacks the IP address ${missing}`;
