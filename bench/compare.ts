@@ -17,6 +17,7 @@ const { values, positionals } = parseArgs({
     on: { type: 'string', default: 'api' },
     clouds: { type: 'string', default: '20' },
     rounds: { type: 'string', default: '3' },
+    measure: { type: 'string', default: '' },
   },
 });
 if (positionals.length < 2) throw new Error('specify at least two commits, starting with the baseline');
@@ -58,11 +59,25 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
     },
   },
   node: {
-    args: (folder) => ['bench/node.ts', '--checkout', folder],
+    args: (folder) => ['bench/node.ts', '--checkout', folder, '--measure', values.measure],
     metrics: {
       's until the infrastructure is Ready': /^the cloud .*?InfrastructureReady ([\d.]+)/m,
       's until Keystone is Ready': /^the cloud .*?IdentityReady ([\d.]+)/m,
       's until all is Ready': /is Ready after ([\d.]+) s/,
+      ...(values.measure.includes('idle') && {
+        'idle: millicores of the host': /^idle CPU of the host: (\d+)/m,
+        'idle: resident MiB': /^idle memory: (\d+)/m,
+      }),
+      ...(values.measure.includes('load') && {
+        'tokens/s at 8 clients': /^issue token, 8 clients +([\d.]+)/m,
+        'server lists/s at 8 clients': /^list servers, 8 clients +([\d.]+)/m,
+        'ms to validate a token during logins': /^validate token, while .* p50 +(\d+)/m,
+        'ms to list networks during creation': /^list networks, while .* p50 +(\d+)/m,
+      }),
+      ...(values.measure.includes('tls') && {
+        's to enable TLS': /^TLS is enabled after ([\d.]+)/m,
+        's to replace the CA': /^the CA is replaced after ([\d.]+)/m,
+      }),
     },
   },
 };
