@@ -182,9 +182,8 @@ describe.each([
       ? expectedScaleDownActions(scenario)
       : expectedWithoutData(scenario.ordinal, scenario.memberStates.toSpliced(scenario.ordinal, 1));
 
-  it('bootstraps, joins, removes members and leaves in exactly the expected scenarios', () => {
-    for (const scenario of scenarios)
-      expect(runScript(script, scenario), JSON.stringify(scenario)).toEqual(expectedActions(scenario));
+  it.each(scenarios)('bootstraps, joins, removes members or leaves as expected in the scenario %j', (scenario) => {
+    expect(runScript(script, scenario)).toEqual(expectedActions(scenario));
   });
 
   it.each(injectedBugs)('fails the scenarios if it %s', (_, original, replacement) => {
