@@ -1,12 +1,25 @@
 """Runs the `glance-manage … db_sync` command in the arguments, and then loads the metadata definitions.
 
-Loading skips namespaces that already exist, so the changes of an administrator are kept.
+Loading skips namespaces that already exist, so the changes of an administrator are kept. Importing Glance takes
+seconds, so this script imports it once and forks one process per command.
 """
 
-import subprocess
+import atexit
+import gc
+import os
 import sys
+
+# See relaxed_gc.py. The threshold must be set before Glance is imported.
+gc.set_threshold(50_000)
+atexit.register(gc.freeze)
+
+from glance.cmd.manage import main  # noqa: E402
 
 *glance_manage, sync_action = sys.argv[1:]
 for action in (sync_action, "db_load_metadefs"):
-    if code := subprocess.run([*glance_manage, action]).returncode:
+    child = os.fork()
+    if child == 0:
+        sys.argv[:] = [*glance_manage, action]
+        sys.exit(main())
+    if code := os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]):
         sys.exit(code)
