@@ -82,6 +82,11 @@ spec:
                   type: integer
                   minimum: 0
                   maximum: 32
+                apiWorkers:
+                  description: Number of worker processes in each API Pod. Defaults to one for each CPU core in resources.
+                  type: integer
+                  minimum: 1
+                  maximum: 64
                 image:
                   description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                   type: string

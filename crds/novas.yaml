@@ -86,6 +86,11 @@ spec:
                   type: integer
                   minimum: 0
                   maximum: 32
+                apiWorkers:
+                  description: Number of worker processes in each API Pod. Defaults to one for each CPU core in resources.
+                  type: integer
+                  minimum: 1
+                  maximum: 64
                 image:
                   description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                   type: string
@@ -838,7 +843,7 @@ spec:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 consoleEndpoint:
-                  description: External URL of the noVNC console proxy. You must provide a proxy or load balancer that forwards this URL to the Service NAME-novncproxy, where NAME is the name of the Nova resource. If omitted, instances have no VNC console.
+                  description: External URL of the noVNC console proxy. You must provide a proxy or load balancer that forwards this URL to the Service NAME-novncproxy, where NAME is the name of the Nova resource. If omitted, the proxy does not run and instances have no VNC console.
                   type: string
                   maxLength: 255
                   pattern: ^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$

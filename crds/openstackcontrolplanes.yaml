@@ -1974,6 +1974,11 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 32
+                    apiWorkers:
+                      description: Number of worker processes in each API Pod. Defaults to one for each CPU core in resources.
+                      type: integer
+                      minimum: 1
+                      maximum: 64
                     image:
                       description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
@@ -2737,6 +2742,11 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 32
+                    apiWorkers:
+                      description: Number of worker processes in each API Pod. Defaults to one for each CPU core in resources.
+                      type: integer
+                      minimum: 1
+                      maximum: 64
                     image:
                       description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
@@ -3117,6 +3127,11 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 32
+                    apiWorkers:
+                      description: Number of worker processes in each API Pod. Defaults to one for each CPU core in resources.
+                      type: integer
+                      minimum: 1
+                      maximum: 64
                     image:
                       description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
@@ -3553,6 +3568,11 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 32
+                    apiWorkers:
+                      description: Number of worker processes in each API Pod. Defaults to one for each CPU core in resources.
+                      type: integer
+                      minimum: 1
+                      maximum: 64
                     image:
                       description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
@@ -3864,6 +3884,11 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 32
+                    apiWorkers:
+                      description: Number of worker processes in each API Pod. Defaults to one for each CPU core in resources.
+                      type: integer
+                      minimum: 1
+                      maximum: 64
                     image:
                       description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
@@ -4320,6 +4345,11 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 32
+                    apiWorkers:
+                      description: Number of worker processes in each API Pod. Defaults to one for each CPU core in resources.
+                      type: integer
+                      minimum: 1
+                      maximum: 64
                     image:
                       description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
@@ -4742,6 +4772,11 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 32
+                    apiWorkers:
+                      description: Number of worker processes in each API Pod. Defaults to one for each CPU core in resources.
+                      type: integer
+                      minimum: 1
+                      maximum: 64
                     image:
                       description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
@@ -5044,6 +5079,11 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 32
+                    apiWorkers:
+                      description: Number of worker processes in each API Pod. Defaults to one for each CPU core in resources.
+                      type: integer
+                      minimum: 1
+                      maximum: 64
                     image:
                       description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
@@ -5388,6 +5428,11 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 32
+                    apiWorkers:
+                      description: Number of worker processes in each API Pod. Defaults to one for each CPU core in resources.
+                      type: integer
+                      minimum: 1
+                      maximum: 64
                     image:
                       description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string

@@ -8,7 +8,7 @@ function configFiles(cloud: TestCluster, service: string): Record<string, string
 }
 
 /**
- * Returns the threads per process and the minimum number of processes of an API Deployment. Command-line arguments take
+ * Returns the threads per process and the number of processes of an API Deployment. Command-line arguments take
  * precedence over the uWSGI configuration file.
  */
 function concurrencyOf(cloud: TestCluster, service: string, component: string): { threads: number; processes: number } {
@@ -19,7 +19,7 @@ function concurrencyOf(cloud: TestCluster, service: string, component: string): 
   const file = configFiles(cloud, service)[/--ini \S*\/(\S+)/.exec(command)?.[1] ?? ''] ?? '';
   const option = (name: string): string | undefined =>
     (new RegExp(`--${name} (\\d+)`).exec(command) ?? new RegExp(`^${name} = (\\d+)$`, 'm').exec(file))?.[1];
-  return { threads: Number(option('threads')), processes: Number(option('cheaper') ?? option('processes')) };
+  return { threads: Number(option('threads')), processes: Number(option('processes')) };
 }
 
 const threaded = { threads: 8, processes: 1 };
@@ -33,16 +33,25 @@ it.each([
     const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', { release, ovnNetwork: {} }]]);
     expect(concurrencyOf(cloud, 'keystone', 'api')).toEqual({ threads: 1, processes: 4 });
     expect(concurrencyOf(cloud, 'placement', 'api')).toEqual(threaded);
-    expect(concurrencyOf(cloud, 'neutron', 'server')).toEqual({ threads: 8, processes: 2 });
+    expect(concurrencyOf(cloud, 'neutron', 'server')).toEqual(threaded);
     expect(concurrencyOf(cloud, 'nova', 'api')).toEqual(nova);
     expect(concurrencyOf(cloud, 'nova', 'metadata')).toEqual(nova);
   },
 );
 
+it('each API runs one worker for each CPU core, unless apiWorkers is set', async () => {
+  const resources = { limits: { cpu: 6 } };
+  const spec = { ovnNetwork: {}, keystone: { resources }, nova: { resources }, glance: { resources, apiWorkers: 3 } };
+  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]]);
+  expect(concurrencyOf(cloud, 'keystone', 'api')).toEqual({ threads: 1, processes: 6 });
+  expect(concurrencyOf(cloud, 'nova', 'api')).toEqual({ threads: 8, processes: 6 });
+  expect(concurrencyOf(cloud, 'glance', 'api')).toEqual({ threads: 32, processes: 3 });
+});
+
 it('Neutron does not assign OVN events to a process that has stopped', async () => {
-  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', { ovnNetwork: {} }]]);
+  const spec = { ovnNetwork: {}, neutron: { apiWorkers: 5 } };
+  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]]);
   const files = configFiles(cloud, 'neutron');
-  expect(files['uwsgi.ini']).not.toMatch(/^cheaper/m);
   const apiWorkers = Number(/^api_workers = (\d+)$/m.exec(files['neutron.conf'] ?? '')?.[1]);
   expect(apiWorkers).toBeGreaterThan(concurrencyOf(cloud, 'neutron', 'server').processes);
 });

@@ -1,5 +1,6 @@
 import type { V1NetworkPolicyPeer, V1PodSpec, V1ServiceSpec } from '@kubernetes/client-node';
 import { beforeAll, expect, it } from 'vitest';
+import { endpointsWithConsoles } from '../../test/support/console-endpoints.ts';
 import { conditionOf, isReady, namespace, createTestCluster } from '../../test/support/test-cluster.ts';
 import { Builtin } from '../kube/object.ts';
 import { kinds } from './index.ts';
@@ -48,6 +49,7 @@ beforeAll(async () => {
     availability: 'HA',
     nova: { virtType: 'qemu' },
     networkPolicy: { nodeCIDRs },
+    endpoints: endpointsWithConsoles,
   });
   const cr = () => cloud.cr('OpenStackControlPlane', 'c');
   const isUp = await cloud.clock.advanceUntil(() => isReady(cr()), 1_800_000);

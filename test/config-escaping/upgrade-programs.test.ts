@@ -56,8 +56,8 @@ describe.each(upgrades)('OpenStack $to', ({ from, to }) => {
   );
 
   it('connects the Nova cell to the configured external broker', async () => {
-    const createCellScript = readFileSync('src/machines/kinds/nova/scripts/create_cell.sh', 'utf8');
-    const template = /--transport-url '(.*)'/.exec(createCellScript)?.[1] ?? '';
+    const createCellScript = readFileSync('src/machines/kinds/nova/scripts/create_cell.py', 'utf8');
+    const template = /^URL_TEMPLATE = "(.*)"$/m.exec(createCellScript)?.[1] ?? '';
     const urls = acceptedBrokerUrls.map((url) =>
       renderTemplate([{ secret: 's', key: 'k', encoding: 'broker' }], () => url),
     );

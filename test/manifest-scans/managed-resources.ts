@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
+import { endpointsWithConsoles } from '../support/console-endpoints.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
 import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
@@ -19,6 +20,7 @@ export async function collectManagedResources(): Promise<KubeObject[]> {
   const sample = parse(readFileSync('samples/controlplane-larger.yaml', 'utf8')) as { spec: { nova: object } };
   await cloud.apply('OpenStackControlPlane', 'cloud', {
     ...sample.spec,
+    endpoints: endpointsWithConsoles,
     nova: { ...sample.spec.nova, virtType: 'kvm', computeReplicas: undefined },
   });
   await cloud.apply('Barbican', 'barbican', {

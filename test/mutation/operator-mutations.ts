@@ -215,9 +215,7 @@ export const operatorMutations: readonly Mutation[] = [
   {
     id: 'cell-duplicated',
     description: 'The cell Job does not look for an existing cell, so a second run fails or creates a duplicate.',
-    edits: [
-      { before: 'if', code: '[ -z $$$ ]', after: '; then $OUTPUT=$($MANAGE cell_v2 create_cell', replacement: 'true' },
-    ],
+    edits: [{ before: 'if', code: 'find_cell_uuid() is None', after: ':', replacement: ' True' }],
   },
   {
     id: 'hosts-not-discovered',

@@ -27,19 +27,6 @@ case "$1 $2" in
     [ -f "$STATE/tables/nova_api" ] || { echo "Table 'nova_api.cell_mappings' doesn't exist"; exit 1; }
     if grep -q '^cell0|' "$STATE/cells"; then echo 'Cell0 is already setup'; exit 0; fi
     echo "cell0|00000000-0000-0000-0000-000000000000|none:///|$(option --database_connection "$@")" >>"$STATE/cells";;
-  'cell_v2 list_cells')
-    echo "$border"; echo '|  Name | UUID | Transport URL | Database Connection |'; echo "$border"
-    awk -F '|' '{ printf "| %s | %s | %s | %s |\n", $1, $2, $3, $4 }' "$STATE/cells"
-    echo "$border";;
-  'cell_v2 create_cell')
-    # Nova accepts a duplicate name, but rejects URLs that another cell already uses.
-    urls="$(option --transport-url "$@")|$(option --database_connection "$@")"
-    if grep -qF "$urls" "$STATE/cells"; then
-      echo 'The specified transport_url and/or database_connection combination already exists for cell cell1.'; exit 2
-    fi
-    uuid=$(printf '11111111-2222-3333-4444-%012d' "$(wc -l <"$STATE/cells")")
-    echo "$(option --name "$@")|$uuid|$urls" >>"$STATE/cells"
-    echo "$uuid";;
   'cell_v2 discover_hosts')
     grep -qF "|$(option --cell_uuid "$@")|" "$STATE/cells" || { echo 'Cell not found.'; exit 1; }
     touch "$STATE/returned"

@@ -10,6 +10,7 @@ import { podDisruptionBudget } from '../resources/pdb.ts';
 import { restrictedPodSpec, type ContainerOptions } from '../resources/pod-spec.ts';
 import { deploymentVolume, type VolumeOptions } from '../resources/volume.ts';
 import { deploymentResource } from '../resources/workload.ts';
+import type { WorkerProfile } from './api-workers.ts';
 import { apiService } from './api.ts';
 import { componentConfigKey, renderComponentConfigs, type OptionReaders } from './component-config.ts';
 import { configSourceDigest } from './config-secret.ts';
@@ -32,10 +33,10 @@ import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } fr
 import { commonOsloSections, databaseConfigSection } from './oslo-config.ts';
 import { policyMounts, withPolicyDigest } from './policy.ts';
 import type { RollbackSupport } from './releases.ts';
-import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from './service-container.ts';
+import { configFileMounts, kollaVenvBinary, tcpConnectedProbes, withRelaxedPythonGc } from './service-container.ts';
 import { contractStages } from './service-upgrade.ts';
 import type { WorkloadGroup } from './upgrade-workflow.ts';
-import { uwsgiConfigFiles, uwsgiContainerOptions, type ProcessModel } from './uwsgi.ts';
+import { uwsgiConfigFiles, uwsgiContainerOptions } from './uwsgi.ts';
 
 /** Returns the container options that replace the generated `defaults`. */
 type ContainerOverrides<Spec> = (scope: RenderContext<Spec>, defaults: ContainerOptions) => Partial<ContainerOptions>;
@@ -71,8 +72,9 @@ interface ApiOptions<Spec>
   readonly workload?: string;
   /** Set if the application reads the uWSGI option `start-time`. */
   readonly needsStartTime?: true;
-  /** Set if the application is not thread-safe, or if its idle processes must keep running. */
-  readonly processModel?: ProcessModel;
+  /** Set if the application is not thread-safe. Also set `workers.minimum`, so that it serves concurrent requests. */
+  readonly isSingleThreaded?: true;
+  readonly workers?: WorkerProfile;
   /** The CPU request of each Pod with `availability: HA`. Defaults to `150m`. */
   readonly haCpuRequest?: string;
   /**
@@ -212,7 +214,7 @@ function renderConfigFiles(scope: Scope, options: Options): FileTemplates {
       dataCheck: api.dataCheck,
       startTime: api.needsStartTime === true,
       handlesLargeTransfers: api.hasLongTransfers === true,
-      processModel: api.processModel,
+      isSingleThreaded: api.isSingleThreaded === true,
     }),
     ...options.files?.(scope),
   };
@@ -326,6 +328,7 @@ function apiResources(options: Options, files: (scope: Scope) => FileTemplates):
         port,
         healthPaths: { startupPath: healthPath, livenessPath },
         haCpuRequest,
+        workers: api.workers,
       });
       const claims = volume?.isEnabled(scope.cr.spec)
         ? [{ path: volume.path, claim: managedResourceName(scope, volume.id) }]
@@ -364,7 +367,8 @@ function workerResources(options: Options, files: (scope: Scope) => FileTemplate
         const base = serviceContainer(options, scope, 'worker', command, { ...worker, id });
         const probes = connectsTo && tcpConnectedProbes(...connectsTo);
         const defaults = { ...base, image: image(scope), requests: { memory: '256Mi' }, ...probes };
-        return buildPodSpec(scope, defaults, worker.container);
+        const container = { ...defaults, ...worker.container?.(scope, defaults) };
+        return buildPodSpec(scope, { ...container, command: withRelaxedPythonGc(container.command) });
       },
     });
     return [

@@ -8,7 +8,8 @@ import { renderUwsgiConfig } from './uwsgi.ts';
 describe('container probes', () => {
   it('probe a daemon frequently only during startup', () => {
     const { startup, readiness } = tcpConnectedProbes(5672);
-    expect([startup?.periodSeconds, readiness?.periodSeconds]).toEqual([2, 10]);
+    expect([startup?.periodSeconds, readiness?.periodSeconds]).toEqual([2, 15]);
+    expect((readiness?.periodSeconds ?? 0) * (readiness?.failureThreshold ?? 3)).toBe(30);
   });
 
   // /proc/net/tcp shows ports in hexadecimal (5672 is 1628). State 01 is ESTABLISHED.
@@ -39,19 +40,8 @@ describe('container probes', () => {
 });
 
 describe('uwsgi', () => {
-  it('starts one process and adds more only under load', () => {
-    const text = renderTemplate(renderUwsgiConfig({ module: 'a.wsgi:application', port: 1 }), () => '');
-    expect(text).toMatch(/^cheaper = 1$/m);
-    expect(text).toMatch(/^processes = 4$/m);
-  });
-
   it('waits 15 s for the request body of a slow client, also without TLS', () => {
     const text = renderTemplate(renderUwsgiConfig({ module: 'a.wsgi:application', port: 1 }), () => '');
     expect(text).toMatch(/^socket-timeout = 15$/m);
-  });
-
-  it('allows a new worker at least 60 s to load before it stops an idle one', () => {
-    const text = renderTemplate(renderUwsgiConfig({ module: 'a.wsgi:application', port: 1 }), () => '');
-    expect(Number(/^cheaper-overload = (\d+)$/m.exec(text)?.[1])).toBeGreaterThanOrEqual(60);
   });
 });

@@ -1,7 +1,7 @@
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import { asset, shellCommand } from '../engine/asset.ts';
 import { caFilesByMountPath } from '../tls/server-tls.ts';
-import type { ContainerMount, ContainerOptions } from '../resources/pod-spec.ts';
+import { infrequentReadiness, type ContainerMount, type ContainerOptions } from '../resources/pod-spec.ts';
 
 /** The Python virtual environment that contains the OpenStack service in a Kolla image. */
 export const kollaVenvPath = '/var/lib/kolla/venv';
@@ -11,14 +11,16 @@ export function kollaVenvBinary(executable: string): string {
   return `${kollaVenvPath}/bin/${executable}`;
 }
 
-const relaxedGcScript = asset(import.meta.url, 'scripts/relaxed_gc.py');
+/** Python source that makes garbage collection less frequent. */
+export const relaxedGcScript = asset(import.meta.url, 'scripts/relaxed_gc.py');
 
 /**
- * Wraps an OpenStack `…-manage` command so that Python's garbage collector runs less often. Returns other commands
- * unchanged.
+ * Wraps the command of an OpenStack program, such as `nova-manage`, so that Python's garbage collector runs less often.
+ * The names of these programs contain a hyphen. Returns other commands unchanged, such as `sh`, `python3` and `uwsgi`.
  */
 export function withRelaxedPythonGc(command: readonly string[]): readonly string[] {
-  if (command[0]?.endsWith('-manage') !== true) return command;
+  const [executable = ''] = command;
+  if (!/-[a-z]+$/.test(executable)) return command;
   return [kollaVenvBinary('python3'), '-c', relaxedGcScript, ...command];
 }
 
@@ -51,6 +53,6 @@ export function tcpConnectedProbes(...ports: readonly number[]): Pick<ContainerO
   const probe = { exec: { command: shellCommand(tcpConnectedScript, ...ports) }, timeoutSeconds: 5 };
   return {
     startup: { ...probe, periodSeconds: 2, failureThreshold: 300 },
-    readiness: { ...probe, periodSeconds: 10 },
+    readiness: { ...probe, ...infrequentReadiness },
   };
 }

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { leastPrivilegeField } from './credentials/least-privilege.ts';
+import { apiWorkersField } from './api-workers.ts';
 import { availabilityField } from './availability.ts';
 import { parseQuantity } from '../../kube/quantity.ts';
 import type { CelValidationRule } from '../engine/kind.ts';
@@ -342,6 +343,7 @@ export const publicEndpointField = patternStringField(
 /** Spec fields that all OpenStack services except Keystone share. */
 export const commonServiceFields = {
   replicas: replicasField(),
+  apiWorkers: apiWorkersField,
   image: imageField,
   release: releaseField,
   ...schedulingFields,

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
+import { endpointsWithConsoles } from '../../../test/support/console-endpoints.ts';
 import { createReadyCluster, isReady, namespace, type TestCluster } from '../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import type { StoredResource } from '../engine/status/stored-status.ts';
@@ -52,7 +53,7 @@ const podsOf = (prefix: string, release: string) => (pod: KubeObject) =>
 
 describe('The Upgrade workflow', () => {
   it('of Nova changes only the objects of the current state', async () => {
-    await start();
+    await start({ endpoints: endpointsWithConsoles });
     const isUnpinned = (pod: KubeObject) => JSON.stringify(pod['spec']).includes(`"value":"${newRelease}"`);
     const seen: Record<string, string[]> = {};
     let earlier: string[] = [];

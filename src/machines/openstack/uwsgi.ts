@@ -6,6 +6,7 @@ import { httpProbes, type ContainerMount, type ContainerOptions } from '../resou
 import { apiCertificateDirectory, apiPortsForTlsMode, isPlainHttpServed } from '../tls/api-tls.ts';
 import { apiCertificateSecretName } from '../tls/served-certificate.ts';
 import type { TlsSpec } from '../tls/tls-spec.ts';
+import { sizeApiWorkers, type ApiWorkersSpec, type WorkerProfile } from './api-workers.ts';
 import { apiCpuRequest } from './availability.ts';
 import {
   databaseReadinessFiles,
@@ -13,7 +14,12 @@ import {
   readinessPath,
   type ReadinessOptions,
 } from './database-readiness.ts';
-import { kollaVenvBinary } from './service-container.ts';
+import { kollaVenvBinary, relaxedGcScript } from './service-container.ts';
+
+const gcModule = 'relaxed_gc.py';
+
+/** The Python module that uWSGI imports before the application, as a file for the `-config` Secret. */
+export const uwsgiStartupFiles: FileTemplates = { [gcModule]: [relaxedGcScript] };
 
 interface UwsgiServerOptions extends ReadinessOptions {
   readonly module: string;
@@ -25,8 +31,11 @@ interface UwsgiServerOptions extends ReadinessOptions {
    * response.
    */
   readonly handlesLargeTransfers?: boolean;
-  /** Replaces the default worker settings. */
-  readonly processModel?: ProcessModel | undefined;
+  /**
+   * Set if the application is not thread-safe. uWSGI then loads it once and forks the workers, so that they share
+   * memory. The application must therefore not open a connection or start a thread while it loads.
+   */
+  readonly isSingleThreaded?: boolean;
 }
 
 /**
@@ -40,6 +49,7 @@ export function uwsgiConfigFiles<Spec>(
 ): FileTemplates {
   return {
     [name]: renderUwsgiConfig(server, scope.cr.spec as TlsSpec),
+    ...uwsgiStartupFiles,
     ...databaseReadinessFiles(scope, server),
   };
 }
@@ -59,7 +69,8 @@ export function uwsgiContainerOptions<Spec>(
     readonly healthPaths: HealthCheckPaths;
     readonly ini?: string;
     readonly haCpuRequest?: string | undefined;
-    /** Set if the WSGI module applies eventlet's patches. */
+    readonly workers?: WorkerProfile | undefined;
+    /** Set if the WSGI module applies eventlet's patches. It overrides `workers`. */
     readonly isEventlet?: boolean;
     /** Set to false if the service has no database. The readiness probe then uses `healthPaths.startupPath`. */
     readonly hasDatabase?: boolean;
@@ -78,6 +89,7 @@ export function uwsgiContainerOptions<Spec>(
     healthPaths.livenessPath,
     servesPlainHttp ? 'HTTP' : 'HTTPS',
   );
+  const workers = sizeApiWorkers(scope.cr.spec as ApiWorkersSpec, isEventlet ? eventletWorkers : options.workers);
   // Run the readiness application in the service's Python interpreter, so that shared modules load only once.
   const readinessAppArguments = ['--single-interpreter', '--mount', `${readinessPath}=${directory}/ready.py`];
   const readinessRoute = ['--route', `^${readinessPath}$ setapp:${readinessPath}`];
@@ -86,16 +98,21 @@ export function uwsgiContainerOptions<Spec>(
       kollaVenvBinary('uwsgi'),
       '--ini',
       `${directory}/${name}`,
+      '--processes',
+      String(workers.count),
+      '--import',
+      `${directory}/${gcModule}`,
+      ...exitWhileLoadingArguments,
       ...(isEventlet ? eventletArguments : []),
       ...(hasDatabase ? [...readinessAppArguments, ...readinessRoute] : []),
     ],
     ports: apiPortsForTlsMode(tlsSpec, port),
-    requests: { ...apiCpuRequest(scope, options.haCpuRequest), ...(isEventlet ? { memory: '320Mi' } : {}) },
+    requests: { ...apiCpuRequest(scope, options.haCpuRequest), memory: workers.memory },
     // mutation-site: api-without-probes
     ...probes,
     ...(hasDatabase && databaseReadinessProbe(probes)),
     mounts: [
-      ...[name, ...(hasDatabase ? ['ready.py', 'ready.json'] : [])].map(file),
+      ...[name, gcModule, ...(hasDatabase ? ['ready.py', 'ready.json'] : [])].map(file),
       ...(tlsSpec.tls === undefined
         ? []
         : [{ path: apiCertificateDirectory, secret: apiCertificateSecretName(scope) }]),
@@ -104,56 +121,34 @@ export function uwsgiContainerOptions<Spec>(
 }
 
 /**
- * The default uWSGI worker settings. Threads prevent one slow request from blocking other requests and the probes.
- *
- * Each process loads the whole application, so uWSGI starts one and adds another only after 60 s of continuous load. It
- * also stops the oldest process after 60 idle seconds. That period must exceed the application's load time, because
- * uWSGI counts a loading process as idle.
+ * An eventlet application runs with one thread, because eventlet does not support several native threads. This is a
+ * command-line argument instead of a `uwsgi.ini` option, so that it changes together with the image.
  */
-const defaultWorkerOptions = { processes: 4, cheaper: 1, 'cheaper-overload': 60, threads: 8 };
-
-/** The uWSGI worker settings for applications that do not work with the default settings. */
-export const processModels = {
-  /**
-   * For an application that is not thread-safe. Several processes replace the threads. uWSGI loads the application once
-   * and then forks the processes, so that they share memory. The application must therefore not open a connection or
-   * start a thread while it loads.
-   */
-  singleThreaded: { processes: 4, threads: 1, 'lazy-apps': false },
-  /**
-   * For an application whose processes also work in the background. uWSGI never stops an idle process, because that
-   * process would lose its queued work.
-   */
-  fixed: { processes: 2, threads: defaultWorkerOptions.threads },
-};
-
-/** The name of an entry in `processModels`. */
-export type ProcessModel = keyof typeof processModels;
+const eventletArguments = ['--threads', '1'];
+const eventletWorkers: WorkerProfile = { minimum: 2, memoryMiB: 160 };
 
 /**
- * Runs an eventlet application in two single-threaded processes, because eventlet does not support several native
- * threads. These settings are command-line arguments instead of `uwsgi.ini` options, so that they change together with
- * the image.
+ * uWSGI ignores SIGTERM and SIGHUP while it loads the application. A Pod that is deleted during that time would keep
+ * running until its grace period ends. These hooks make a loading process exit instead. It has no requests to finish.
  */
-const eventletArguments = ['--threads', '1', '--cheaper', '2'];
+const exitWhileLoadingArguments = [1, 15].flatMap((signal) => ['--hook-pre-app', `unix_signal:${signal} end_me`]);
 
 /**
- * The uWSGI worker settings for an API that transfers disk images. Each transfer occupies a thread and the probes need
- * one too, so the thread count is high. Idle processes keep running, because they may be importing an image in the
- * background. Clients may pause or send large chunks, so the timeouts and the chunk limit exceed their defaults (4 s
- * and 1 MiB).
+ * The uWSGI settings for an API that transfers disk images. Each transfer occupies a thread and the probes need one
+ * too, so the thread count is high. Clients may pause or send large chunks, so the timeouts and the chunk limit exceed
+ * their defaults (4 s and 1 MiB).
  */
-const transferWorkerOptions = {
-  processes: 2,
+const transferOptions = {
   threads: 32,
   'socket-timeout': 600,
   'chunked-input-timeout': 600,
   'chunked-input-limit': 16 * 1024 * 1024,
 };
 
-function workerOptions(server: Pick<UwsgiServerOptions, 'handlesLargeTransfers' | 'processModel'>) {
-  if (server.processModel !== undefined) return processModels[server.processModel];
-  return server.handlesLargeTransfers === true ? transferWorkerOptions : defaultWorkerOptions;
+/** Returns the thread settings. Threads prevent one slow request from blocking other requests and the probes. */
+function threadOptions(server: Pick<UwsgiServerOptions, 'handlesLargeTransfers' | 'isSingleThreaded'>) {
+  if (server.isSingleThreaded === true) return { threads: 1, 'lazy-apps': false };
+  return server.handlesLargeTransfers === true ? transferOptions : { threads: 8 };
 }
 
 /**
@@ -193,7 +188,7 @@ export function renderUwsgiConfig(
       'lazy-apps': true,
       // A client that pauses within a request for longer than this gets HTTP 400. The default is only 4 s.
       'socket-timeout': 15,
-      ...workerOptions(options),
+      ...threadOptions(options),
       'thunder-lock': true,
       'die-on-term': true,
       'hook-master-start': 'unix_signal:15 gracefully_kill_them_all',

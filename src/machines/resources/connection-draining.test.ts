@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { endpointsWithConsoles } from '../../../test/support/console-endpoints.ts';
 import { isReady, createTestCluster } from '../../../test/support/test-cluster.ts';
 import { ShellScriptRunner } from '../../../test/support/shell.ts';
 import { withConnectionDraining } from './connection-draining.ts';
@@ -9,7 +10,11 @@ it('drains the connections of API Pods without HA mode, but not the pooled conne
   const operator = await cloud.start();
   const mariadb = { galeraEnabled: true, replicas: 3, spread: 'Preferred' };
   await cloud.apply('MariaDB', 'galera', mariadb);
-  await cloud.apply('OpenStackControlPlane', 'c', { ovnNetwork: {}, nova: { virtType: 'fake' } });
+  await cloud.apply('OpenStackControlPlane', 'c', {
+    ovnNetwork: {},
+    nova: { virtType: 'fake' },
+    endpoints: endpointsWithConsoles,
+  });
   await cloud.apply('Barbican', 'barbican', {
     mariadbRef: 'c-mariadb',
     memcachedRef: 'c-memcached',

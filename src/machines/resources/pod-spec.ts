@@ -273,6 +273,13 @@ function declareVolumes(
   });
 }
 
+/**
+ * The timing of a readiness probe that runs a command. The Pod becomes unready after 30 s of failures, as with the
+ * defaults of Kubernetes, but the probe runs less often. Starting a command in a container costs more CPU time than most
+ * idle services use.
+ */
+export const infrequentReadiness = { periodSeconds: 15, failureThreshold: 2 } as const;
+
 /** Returns an HTTP probe. Kubernetes treats the status codes 200–399 as success. */
 function httpProbe(httpGet: NonNullable<V1Probe['httpGet']>, timing: Partial<V1Probe> = {}): V1Probe {
   return { httpGet, timeoutSeconds: 5, ...timing };

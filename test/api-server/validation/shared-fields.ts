@@ -316,6 +316,7 @@ export const nodePriorityClassCases: FieldValidationCases = {
 /** The test cases by field name. They apply to every kind that has the field, unless the kind overrides them. */
 export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = {
   replicas: withValidValues(integerFieldCases('replicas', 32), 'replicas', null),
+  apiWorkers: integerFieldCases('apiWorkers', 64, 1),
   image: imageCases,
   release: withInvalidCases(
     releaseFieldCases,

@@ -46,7 +46,9 @@ describe('API TLS', () => {
     // All services add surge Pods at the same time. With the default CPU requests, they do not fit on a node with two cores.
     const twoSmallPods = { replicas: 2, resources: { requests: { cpu: '20m' } } };
     const replicaOverrides = Object.fromEntries(replicatedApis.map((api) => [api, twoSmallPods]));
-    const endpoints = { public: { domains: [domain], gateway: { name: 'public', namespace: 'gateways' } } };
+    const endpoints = {
+      public: { domains: [domain], consoles: true, gateway: { name: 'public', namespace: 'gateways' } },
+    };
     const spec = { ovnNetwork: {}, ...replicaOverrides, nova: { ...twoSmallPods, virtType: 'fake' }, endpoints };
     await deployControlPlaneWithTraffic(spec, { caBundle: testCas.first.crt + testCas.second.crt });
     for (const [caName, { crt, key }] of Object.entries(testCas)) {

@@ -55,7 +55,6 @@ export const checksAffectedByWorkload = {
     'nova conductor': [],
     'nova scheduler': [],
     'nova metadata': [],
-    'nova novncproxy': [],
     'nova compute': [],
   },
   apis: {

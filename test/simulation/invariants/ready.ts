@@ -332,6 +332,8 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
           const objectName = suffix.endsWith('-') ? `${suffix}${name}-0` : name + suffix;
           if (mayBeUnobserved(`${type.kind}/${objectName}`)) continue;
           if (suffix === '-compute' && !usesFakeDriver(cr)) continue;
+          const isProxy = type === Builtin.Deployment && suffix === '-novncproxy';
+          if (isProxy && getPath(cr, 'spec', 'consoleEndpoint') === undefined) continue;
           if (suffix === 'data-' && getPath(cr, 'spec', 'replicas') === 0) continue;
           const managed = findStoredObject(ctx, type, namespace, objectName);
           if (managed === undefined) return `${type.kind}/${objectName} does not exist`;

@@ -11,7 +11,7 @@ import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts
 import { relatedServiceImage } from '../../openstack/images.ts';
 import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
 import { kollaVenvBinary } from '../../openstack/service-container.ts';
-import type { ContainerOptions } from '../../resources/pod-spec.ts';
+import { infrequentReadiness, type ContainerOptions } from '../../resources/pod-spec.ts';
 import { cinderApiPort } from './client.ts';
 import { backendSection, cinderConfigPath, cinderSections } from './config.ts';
 import { cleanUpJob, volumeTypesJob } from './jobs.ts';
@@ -54,7 +54,7 @@ function workerContainer(
     env: { HEARTBEAT_DIRECTORY: '/tmp/heartbeats', ...sslWorkaround.env },
     mounts: [...mounts, ...sslWorkaround.mounts],
     startup: { ...probe, periodSeconds: 3, failureThreshold: 100 },
-    readiness: { ...probe, periodSeconds: 10 },
+    readiness: { ...probe, ...infrequentReadiness },
     // A service waits up to a minute for its running operations.
     gracePeriodSeconds: 90,
   };

@@ -16,7 +16,7 @@ import { configFileMounts, kollaVenvBinary } from '../../openstack/service-conta
 import type { ServiceDescriptor } from '../../openstack/service-descriptor.ts';
 import { commonServiceDependencies, releaseMatchesImageRules } from '../../openstack/spec-fields.ts';
 import { servicePodDefaults } from '../../openstack/timeouts.ts';
-import { renderUwsgiConfig, uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
+import { renderUwsgiConfig, uwsgiContainerOptions, uwsgiStartupFiles } from '../../openstack/uwsgi.ts';
 import { drainTimeoutSeconds } from '../../resources/connection-draining.ts';
 import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
@@ -58,6 +58,7 @@ function configFiles(scope: Scope): FileTemplates {
   const server = { module: `${wsgiModule}:application`, port, handlesLargeTransfers: true };
   return {
     'uwsgi.ini': renderUwsgiConfig(server, scope.cr.spec),
+    ...uwsgiStartupFiles,
     '__init__.py': ['pass\n'],
     'local_settings.py': [localSettingsScript],
     'preload.py': [preloadScript],
@@ -78,6 +79,7 @@ function buildPodSpec(scope: Scope): V1PodSpec {
     port,
     healthPaths: { startupPath: '/auth/login/' },
     hasDatabase: false,
+    workers: { memoryMiB: 256 },
   });
   // Horizon imports its settings from the first package named `local` on the Python path.
   const settingsFiles = ['__init__.py', 'local_settings.py', 'preload.py', 'settings.json'];
@@ -91,7 +93,7 @@ function buildPodSpec(scope: Scope): V1PodSpec {
       ),
       { path: keyDirectory, secret: managedResourceName(scope, secretKeysId) },
     ],
-    requests: { ...server.requests, memory: '384Mi' },
+    requests: { ...server.requests },
     scheduling: scope.cr.spec,
   };
   return restrictedPodSpec(scope, {

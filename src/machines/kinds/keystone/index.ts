@@ -129,11 +129,12 @@ export const keystone = defineOpenStackService({
     // Keystone requests more CPU than the other services, because all of them call it.
     haCpuRequest: '300m',
     // Keystone is not thread-safe, and must never run with more than one thread per process.
-    processModel: 'singleThreaded',
+    isSingleThreaded: true,
+    workers: { minimum: 4, memoryMiB: 96 },
     preload: loadPolicyScript + filterLogScript,
     mountedFiles: ({ cr }) => ({ ...ldapMountedFiles(cr.spec), ...oidcMountedFiles(cr.spec) }),
     container: (scope, base) => {
-      const api = { ...base, ...withKeyMounts(scope, base), requests: { ...base.requests, memory: '384Mi' } };
+      const api = { ...base, ...withKeyMounts(scope, base) };
       return withOidcProxy(scope, withLoginCheck(scope, api));
     },
   },

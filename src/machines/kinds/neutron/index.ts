@@ -23,7 +23,7 @@ import {
 } from '../../openstack/ovn-client.ts';
 import { dependencyRefField, hostNameField } from '../../openstack/spec-fields.ts';
 import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../openstack/timeouts.ts';
-import { processModels } from '../../openstack/uwsgi.ts';
+import { sizeApiWorkers } from '../../openstack/api-workers.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
 import { metadataProxySecret, neutronApiPort } from './client.ts';
@@ -64,6 +64,8 @@ const fields = {
 
 type Spec = ServiceSpec<typeof fields>;
 
+const apiWorkerProfile = { memoryMiB: 256 };
+
 const metadataAgentResource = metadataAgentDaemonSet<Spec>({
   files: metadataAgentConfigFiles,
   blockedBy: checkOvnAddresses,
@@ -100,13 +102,11 @@ export const neutron = defineOpenStackService({
     wsgi: 'neutron.wsgi.api:application',
     healthPath: '/healthcheck',
     needsStartTime: true,
-    // Each process handles a share of the OVN events, and loses its queued events when it stops.
-    processModel: 'fixed',
+    workers: apiWorkerProfile,
     preload: loadPolicyScript,
-    container: (scope, { liveness, requests }) => ({
+    container: (scope, { liveness }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], liveness),
       env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
-      requests: { ...requests, memory: '448Mi' },
     }),
   },
   workers: {
@@ -115,7 +115,7 @@ export const neutron = defineOpenStackService({
       connectsTo: [3306],
       // The process closes its database connection after startup, and reconnects only for its next task. That took a
       // minute with Neutron 2026.2, so the probe tolerates five minutes without a connection.
-      container: (_, { readiness }) => ({ readiness: { ...readiness, failureThreshold: 30 } }),
+      container: (_, { readiness }) => ({ readiness: { ...readiness, failureThreshold: 20 } }),
     },
     'ovn-maintenance-worker': {
       command: ['neutron-ovn-maintenance-worker'],
@@ -211,7 +211,7 @@ function neutronSections(scope: RenderContext<Spec>): IniSections {
       // Each API process handles the OVN events of its share of a hash ring. It caches the ring for 60 s, and events for
       // a stopped process are lost during that time. Neutron does not cache the ring while a Pod has fewer processes than
       // `api_workers` (neutron/common/ovn/hash_ring_manager.py). The option does not start any process under uWSGI.
-      api_workers: processModels.fixed.processes + 1,
+      api_workers: sizeApiWorkers(scope.cr.spec, apiWorkerProfile).count + 1,
       // Disable the RPC workers, because no Neutron agent uses RPC with the OVN driver.
       rpc_workers: 0,
       rpc_state_report_workers: 0,

@@ -4,7 +4,6 @@ import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { asset } from '../../engine/asset.ts';
 
 const migrateSchemasScript = asset(import.meta.url, 'scripts/migrate_schemas.sh');
-const createCellScript = asset(import.meta.url, 'scripts/create_cell.sh');
 const discoverComputeHostsScript = asset(import.meta.url, 'scripts/discover_hosts.sh');
 const novaManageStub = readFileSync('test/support/nova-manage.sh', 'utf8');
 /** Stub for `sleep` that returns immediately and registers the next pending compute host. */
@@ -30,7 +29,7 @@ beforeEach(
 afterEach(() => shell.dispose());
 
 const run = (script: string, env: Record<string, string> = {}) =>
-  shell.run(script, { '/var/lib/kolla/venv/bin/python3': 'python3', '/dev/termination-log': 'termination-log' }, env);
+  shell.run(script, { '/var/lib/kolla/venv/bin/python3': 'python3' }, env);
 
 describe('Nova schema script', () => {
   // detects-mutation: cell0-mapped-after-db-sync
@@ -43,43 +42,6 @@ describe('Nova schema script', () => {
     for (const _ of [1, 2])
       expect(run(migrateSchemasScript, { CELL0_DATABASE: 'nova_cell0' })).toMatchObject({ status: 0 });
     expect(shell.lines('cells')).toHaveLength(1);
-  });
-});
-
-const urlTemplate = '{scheme}://{username}:{password}@{hostname}:{port}/{path}?{query}';
-
-describe('cell creation script', () => {
-  const setUp = () => run(createCellScript, { CELL: 'cell1' });
-
-  // detects-mutation: cell-duplicated
-  it('creates the cell only once, and reports its UUID on every run', () => {
-    run(migrateSchemasScript, { CELL0_DATABASE: 'nova_cell0' });
-    const reportedUuids = [1, 2, 3].map(() => {
-      expect(setUp()).toMatchObject({ status: 0 });
-      return shell.read('termination-log');
-    });
-    const [, cell, ...others] = shell.lines('cells').map((line) => line.split('|'));
-    expect(others).toEqual([]);
-    expect(cell?.[0]).toBe('cell1');
-    expect(reportedUuids).toEqual([cell?.[1], cell?.[1], cell?.[1]]);
-  });
-
-  it('does not match a cell whose name only starts with the requested name', () => {
-    shell.write('cells', 'cell11|u11|rabbit://a|mysql://a');
-    expect(setUp()).toMatchObject({ status: 0 });
-    expect(shell.lines('cells').map((line) => line.split('|')[0])).toEqual(['cell11', 'cell1']);
-    expect(shell.read('termination-log')).not.toBe('u11');
-  });
-
-  it('fails with the error output of Nova if the cell is rejected', () => {
-    shell.write('cells', `other|u1|${urlTemplate}|${urlTemplate}`);
-    expect(setUp()).toMatchObject({ status: 1, stdout: expect.stringContaining('already exists for cell') });
-  });
-
-  it('does not create a cell if listing the cells fails', () => {
-    const scriptWithFailingList = createCellScript.replace('cell_v2 list_cells', 'cell_v2 unknown');
-    expect(run(scriptWithFailingList, { CELL: 'cell1' }).status).not.toBe(0);
-    expect(shell.lines('cells')).toEqual([]);
   });
 });
 

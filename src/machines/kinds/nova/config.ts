@@ -50,7 +50,7 @@ const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 const jobScripts: FileTemplates = {
   'manage_batch.py': [asset(import.meta.url, 'scripts/manage_batch.py')],
   'migrate_schemas.sh': [asset(import.meta.url, 'scripts/migrate_schemas.sh')],
-  'create_cell.sh': [asset(import.meta.url, 'scripts/create_cell.sh')],
+  'create_cell.py': [asset(import.meta.url, 'scripts/create_cell.py')],
   'discover_hosts.sh': [asset(import.meta.url, 'scripts/discover_hosts.sh')],
   'deregister_hosts.py': [deregisterComputeHostsScript],
   'node_maintenance.py': [nodeMaintenanceScript],

@@ -24,7 +24,7 @@ import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
  */
 
 export const consoleEndpointField = publicEndpointField.describe(
-  'External URL of the noVNC console proxy. You must provide a proxy or load balancer that forwards this URL to the Service NAME-novncproxy, where NAME is the name of the Nova resource. If omitted, instances have no VNC console.',
+  'External URL of the noVNC console proxy. You must provide a proxy or load balancer that forwards this URL to the Service NAME-novncproxy, where NAME is the name of the Nova resource. If omitted, the proxy does not run and instances have no VNC console.',
 );
 
 /** The fields of the Nova spec that determine whether and how VNC consoles are served. */
@@ -35,9 +35,14 @@ export interface VncConsoleSpec extends TlsSpec {
 
 export const noVncProxyPort = 6080;
 
+/** Returns true if the noVNC proxy runs. Browsers can reach it only through the console endpoint. */
+export function hasConsoleProxy(spec: VncConsoleSpec): boolean {
+  return spec.consoleEndpoint !== undefined;
+}
+
 /** Returns true if instances get a VNC console. That requires a console endpoint and a real hypervisor. */
 export function hasVncConsoles(spec: VncConsoleSpec): boolean {
-  return spec.consoleEndpoint !== undefined && spec.virtType !== 'fake';
+  return hasConsoleProxy(spec) && spec.virtType !== 'fake';
 }
 
 /**

@@ -69,6 +69,7 @@ export function withFakeChassisSidecar<Spec>(
   const network = findOvnNetwork(scope);
   if (network === undefined) return pod;
   const certificatePaths = Object.entries(ovnClientCertificatePaths(network));
+  const isRegistered = { exec: { command: ['test', '-e', registeredMarkerPath] }, timeoutSeconds: 5 };
   const { containers } = restrictedPodSpec(scope, {
     ...baseContainer,
     name: 'chassis',
@@ -78,7 +79,9 @@ export function withFakeChassisSidecar<Spec>(
       READY_FILE: registeredMarkerPath,
       BRIDGE_MAPPINGS: fakeBridgeMappings(scope),
     },
-    readiness: { exec: { command: ['test', '-e', registeredMarkerPath] }, periodSeconds: 5 },
+    startup: { ...isRegistered, periodSeconds: 2, failureThreshold: 300 },
+    // The file is never removed, so this probe can run seldom.
+    readiness: { ...isRegistered, periodSeconds: 60 },
     mounts: certificatePaths.map(([at, file]) => ({ path: at, secret: managedResourceName(scope, 'config'), file })),
     requests: minimalResourceRequests,
   });

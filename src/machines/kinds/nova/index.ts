@@ -14,13 +14,19 @@ import { messagingProbePorts } from '../../openstack/messaging.ts';
 import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../../openstack/node-availability.ts';
 import { policyMounts, withPolicyDigest } from '../../openstack/policy.ts';
 import { desiredRelease } from '../../openstack/releases.ts';
-import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from '../../openstack/service-container.ts';
+import {
+  configFileMounts,
+  kollaVenvBinary,
+  relaxedGcScript,
+  tcpConnectedProbes,
+  withRelaxedPythonGc,
+} from '../../openstack/service-container.ts';
 import { uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
 import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
 import { drainTimeoutSeconds } from '../../resources/connection-draining.ts';
 import { wrapWithInstances } from '../../resources/for-each.ts';
 import { jobResource } from '../../resources/job.ts';
-import { optionalResource } from '../../resources/optional-resource.ts';
+import { optionalResource, optionalWorkload } from '../../resources/optional-resource.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { restrictedPodSpec, type ContainerMount, type ContainerOptions } from '../../resources/pod-spec.ts';
 import { listComponentPods } from '../../resources/pods.ts';
@@ -45,7 +51,13 @@ import {
   novaUwsgiFileName,
   renderNovaConfigFiles,
 } from './config.ts';
-import { consoleCertificate, consoleProxyContainer, consoleProxyService, noVncProxyPort } from './consoles.ts';
+import {
+  consoleCertificate,
+  consoleProxyContainer,
+  consoleProxyService,
+  hasConsoleProxy,
+  noVncProxyPort,
+} from './consoles.ts';
 import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis.ts';
 import { computeLauncher } from './heartbeat.ts';
 import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
@@ -98,7 +110,17 @@ const cellSetupJob: ManagedResource<Spec> = jobResource<Spec>({
     missingMessage: 'the cell-setup Job did not report the UUID of the Nova cell',
     pattern: jobOutputPatterns.uuid,
   },
-  container: (scope) => novaManageContainer(scope, 'cell-setup', 'create_cell.sh', { CELL: scope.cr.spec.cellName }),
+  container: (scope) => ({
+    ...novaManageContainer(scope, 'cell-setup', 'create_cell.py', { CELL: scope.cr.spec.cellName }),
+    command: [
+      kollaVenvBinary('python3'),
+      '-c',
+      relaxedGcScript,
+      '/etc/nova/create_cell.py',
+      '--config-file',
+      novaConfigPath,
+    ],
+  }),
 });
 
 const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
@@ -159,10 +181,13 @@ const rpcServers = [rpcServerDeployment('conductor'), rpcServerDeployment('sched
 const frontends = [
   apiDeployment('api', novaApiPorts.api),
   apiDeployment('metadata', novaApiPorts.metadata),
-  controlServiceDeployment('novncproxy', (scope) => {
-    const proxy = consoleProxyContainer(scope, novaConfigPath);
-    return { ...proxy, mounts: [...serviceMounts(scope, 'novncproxy'), ...proxy.mounts] };
-  }),
+  optionalWorkload(
+    controlServiceDeployment('novncproxy', (scope) => {
+      const proxy = consoleProxyContainer(scope, novaConfigPath);
+      return { ...proxy, mounts: [...serviceMounts(scope, 'novncproxy'), ...proxy.mounts] };
+    }),
+    hasConsoleProxy,
+  ),
 ];
 
 const controlServiceWorkloads = [...rpcServers, ...frontends].map(withReleaseRecorded);
@@ -232,6 +257,7 @@ export const nova = defineServiceKind({
       computes: [libvirt, ...computeWorkloads].map(({ id }) => id),
     },
     image,
+    isDeployed,
   ),
   credentialUsers: [...controlServiceWorkloads, ...computeWorkloads],
   workloads: ({ credentialRotation }) => [
@@ -239,7 +265,7 @@ export const nova = defineServiceKind({
     apiService<Spec>('metadata', novaApiPorts.metadata),
     consoleProxyService,
     ...Object.keys(controlServiceImages).map((of) =>
-      podDisruptionBudget<Spec>({ workloadId: of, replicas: (cr) => cr.replicas }),
+      podDisruptionBudget<Spec>({ workloadId: of, replicas: (cr) => (isDeployed(cr, of) ? cr.replicas : 0) }),
     ),
     ...credentialRotation.withGrantJobs(controlServiceWorkloads),
   ],
@@ -345,6 +371,11 @@ function computeStatus(scope: RenderContext<Spec>) {
   };
 }
 
+/** Returns true if the spec needs the Deployment of a control service. */
+function isDeployed(spec: Spec, id: string): boolean {
+  return id !== 'novncproxy' || hasConsoleProxy(spec);
+}
+
 function fakeComputeReplicas(cr: Spec): number {
   return cr.virtType === 'fake' ? (cr.computeReplicas ?? 1) : 0;
 }
@@ -414,6 +445,8 @@ function novaManageContainer(
     user: novaUid,
     command: ['sh', `/etc/nova/${script}`],
     env,
+    // The deployment of a cloud waits longest for these Jobs. On a busy node, the request determines their CPU share.
+    requests: { cpu: '200m' },
     mounts: [...serviceMounts(scope), ...[script, 'manage_batch.py'].map(mountScript)],
   };
 }
@@ -446,6 +479,7 @@ function controlServiceDeployment(
         user: novaUid,
         scheduling: scope.cr.spec,
         ...container,
+        command: withRelaxedPythonGc(container.command),
         env: { ...container.env, ...rpcPinEnv(scope) },
       });
     },

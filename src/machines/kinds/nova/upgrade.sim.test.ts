@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { endpointsWithConsoles } from '../../../../test/support/console-endpoints.ts';
 import {
   conditionOf,
   isReady,
@@ -56,7 +57,12 @@ const reportOutdatedCompute = () =>
   });
 
 beforeEach(async () => {
-  const spec = { release: '2025.2', ovnNetwork: {}, nova: { virtType: 'fake', computeReplicas: 2 } };
+  const spec = {
+    release: '2025.2',
+    ovnNetwork: {},
+    nova: { virtType: 'fake', computeReplicas: 2 },
+    endpoints: endpointsWithConsoles,
+  };
   cloud = await createReadyCluster([['OpenStackControlPlane', 'c', spec]], { delays: 'realistic' });
   operator = await cloud.start();
 });

@@ -49,11 +49,12 @@ function usesNewRpcVersion<Spec extends ImageSpec>(scope: RenderContext<Spec>, i
 
 /**
  * Returns the order of a Nova upgrade after the schema migration. Sources: ADR 29, and `doc/source/admin/upgrades.rst`
- * in Nova. `ids` lists the workloads by role.
+ * in Nova. `ids` lists the workloads by role. `isDeployed` returns false for a workload that the spec does not need.
  */
 export function novaUpgradeOrder<Spec extends ImageSpec>(
   ids: Readonly<Record<'rpcServers' | 'frontends' | 'computes', readonly string[]>>,
   image: (scope: RenderContext<Spec>) => string,
+  isDeployed: (spec: Spec, id: string) => boolean,
 ): ServiceUpgradeOptions<Spec> {
   const areDataMigrationsOutdated = (scope: RenderContext<Spec>): boolean => {
     const lastRun = scope.checkpoint.jobs[migrationsJobId];
@@ -79,7 +80,10 @@ export function novaUpgradeOrder<Spec extends ImageSpec>(
         state: 'UnpinningRPC',
         description: 'The control services restart, so that they stop using the RPC version of the old release.',
         completeWhen: 'control services restarted',
-        isComplete: (scope) => [...ids.rpcServers, ...ids.frontends].every((id) => usesNewRpcVersion(scope, id)),
+        isComplete: (scope) =>
+          [...ids.rpcServers, ...ids.frontends].every(
+            (id) => !isDeployed(scope.cr.spec, id) || usesNewRpcVersion(scope, id),
+          ),
       },
       {
         state: 'MigratingData',

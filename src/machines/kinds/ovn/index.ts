@@ -22,7 +22,7 @@ import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './spec.
 import { inactivityProbeMs } from './tuning.ts';
 import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
-import { restrictedPodSpec, minimalResourceRequests } from '../../resources/pod-spec.ts';
+import { infrequentReadiness, restrictedPodSpec, minimalResourceRequests } from '../../resources/pod-spec.ts';
 import { serviceResource } from '../../resources/service.ts';
 import {
   rollbackStage,
@@ -156,11 +156,11 @@ const steps: ReconcilePlan<Spec, never>['steps'] = {
             env: { OVS_RUNDIR: '/run/ovn' },
             mounts: [{ path: '/run/ovn', empty: true }, { path: '/tmp', empty: true }, ovnCertificateMount(scope)],
             startup: { ...northdReadinessProbe, periodSeconds: 1, failureThreshold: 600 },
-            readiness: { ...northdReadinessProbe, periodSeconds: 10 },
+            readiness: { ...northdReadinessProbe, ...infrequentReadiness },
             liveness: {
               exec: { command: northdLivenessCommand('/run/ovn/ovn-northd.ctl') },
-              periodSeconds: 15,
-              failureThreshold: 6,
+              periodSeconds: 30,
+              failureThreshold: 3,
               timeoutSeconds: 10,
             },
             requests: minimalResourceRequests,
@@ -317,7 +317,7 @@ function databaseContainer(scope: RenderContext<Spec>, database: OvnDatabaseServ
       ovnCertificateMount(scope),
     ],
     startup: { exec: { command: listDatabases }, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300 },
-    readiness: { exec: { command: listDatabases }, timeoutSeconds: 5, periodSeconds: 10 },
+    readiness: { exec: { command: listDatabases }, timeoutSeconds: 5, ...infrequentReadiness },
     liveness: { exec: { command: printVersion }, periodSeconds: 30, failureThreshold: 3, timeoutSeconds: 10 },
     requests: minimalResourceRequests,
   };

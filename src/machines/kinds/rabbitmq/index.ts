@@ -29,6 +29,7 @@ import {
   rabbitmqManagementTlsPort,
 } from '../../openstack/messaging.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network-policy.ts';
+import { infrequentReadiness } from '../../resources/pod-spec.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { singleOrClusteredResource } from '../../resources/for-each.ts';
 import { deletionPolicyField, spreadField } from '../../openstack/spec-fields.ts';
@@ -176,7 +177,7 @@ function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
     ],
     // A TCP probe is sufficient. RabbitMQ opens the port last, and does not log connections that send no data.
     startup: { tcpSocket: { port: amqpPort }, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300 },
-    readiness: { exec: { command: checkBrokerAndDisk }, periodSeconds: 10, timeoutSeconds: 5 },
+    readiness: { exec: { command: checkBrokerAndDisk }, ...infrequentReadiness, timeoutSeconds: 5 },
     // Run the liveness probe only once a minute. Its command starts a separate Erlang VM, which is slow when CPU is
     // scarce.
     liveness: { exec: { command: ping }, periodSeconds: 60, failureThreshold: 5, timeoutSeconds: 60 },

@@ -7,6 +7,7 @@ A host can be connected to RabbitMQ and still be unusable after a restart, for t
   It then rejects every build until a periodic task has loaded the node.
 """
 
+import gc
 import importlib
 import os
 import sys
@@ -17,10 +18,14 @@ heartbeat = Path(os.environ["HEARTBEAT_FILE"])
 # The file can outlive a restart of the container.
 heartbeat.unlink(missing_ok=True)
 
+# See relaxed_gc.py.
+gc.set_threshold(50_000)
+
 del sys.argv[0]
 # This import selects eventlet or native threads, so it must precede the other Nova imports.
 command = importlib.import_module("nova.cmd.compute")
 
+from nova.servicegroup import api  # noqa: E402
 from nova.servicegroup.drivers import db, mc  # noqa: E402
 
 
@@ -35,6 +40,8 @@ def record_heartbeats(driver: Any) -> None:
     driver._report_state = report_state
 
 
+# By default, Nova sends the first heartbeat five seconds after the service has started.
+api.INITIAL_REPORTING_DELAY = 0
 record_heartbeats(db.DbDriver)
 record_heartbeats(mc.MemcachedDriver)
 sys.exit(command.main())
