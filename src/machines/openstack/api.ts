@@ -5,7 +5,7 @@ import type { ManagedResource } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type ResolvedDependency } from '../engine/render-context.ts';
 import { serviceResource } from '../resources/service.ts';
 import { certificateStatus, certificateStatusField } from '../tls/api-certificate.ts';
-import { apiPortsForTlsMode, shouldClientsUseTls } from '../tls/api-tls.ts';
+import { apiPortsForTlsMode, isTlsAdvertised, shouldClientsUseTls } from '../tls/api-tls.ts';
 import type { TlsSpec } from '../tls/tls-spec.ts';
 
 /** The status fields that every service with an API has. */
@@ -54,8 +54,17 @@ export interface ApiServiceRef extends TlsSpec {
  * TLS, the URL has the scheme https and the TLS port.
  */
 export function internalApiUrl(api: ApiServiceRef, suffix: string, port: number): string {
+  return serviceUrl(api, suffix, port, shouldClientsUseTls(api));
+}
+
+/** Returns the cluster-internal URL that the Keystone catalog lists for the resource being reconciled. */
+export function advertisedUrl<Spec extends TlsSpec>(scope: RenderContext<Spec>, suffix: string, port: number): string {
+  return serviceUrl(scope, suffix, port, isTlsAdvertised(scope.cr.spec));
+}
+
+function serviceUrl(api: Omit<ApiServiceRef, 'tls'>, suffix: string, port: number, usesTls: boolean): string {
   const host = `${managedResourceName(api, suffix)}.${api.namespace}.svc`;
-  return shouldClientsUseTls(api) ? `https://${host}:${tlsPort(port)}` : `http://${host}:${port}`;
+  return usesTls ? `https://${host}:${tlsPort(port)}` : `http://${host}:${port}`;
 }
 
 /** Returns the cluster-internal URL of a Service that belongs to the resource being reconciled. */

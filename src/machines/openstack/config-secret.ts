@@ -8,8 +8,9 @@ import { type RenderContext, secretContentDigest } from '../engine/render-contex
 import { listSecretRefs, type SecretValueRef, type SecretTemplate } from '../engine/secret-template.ts';
 import { serverSideAppliedResource, isLastApplied, type UndeterminedState } from '../resources/applied-resource.ts';
 import { removeForeignFields } from '../resources/drift.ts';
+import { catalogCacheKey } from '../tls/api-tls.ts';
 import { apiCertificateSecretName } from '../tls/served-certificate.ts';
-import { trustedCAFiles, isCAFileName } from '../tls/server-tls.ts';
+import { caFileName, trustedCAFiles, isCAFileName } from '../tls/server-tls.ts';
 import { secretDigest } from '../resources/secret.ts';
 
 /**
@@ -84,6 +85,7 @@ function isDamagedPem<Spec>(
 /**
  * Returns a digest of the configuration templates and the Secret values that they reference. The digest changes if and
  * only if a file or a referenced value changes. If `names` is given, it covers only those files and the CA files.
+ * The CA of the APIs is then omitted for Keystone, whose API calls no other API.
  */
 export function configSourceDigest<Spec>(
   scope: RenderContext<Spec>,
@@ -94,18 +96,23 @@ export function configSourceDigest<Spec>(
   const cacheKey = names.join('/');
   let source = sourceDigests.get(cacheKey);
   if (source === undefined) {
-    const isIncluded = (name: string): boolean => names.length === 0 || names.includes(name) || isCAFileName(name);
+    const callsApis = names.length === 0 || scope.hasDependency('identity');
+    const isTrusted = (name: string): boolean => isCAFileName(name) && (callsApis || name !== caFileName('apis'));
+    const isIncluded = (name: string): boolean => names.length === 0 || names.includes(name) || isTrusted(name);
     const includedFiles = Object.entries(files).filter(([name]) => isIncluded(name));
     const withDigest = (segment: SecretTemplate[number]): unknown =>
       typeof segment === 'string'
         ? segment
         : [segment.secret, segment.key, segment.encoding, secretDigest(scope, segment)];
-    const { tls } = scope.cr.spec as TlsSpec;
-    // Include the TLS mode and the certificate in the digest, so that a change of either restarts the Pods. A restart
-    // is needed because clients cache the Keystone catalog and uWSGI loads its certificate only at startup.
+    const spec = scope.cr.spec as TlsSpec;
+    // Two inputs besides the files restart the Pods: clients cache the Keystone catalog, and uWSGI loads its
+    // certificate only at startup.
     const servesApi = includedFiles.some(([name]) => name.endsWith('uwsgi.ini'));
     const certificate = { secret: apiCertificateSecretName(scope), key: 'tls.crt' };
-    const tlsInputs = tls?.mode === undefined ? [] : [tls.mode, servesApi && secretDigest(scope, certificate)];
+    const tlsInputs =
+      spec.tls?.mode === undefined
+        ? []
+        : [callsApis && catalogCacheKey(spec), servesApi && secretDigest(scope, certificate)];
     source = scope.digest(
       JSON.stringify([...includedFiles.map(([name, text]) => [name, text.map(withDigest)]), ...tlsInputs]),
     );

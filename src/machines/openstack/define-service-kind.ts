@@ -14,7 +14,7 @@ import type { UndeterminedState } from '../resources/applied-resource.ts';
 import { withMigrationBudget } from '../resources/migration-job.ts';
 import { ingressNetworkPolicy } from '../resources/network-policy.ts';
 import { apiCertificateResources, certificateExpiryConditions } from '../tls/api-certificate.ts';
-import { apiEndpointColumn, apiStatusFields, buildApiStatus, ownServiceUrl } from './api.ts';
+import { advertisedUrl, apiEndpointColumn, apiStatusFields, buildApiStatus } from './api.ts';
 import {
   catalogJobFiles,
   catalogRegistrationJob,
@@ -209,7 +209,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     throw new Error(
       `Invalid kind definition in the operator's source code: the kind name '${kind}' must have at most ${MAX_SERVICE_NAME_LENGTH} characters`,
     );
-  const url = (scope: RenderContext<BaseServiceSpec>) => ownServiceUrl(scope, workload, port) + (catalog.path ?? '');
+  const url = (scope: RenderContext<BaseServiceSpec>) => advertisedUrl(scope, workload, port) + (catalog.path ?? '');
   const entry = { ...catalog, name, roles: catalog.roles ?? ['service'], url };
   const isKeystoneClient = catalog.type !== identityCatalogType;
   const { keystoneRef: _, leastPrivilege: __, ...identityServiceFields } = commonServiceFields;

@@ -3,7 +3,8 @@ import { managedResourceName, type RenderContext, type ResolvedDependency } from
 import type { IniSections, SecretValueRef } from '../engine/secret-template.ts';
 import type { UndeterminedState } from '../resources/applied-resource.ts';
 import { generatedSecret, passwordGenerator } from '../resources/secret.ts';
-import { apiCAFileOption } from '../tls/api-tls.ts';
+import { apiCAFileOption, catalogCacheKey } from '../tls/api-tls.ts';
+import type { TlsSpec } from '../tls/tls-spec.ts';
 import { dependencyApiRef, internalApiUrl, type ApiServiceRef } from './api.ts';
 import { credentialTimestamp } from './credentials/credential.ts';
 import { isLeastPrivilegeEnabled } from './credentials/least-privilege.ts';
@@ -143,7 +144,9 @@ export function keystoneAuthtokenSection<Spec>(
     service_type: type,
     memcached_servers: memcachedAddress(scope),
     memcache_security_strategy: 'ENCRYPT',
-    memcache_secret_key: [servicePasswordRef(scope, 'cache-key')],
+    // A cached token contains the catalog and outlives a restart. Nova, for example, reads the URL of Glance from it.
+    // The middleware derives its cache keys from this option, so another value hides the earlier entries.
+    memcache_secret_key: [servicePasswordRef(scope, 'cache-key'), catalogCacheKey(scope.cr.spec as TlsSpec)],
     service_token_roles_required: true,
     ...tokenValidationTimeouts(scope).authtoken,
   };

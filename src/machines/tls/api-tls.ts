@@ -18,7 +18,21 @@ export function apiPortsForTlsMode(spec: TlsSpec, port: number): Readonly<Record
  * modes.
  */
 export function shouldClientsUseTls({ tls: tlsSpec }: TlsSpec): boolean {
+  return tlsSpec?.mode === 'Preferred' || tlsSpec?.mode === 'Required';
+}
+
+/** Returns true if the Keystone catalog lists the HTTPS endpoint of the API. */
+export function isTlsAdvertised({ tls: tlsSpec }: TlsSpec): boolean {
   return tlsSpec !== undefined && tlsSpec.mode !== 'Optional';
+}
+
+/**
+ * Returns a value that changes whenever a service must discard its copies of the Keystone catalog, because their URLs
+ * are about to close. It is empty if TLS is disabled. Processes, cached tokens and Horizon sessions hold such copies.
+ */
+export function catalogCacheKey(spec: TlsSpec): '' | 'http' | 'https' {
+  if (spec.tls === undefined) return '';
+  return shouldClientsUseTls(spec) ? 'https' : 'http';
 }
 
 /** Returns true if the API listens on its plain HTTP port. */

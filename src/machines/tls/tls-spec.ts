@@ -3,7 +3,7 @@ import { objectNameField, celValidations, patternStringField } from '../resource
 import { certificateOptionsField } from './certificate-options.ts';
 
 /** The TLS modes of an API, from least to most strict. */
-export const tlsModes = ['Optional', 'Preferred', 'Required'] as const;
+export const tlsModes = ['Optional', 'Advertised', 'Preferred', 'Required'] as const;
 
 export const issuerRefField = z
   .strictObject({
@@ -50,7 +50,7 @@ export const apiTlsField = z
       .enum(tlsModes)
       .default('Required')
       .describe(
-        'How strictly the API enforces TLS. In Optional mode, the API serves HTTP and HTTPS, and other services connect over HTTP. In Preferred mode, the API serves both, and other services connect over HTTPS. In Required mode, the API serves only HTTPS. Defaults to Required.',
+        'How strictly the API enforces TLS. In Optional mode, the API serves HTTP and HTTPS, and other services connect over HTTP. Advertised mode also lists the HTTPS endpoint in the Keystone catalog. In Preferred mode, the API serves both, and other services connect over HTTPS. In Required mode, the API serves only HTTPS. Defaults to Required.',
       ),
   })
   .meta(

@@ -375,6 +375,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
       nextCABundle: caBundleCases('nextCABundle'),
       mode: enumFieldCases({ path: 'tls.mode', toSpec: (mode) => ({ tls: { caSecretName: 'ca', mode } }) }, [
         'Optional',
+        'Advertised',
         'Preferred',
         'Required',
       ]),

@@ -32,7 +32,7 @@ const replicatedApis = apis.filter((api) => api !== 'glance');
 const testCas = { first: generateCa('first'), second: generateCa('second') };
 const domain = 'tls.example.org';
 let gatewayCaFile: string;
-const enablingStates = ['OpeningTLSPorts', 'MovingClientsToTLS', 'ClosingHTTPPorts'];
+const enablingStates = ['OpeningTLSPorts', 'AdvertisingTLS', 'MovingClientsToTLS', 'ClosingHTTPPorts'];
 const disablingStates = ['OpeningHTTPPorts', 'MovingClientsToHTTP', 'ClosingTLSPorts'];
 
 /**

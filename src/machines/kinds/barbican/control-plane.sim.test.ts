@@ -131,15 +131,15 @@ describe('Barbican in a control plane', () => {
     expect(controlPlane()?.['status']).toMatchObject({ rollback: expect.stringContaining('reaches Barbican') });
   });
 
-  it('closes its plain HTTP port after its callers and before Keystone', async () => {
+  it('closes its HTTPS port after its callers and before Keystone', async () => {
     const { component, deploy } = await start();
-    await deploy({ ...base, barbican: {} });
+    await deploy({ ...base, barbican: {}, tls: { enabled: true } });
     const closed = new Set<string>();
     const record = (): void => {
       for (const kind of ['Keystone', 'Barbican', 'Glance', 'Placement', 'Nova', 'Neutron'])
-        if ((component(kind)?.['spec'] as TlsSpec | undefined)?.tls?.mode === 'Required') closed.add(kind);
+        if ((component(kind)?.['spec'] as TlsSpec | undefined)?.tls === undefined) closed.add(kind);
     };
-    await deploy({ ...base, barbican: {}, tls: { enabled: true } }, record);
+    await deploy({ ...base, barbican: {} }, record);
     expect([...closed]).toEqual(['Neutron', 'Nova', 'Placement', 'Glance', 'Barbican', 'Keystone']);
   });
 

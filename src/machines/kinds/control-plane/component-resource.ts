@@ -29,10 +29,11 @@ export interface ControlPlaneComponent<Spec> {
   /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
   readonly deletionPolicy: (spec: Spec) => string | undefined;
   /** Explains the delay, and names the object that causes it, while the control plane postpones a change to this component's spec. */
-  readonly findHold?: (
-    scope: RenderContext<Spec>,
-  ) => (Pick<Observation, 'message'> & Partial<Pick<Observation, 'involvedObject'>>) | undefined;
+  readonly findHold?: (scope: RenderContext<Spec>) => ComponentHold | undefined;
 }
+
+/** The reason for a postponed change. `requeueAt` is needed if the end of the delay triggers no reconcile. */
+export type ComponentHold = Pick<Observation, 'message'> & Partial<Pick<Observation, 'involvedObject' | 'requeueAt'>>;
 
 /**
  * Declares a component's custom resource as a managed resource of the control plane. The component counts as completed
@@ -78,8 +79,9 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
       const observation = { ...observed, checkpointPatch: { ...observed.checkpointPatch, jobOutputs } };
       const hold = observation.health === 'ready' ? component.findHold?.(scope) : undefined;
       if (hold === undefined) return observation;
-      const { message, involvedObject = observation.involvedObject } = hold;
-      return { ...observation, health: 'progressing', reason: 'Waiting', message, involvedObject };
+      const { message, requeueAt, involvedObject = observation.involvedObject } = hold;
+      const requeue = requeueAt === undefined ? {} : { requeueAt };
+      return { ...observation, ...requeue, health: 'progressing', reason: 'Waiting', message, involvedObject };
     },
   };
 }

@@ -139,7 +139,7 @@ export function defineComponents(
       kind,
       isOptionalService,
       ...(isOpenStackService(kind) && { annotations: serviceAnnotations }),
-      findHold: (scope) => upgrade.findHold(scope, kind.type.kind),
+      findHold: (scope) => upgrade.findHold(scope, kind.type.kind) ?? migration.findHold(scope, id),
       deletionPolicy: (spec) => getSection(spec) && (getSection(spec)?.deletionPolicy ?? spec.deletionPolicy),
       isEnabled: (spec) => getSection(spec) !== undefined,
       spec: (scope) => {

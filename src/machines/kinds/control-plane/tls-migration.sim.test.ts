@@ -76,10 +76,28 @@ it('a new control plane with TLS serves only HTTPS, with certificates that all s
 it('a running control plane enables and disables TLS one mode at a time', async () => {
   await startReady({});
   await cloud.apply('OpenStackControlPlane', 'c', { ...minimalSpec, tls: { enabled: true } });
-  expect(await waitForMode('Required')).toEqual(['none', 'Optional', 'Preferred', 'Required']);
+  expect(await waitForMode('Required')).toEqual(['none', 'Optional', 'Advertised', 'Preferred', 'Required']);
   await cloud.apply('OpenStackControlPlane', 'c', { ...minimalSpec, tls: { enabled: false } });
   expect(await waitForMode('none', 'Required')).toEqual(['Required', 'Preferred', 'Optional', 'none']);
   expect(endpointOf('Nova')).toBe('http://c-nova-api.default.svc:8774/v2.1');
+});
+
+it('keeps the HTTP ports open until the Pods that call them have exited', async () => {
+  stop();
+  await start(
+    await createReadyCluster([['OpenStackControlPlane', 'c', minimalSpec]], { delays: { stop: [20_000, 20_000] } }),
+  );
+  // Make a rolling update finish last. Its old Pod terminates only after the new Pod is ready.
+  cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-nova-api-'), { readyAfterMs: 60_000 });
+  const terminatingPods = () => pods().filter(({ metadata }) => metadata.deletionTimestamp !== undefined);
+  await enableTls({});
+  await waitFor(() => apis.every((kind) => modeOf(kind) === 'Preferred' && isReady(api(kind))));
+  expect(terminatingPods()).not.toEqual([]);
+  await waitFor(() => apis.some((kind) => modeOf(kind) === 'Required') || terminatingPods().length === 0);
+  expect(terminatingPods()).toEqual([]);
+  const exitedAt = cloud.clock.now();
+  await waitFor(() => apis.every((kind) => modeOf(kind) === 'Required'));
+  expect(cloud.clock.now() - exitedAt).toBeLessThan(5000);
 });
 
 it('deleting a control plane also deletes the CA that its services reference', async () => {
@@ -129,27 +147,31 @@ const caSecretData = ({ certificate, key }: CertificateAuthority) => ({ 'tls.crt
 
 /**
  * Waits until the given CA is the only trusted one. Meanwhile, checks that every Pod trusts every API. The check
- * assumes that a Pod reads its Secrets only when it is created.
+ * assumes that a Pod reads its Secrets only when it is created. Keystone calls no API, and must not mount the bundle.
  */
 async function waitForCARollover({ certificate }: CertificateAuthority): Promise<void> {
-  const podsByUid = new Map<string | undefined, { pod: string; trusts: string; issuerCA: string }>();
+  const podsByUid = new Map<string | undefined, { pod: string; trusts: string | undefined; issuerCA: string }>();
   const trustFailures = new Set<string>();
   await waitFor(() => {
-    const running = pods().flatMap(({ metadata: { name, uid, deletionTimestamp } }) => {
+    const running = pods().flatMap(({ metadata: { name, uid, deletionTimestamp }, spec }) => {
       const [, resourceName, component = ''] =
         /^(c-(?:keystone|glance|placement|neutron|nova))-([a-z]+)/.exec(name) ?? [];
       if (resourceName === undefined || deletionTimestamp !== undefined) return [];
       const issuerCA = ['api', 'server', 'metadata'].includes(component)
         ? readSecretKey(`${resourceName}-internal-tls`, 'ca.crt')
         : '';
-      if (!podsByUid.has(uid))
-        podsByUid.set(uid, { pod: name, trusts: readSecretKey(`${resourceName}-config`, 'apis.crt'), issuerCA });
+      if (!podsByUid.has(uid)) {
+        const isClient = resourceName !== 'c-keystone';
+        expect(JSON.stringify(spec).includes('apis.crt'), `${name} mounts the CA bundle`).toBe(isClient);
+        const trusts = isClient ? readSecretKey(`${resourceName}-config`, 'apis.crt') : undefined;
+        podsByUid.set(uid, { pod: name, trusts, issuerCA });
+      }
       return podsByUid.get(uid) ?? [];
     });
     for (const caller of running)
       for (const { pod, issuerCA } of running)
-        if (!caller.trusts.includes(issuerCA)) trustFailures.add(`${caller.pod} → ${pod}`);
-    return running.every(({ trusts }) => trusts === certificate) && readyCondition()?.status === 'True';
+        if (caller.trusts?.includes(issuerCA) === false) trustFailures.add(`${caller.pod} → ${pod}`);
+    return running.every(({ trusts = certificate }) => trusts === certificate) && readyCondition()?.status === 'True';
   });
   expect([...trustFailures]).toEqual([]);
   expect(servedFiles('ca.crt')).toEqual(apis.map(() => certificate));

@@ -1,7 +1,10 @@
 import type { KubeObject } from '../../../kube/object.ts';
+import { Label } from '../../engine/annotations.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
+import { hasPodFinished } from '../../resources/pods.ts';
 import { tlsModes } from '../../tls/tls-spec.ts';
+import type { ComponentHold } from './component-resource.ts';
 import {
   getCertificateStatus,
   getTlsSpec,
@@ -22,29 +25,35 @@ export interface TlsMigration {
   readonly modeOf: (scope: Scope, id: string) => TlsMode;
   /** Returns the change that the current state rolls out, if any. */
   readonly change: (scope: Scope) => TlsChange | undefined;
+  /** Explains the delay while a terminating Pod of a service keeps the HTTP ports open. */
+  readonly findHold: (scope: Scope, id: string) => ComponentHold | undefined;
 }
+
+/** A change to a Pod of a service does not trigger a reconcile of the control plane. */
+const podPollIntervalMs = 2000;
 
 const modeSequence: readonly TlsMode[] = [undefined, ...tlsModes];
 const rankOf = (mode: TlsMode): number => modeSequence.indexOf(mode);
 const currentMode = (api: KubeObject): TlsMode => getTlsSpec(api).tls?.mode;
 
 /**
- * The mode that each state gives to the APIs. In the other states, each API keeps its mode. With `closesPort`, an API
+ * The mode that each state gives to the APIs. In the other states, each API keeps its mode. With `callersFirst`, an API
  * changes only after its callers have changed and are Ready.
  */
-const stages: Readonly<Record<string, { mode: TlsMode; change: TlsChange; closesPort?: true }>> = {
+const stages: Readonly<Record<string, { mode: TlsMode; change: TlsChange; callersFirst?: true }>> = {
   OpeningTLSPorts: { mode: 'Optional', change: 'enable' },
+  AdvertisingTLS: { mode: 'Advertised', change: 'enable' },
   MovingClientsToTLS: { mode: 'Preferred', change: 'enable' },
-  ClosingHTTPPorts: { mode: 'Required', change: 'enable', closesPort: true },
+  ClosingHTTPPorts: { mode: 'Required', change: 'enable' },
   OpeningHTTPPorts: { mode: 'Preferred', change: 'disable' },
   MovingClientsToHTTP: { mode: 'Optional', change: 'disable' },
-  ClosingTLSPorts: { mode: undefined, change: 'disable', closesPort: true },
+  ClosingTLSPorts: { mode: undefined, change: 'disable', callersFirst: true },
   Canceling: { mode: undefined, change: 'cancel' },
 };
 
 /**
- * Defines the workflow that enables or disables TLS without interrupting requests (ADR 23). Its state is derived from
- * the modes in the specs of the services. A new control plane starts directly in the target mode.
+ * Defines the workflow that enables or disables TLS without interrupting requests (ADRs 23 and 53). Its state is derived
+ * from the modes in the specs of the services. A new control plane starts directly in the target mode.
  *
  * @param needsPlainHttp Returns true if a client connects over plain HTTP regardless of the catalog.
  */
@@ -57,6 +66,9 @@ export function defineTlsMigration(
     return observeModes(Object.values(getApis(scope)), target);
   });
   const when = (holds: (modes: ReturnType<typeof observe>) => boolean) => (scope: Scope) => holds(observe(scope));
+  // A rollout is complete while its old Pods still finish their requests, for which they call other APIs over HTTP.
+  const haveOldPodsExited = (scope: Scope): boolean =>
+    observe(scope).isAnyHttpPortClosed || Object.values(getApis(scope)).every((api) => !findTerminatingPod(scope, api));
   const workflow = defineWorkflow({
     name: 'TLSMigration',
     description: 'Enables or disables TLS for the APIs of a running control plane without interrupting requests.',
@@ -65,7 +77,11 @@ export function defineTlsMigration(
       'TLS mode changed': when(({ change }) => change !== undefined),
       'ready to enable TLS': when(({ change, hasReached }) => change === 'enable' && hasReached(undefined)),
       'all APIs serve TLS': when(({ hasReached }) => hasReached('Optional')),
-      'all clients use TLS': when(({ target, hasReached }) => target === 'Required' && hasReached('Preferred')),
+      'catalog lists HTTPS': when(({ hasReached }) => hasReached('Advertised')),
+      'all clients use TLS': (scope: Scope) => {
+        const { target, hasReached } = observe(scope);
+        return target === 'Required' && hasReached('Preferred') && haveOldPodsExited(scope);
+      },
       'ready to disable TLS': when(({ change, hasReturnedTo }) => change === 'disable' && hasReturnedTo('Required')),
       'all APIs serve HTTP': when(({ target, hasReturnedTo }) => target === undefined && hasReturnedTo('Preferred')),
       'all clients use HTTP': when(({ hasReturnedTo }) => hasReturnedTo('Optional')),
@@ -86,13 +102,17 @@ export function defineTlsMigration(
       },
       OpeningTLSPorts: {
         description: 'The APIs restart to serve HTTPS in addition to HTTP.',
-        transitions: [{ guard: 'all APIs serve TLS', target: 'MovingClientsToTLS' }],
+        transitions: [{ guard: 'all APIs serve TLS', target: 'AdvertisingTLS' }],
+      },
+      AdvertisingTLS: {
+        description: 'The Keystone catalog switches to the HTTPS endpoints.',
+        transitions: [{ guard: 'catalog lists HTTPS', target: 'MovingClientsToTLS' }],
       },
       MovingClientsToTLS: {
-        description: 'The catalog, the services and the Gateway switch to the HTTPS endpoints.',
+        description: 'The services and the Gateway switch to the HTTPS endpoints.',
         transitions: [{ guard: 'all clients use TLS', target: 'ClosingHTTPPorts' }],
       },
-      ClosingHTTPPorts: { description: 'The APIs close their HTTP ports one at a time, callers first.' },
+      ClosingHTTPPorts: { description: 'The APIs restart to close their HTTP ports.' },
       OpeningHTTPPorts: {
         description: 'The APIs restart to serve HTTP in addition to HTTPS.',
         transitions: [{ guard: 'all APIs serve HTTP', target: 'MovingClientsToHTTP' }],
@@ -110,17 +130,37 @@ export function defineTlsMigration(
   return {
     workflow,
     change: (scope) => stages[scope.workflowState(workflow)]?.change,
+    findHold: (scope, id) => {
+      const api = getApis(scope)[id];
+      const isWaiting = scope.workflowState(workflow) === 'MovingClientsToTLS' && observe(scope).target === 'Required';
+      const pod = isWaiting && api !== undefined ? findTerminatingPod(scope, api) : undefined;
+      return (
+        pod && {
+          message: `Pod/${pod.metadata.name} is terminating and may still call the APIs over HTTP. The HTTP ports close after it has exited`,
+          requeueAt: scope.now + podPollIntervalMs,
+        }
+      );
+    },
     modeOf: (scope, id) => {
       const apis = getApis(scope);
       const live = apis[id];
       if (live === undefined) return observe(scope).modeOfNewApi;
       const stage = stages[scope.workflowState(workflow)];
       if (stage === undefined) return currentMode(live);
-      const callers = stage.closesPort ? Object.values(apis).slice(0, Object.keys(apis).indexOf(id)) : [];
+      const callers = stage.callersFirst ? Object.values(apis).slice(0, Object.keys(apis).indexOf(id)) : [];
       const isNext = callers.every((api) => currentMode(api) === stage.mode && isReadyAtCurrentGeneration(api));
       return isNext ? stage.mode : currentMode(live);
     },
   };
+}
+
+/** Returns a terminating Pod of a service. A Pod whose grace period has ended is skipped, because its node may be down. */
+function findTerminatingPod({ lookup, now }: Scope, api: KubeObject): KubeObject | undefined {
+  return lookup.namespacePods().find((pod) => {
+    const { labels = {}, deletionTimestamp = '' } = pod.metadata;
+    const isOwn = labels[Label.name] === api.kind.toLowerCase() && labels[Label.instance] === api.metadata.name;
+    return isOwn && Date.parse(deletionTimestamp) > now && !hasPodFinished(pod);
+  });
 }
 
 /** Compares the modes of the existing APIs with the target mode. */
@@ -141,6 +181,7 @@ function observeModes(apis: readonly KubeObject[], target: TlsMode) {
   return {
     target,
     change: findChange(),
+    isAnyHttpPortClosed: highest === rankOf('Required'),
     modeOfNewApi: modeSequence[rankOf(target) > lowest ? highest : lowest],
     /** Returns true if all APIs are Ready in `mode`, or if an API has already moved on to a stricter mode. */
     hasReached: (mode: TlsMode): boolean => highest > rankOf(mode) || (isSettled && highest === rankOf(mode)),

@@ -5,8 +5,23 @@ import { mergePemBundles } from '../../tls/ca-bundle.ts';
 import { getTlsSpec } from './service-tls.ts';
 
 const kind = 'OpenStackControlPlane';
-/** The APIs in the order in which they close their ports. */
+/** The APIs in the order in which they close their HTTPS ports. */
 const apis = ['Neutron', 'Nova', 'Placement', 'Glance', 'Keystone'];
+const apiWorkloads = ['glance-api', 'keystone-api', 'neutron-server', 'nova-api', 'nova-metadata', 'placement-api'];
+const workerWorkloads = [
+  'neutron-ovn-maintenance-worker',
+  'neutron-periodic-workers',
+  'nova-compute',
+  'nova-conductor',
+  'nova-scheduler',
+];
+const allWorkloads = [...apiWorkloads, ...workerWorkloads].toSorted();
+const clientWorkloads = allWorkloads.filter((name) => name !== 'keystone-api');
+/** Returns the workloads among the changed objects, without the optional console proxy. */
+const workloadsIn = (changed: readonly string[]): string[] =>
+  changed
+    .flatMap((object) => /^(?:Deployment|StatefulSet)\/c-(?!nova-novncproxy)(.+)/.exec(object)?.[1] ?? [])
+    .toSorted();
 const forAll = <T>(value: T): T[] => apis.map(() => value);
 
 async function start(workflow: string, enabled: boolean) {
@@ -24,7 +39,8 @@ async function start(workflow: string, enabled: boolean) {
 }
 
 it('enables TLS one state at a time, and not before all services are Ready', async () => {
-  const { cloud, setTls, modes, changes, holdIn, finish } = await start('TLSMigration', false);
+  const { cloud, setTls, modes, changes, readSecret, holdIn, finish } = await start('TLSMigration', false);
+  const tokenCacheKey = () => /^memcache_secret_key = (.+)$/m.exec(readSecret('c-nova-config', 'nova.conf'))?.[1];
   const repair = cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-glance-api-'), {
     neverReady: true,
   });
@@ -32,12 +48,18 @@ it('enables TLS one state at a time, and not before all services are Ready', asy
   await setTls({ enabled: true });
   expect(await holdIn('Pending')).toEqual(['Secret/c-authority']);
   repair();
-  await holdIn('OpeningTLSPorts');
+  expect(workloadsIn(await holdIn('OpeningTLSPorts'))).toEqual(allWorkloads);
   expect(modes()).toEqual(forAll('Optional'));
-  await holdIn('MovingClientsToTLS');
+  // One unfinished catalog Job must keep all clients from restarting.
+  expect(workloadsIn(await holdIn('AdvertisingTLS', /^c-glance-endpoint-create-/))).toEqual([]);
+  expect(modes()).toEqual(forAll('Advertised'));
+  expect(readSecret('c-glance-config', 'catalog.json')).toContain('"url":"https://c-glance-api.default.svc:13292"');
+  const keyOfHttpCatalog = tokenCacheKey();
+  expect(workloadsIn(await holdIn('MovingClientsToTLS'))).toEqual(clientWorkloads);
   expect(modes()).toEqual(forAll('Preferred'));
-  await holdIn('ClosingHTTPPorts');
-  expect(modes()).toEqual(['Required', ...forAll('Preferred').slice(1)]);
+  expect(tokenCacheKey()).not.toBe(keyOfHttpCatalog);
+  expect(workloadsIn(await holdIn('ClosingHTTPPorts'))).toEqual(apiWorkloads);
+  expect(modes()).toEqual(forAll('Required'));
   await finish();
   expect([modes(), changes()]).toEqual([forAll('Required'), forAll(undefined)]);
 });
@@ -45,9 +67,9 @@ it('enables TLS one state at a time, and not before all services are Ready', asy
 it('disables TLS one state at a time, and stays active until the last API has restarted', async () => {
   const { setTls, modes, holdIn, finish } = await start('TLSMigration', true);
   await setTls({ enabled: false });
-  await holdIn('OpeningHTTPPorts');
+  expect(workloadsIn(await holdIn('OpeningHTTPPorts'))).toEqual(apiWorkloads);
   expect(modes()).toEqual(forAll('Preferred'));
-  await holdIn('MovingClientsToHTTP');
+  expect(workloadsIn(await holdIn('MovingClientsToHTTP'))).toEqual(clientWorkloads);
   expect(modes()).toEqual(forAll('Optional'));
   await holdIn('ClosingTLSPorts');
   expect(modes()).toEqual([undefined, ...forAll('Optional').slice(1)]);
@@ -61,12 +83,12 @@ it('replaces the CA of the APIs one state at a time', async () => {
   const oldCA = readSecret('c-authority', 'tls.crt');
   const trustedAndServed = () => [readAll('config', 'apis.crt'), readAll('internal-tls', 'ca.crt')];
   await annotate('rotate', 'authority=1');
-  await holdIn('DistributingCA');
+  expect(workloadsIn(await holdIn('DistributingCA'))).toEqual(clientWorkloads);
   const newCA = readSecret('c-authority', 'tls.crt');
   expect(trustedAndServed()).toEqual([forAll(mergePemBundles(oldCA, newCA)), forAll(oldCA)]);
-  await holdIn('ReplacingCertificates');
+  expect(workloadsIn(await holdIn('ReplacingCertificates'))).toEqual(apiWorkloads);
   expect(trustedAndServed()).toEqual([forAll(mergePemBundles(oldCA, newCA)), forAll(newCA)]);
-  await holdIn('RemovingOldCA');
+  expect(workloadsIn(await holdIn('RemovingOldCA'))).toEqual(clientWorkloads);
   expect(trustedAndServed()).toEqual([forAll(newCA), forAll(newCA)]);
   await finish();
   expect(changes()).toEqual(forAll(undefined));

@@ -2,7 +2,7 @@
 
 import type { RenderContext, ResolvedDependency } from '../../engine/render-context.ts';
 import { getKeystoneRegion, keystoneDependencyUrl } from '../../openstack/identity.ts';
-import { apiCAFileOption } from '../../tls/api-tls.ts';
+import { apiCAFileOption, catalogCacheKey } from '../../tls/api-tls.ts';
 import { oidcIdentityProviderId, oidcProtocol, type OidcSpec } from '../keystone/oidc-spec.ts';
 import type { HorizonSpec } from './spec.ts';
 
@@ -48,8 +48,8 @@ export function renderSettings(scope: Scope): string {
   return JSON.stringify({
     settings,
     keyDirectory,
-    // A session contains the service catalog. End all sessions when the TLS mode changes, because their URLs may close.
-    keySuffix: spec.tls?.mode ?? '',
+    // A session contains the service catalog. End all sessions before their URLs close.
+    keySuffix: catalogCacheKey(spec),
     hasHeatPanels: spec.heatRef !== undefined && scope.dependency('orchestration').object !== undefined,
   });
 }

@@ -29,6 +29,7 @@ import { jobResource } from '../../resources/job.ts';
 import type { ContainerMount, ContainerOptions } from '../../resources/pod-spec.ts';
 import { generatedSecret, passwordGenerator, secretDigest, userSecret } from '../../resources/secret.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
+import { caFilePath } from '../../tls/server-tls.ts';
 import { identityChecks } from './identity-check.ts';
 import { ldapField } from './ldap-spec.ts';
 import { ldapCheck, ldapConfigSections, ldapFiles, ldapMountedFiles, ldapSecrets, withLoginCheck } from './ldap.ts';
@@ -133,7 +134,9 @@ export const keystone = defineOpenStackService({
     preload: loadPolicyScript + filterLogScript,
     mountedFiles: ({ cr }) => ({ ...ldapMountedFiles(cr.spec), ...oidcMountedFiles(cr.spec) }),
     container: (scope, base) => {
-      const api = { ...base, ...withKeyMounts(scope, base), requests: { ...base.requests, memory: '384Mi' } };
+      // The API calls no other OpenStack API. A mount of their CA bundle would restart it whenever that bundle changes.
+      const mounts = withKeyMounts(scope, base).mounts.filter(({ path }) => path !== caFilePath('apis'));
+      const api = { ...base, mounts, requests: { ...base.requests, memory: '384Mi' } };
       return withOidcProxy(scope, withLoginCheck(scope, api));
     },
   },

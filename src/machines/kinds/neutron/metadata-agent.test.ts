@@ -63,6 +63,7 @@ describe('Neutron metadata agent', () => {
     { mode: 'Optional', novaMetadataProtocol: 'https', usesTls: true },
     { mode: 'Preferred', usesTls: true },
     { mode: 'Optional', usesTls: false },
+    { mode: 'Advertised', usesTls: false },
   ])('reaches a Nova with another TLS mode: mode $mode, novaMetadataProtocol $novaMetadataProtocol', (row) => {
     const { mode, usesTls, ...spec } = row;
     const text = renderAgentConfig({ ...spec, tls: { mode, caSecretName: 'ca' } });

@@ -470,11 +470,22 @@ function rpcServerContainer(
   };
 }
 
+/**
+ * Lets the conductor and the scheduler of Nova 2026.1 exit as soon as their RPC calls have finished. By default, they
+ * then sleep for 160 s, until the kubelet kills them. Source: `Service.stop` in `nova/service.py`.
+ *
+ * The setting is unsafe elsewhere. nova-compute builds instances in the background during that time. Nova 2026.2 does
+ * not sleep, and would stop its thread pools before the calls have finished.
+ */
+function shutdownEnv(scope: RenderContext<Spec>): Record<string, string> {
+  return desiredRelease(scope) === '2026.1' ? { OS_DEFAULT__MANAGER_SHUTDOWN_TIMEOUT: '0' } : {};
+}
+
 function rpcServerDeployment(id: 'conductor' | 'scheduler'): ManagedResource<Spec> {
   return controlServiceDeployment(id, (scope) => {
     // Use a fixed host name instead of the Pod name. Pod names change, so each rollout would leave a dead entry in
     // Nova's service list.
-    const env = { OS_DEFAULT__HOST: managedResourceName(scope, id) };
+    const env = { OS_DEFAULT__HOST: managedResourceName(scope, id), ...shutdownEnv(scope) };
     return { ...rpcServerContainer(scope, id, serviceMounts(scope, id), env), requests: { memory: '256Mi' } };
   });
 }

@@ -84,6 +84,18 @@ describe('A Nova upgrade', () => {
     expect(afterComputes.slice(-2)).toEqual(['create online-migrations', 'ready online-migrations']);
   });
 
+  it('skips the sleep at shutdown only for the conductor and the scheduler of 2026.1', async () => {
+    const withoutSleep = () =>
+      [Builtin.Deployment, Builtin.StatefulSet]
+        .flatMap((type) => cloud.world.api.store.list(type, namespace))
+        .filter((workload) => JSON.stringify(workload['spec']).includes('MANAGER_SHUTDOWN_TIMEOUT'))
+        .map(({ metadata }) => metadata.name);
+    await recordUpgrade('2026.1');
+    expect(withoutSleep().toSorted()).toEqual(['c-nova-conductor', 'c-nova-scheduler']);
+    await recordUpgrade('2026.2');
+    expect(withoutSleep()).toEqual([]);
+  });
+
   it('names an outdated compute node and does not migrate data until that node is upgraded', async () => {
     const endFault = reportOutdatedCompute();
     await setRelease('2026.1');
