@@ -444,10 +444,11 @@ spec:
                           message: a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key
                     mode:
                       default: Required
-                      description: How strictly the API enforces TLS. In Optional mode, the API serves HTTP and HTTPS, and other services connect over HTTP. In Preferred mode, the API serves both, and other services connect over HTTPS. In Required mode, the API serves only HTTPS. Defaults to Required.
+                      description: How strictly the API enforces TLS. In Optional mode, the API serves HTTP and HTTPS, and other services connect over HTTP. Advertised mode also lists the HTTPS endpoint in the Keystone catalog. In Preferred mode, the API serves both, and other services connect over HTTPS. In Required mode, the API serves only HTTPS. Defaults to Required.
                       type: string
                       enum:
                         - Optional
+                        - Advertised
                         - Preferred
                         - Required
                 networkPolicy:

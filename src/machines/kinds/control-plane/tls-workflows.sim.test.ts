@@ -69,7 +69,7 @@ it('disables TLS one state at a time, and stays active until the last API has re
   await setTls({ enabled: false });
   expect(workloadsIn(await holdIn('OpeningHTTPPorts'))).toEqual(apiWorkloads);
   expect(modes()).toEqual(forAll('Preferred'));
-  expect(workloadsIn(await holdIn('MovingClientsToHTTP'))).toEqual(clientWorkloads);
+  expect(workloadsIn(await holdIn('MovingClientsToHTTP', /^c-nova-compute-/))).toEqual(clientWorkloads);
   expect(modes()).toEqual(forAll('Optional'));
   await holdIn('ClosingTLSPorts');
   expect(modes()).toEqual([undefined, ...forAll('Optional').slice(1)]);
