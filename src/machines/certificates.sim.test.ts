@@ -126,7 +126,11 @@ function trackPods() {
         .map(({ issuer }) => ({ pod, issuer }));
     });
     for (const client of running) {
-      const trusted = client.certificates.filter(({ ca }) => ca).map(({ subject }) => subject);
+      // Keystone calls no API. It has the CA of the APIs only because that CA is in the Secret of its own certificate.
+      const callsApis = !client.pod.includes('keystone-api');
+      const trusted = client.certificates
+        .filter(({ ca, subject }) => ca && (callsApis || !subject.includes('authority')))
+        .map(({ subject }) => subject);
       for (const { pod, issuer } of leaves)
         if (trusted.map(caName).includes(caName(issuer)) && !trusted.includes(issuer))
           failures.add(`${client.pod} → ${pod}`);
