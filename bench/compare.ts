@@ -4,7 +4,8 @@
  * commits equally.
  *
  * Options: `--rounds 3`, `--clouds 20` and `--on`, which is `api` (a real API server with simulated nodes), `sandbox`
- * (as in `npm start`), `node` (a real node, which requires root) or `web` (the web UI in Chromium).
+ * (as in `npm start`), `node` (a real node, which requires root), `web` (the web UI in Chromium) or `startup` (the
+ * start of the operator and of the kubectl plugin).
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -48,6 +49,16 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   sandbox: {
     args: (folder) => [join(folder, 'src/sandbox-main.ts'), '--once'],
     metrics: { 's until all is Ready': /([\d.]+) s {2}All \d+ resources are Ready/ },
+  },
+  startup: {
+    args: (folder) => ['bench/startup.ts', '--checkout', folder],
+    metrics: {
+      'operator: CPU-s': /^operator: ([\d.]+) CPU-s/m,
+      'operator: resident MiB': /^operator: .*resident ([\d.]+) MiB/m,
+      'why, released plugin: s': /^why, released plugin: ([\d.]+) s/m,
+      'why, from a checkout: s': /^why, from a checkout: ([\d.]+) s/m,
+      'kubectl get: s': /^kubectl get: ([\d.]+) s/m,
+    },
   },
   web: {
     args: (folder) => ['bench/web.ts', '--checkout', folder],
