@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { mentioning, messageThrownBy } from '../../test/support/messages.ts';
 import { kinds } from '../machines/index.ts';
 import { defineKind, type CrdDefinition } from '../machines/engine/kind.ts';

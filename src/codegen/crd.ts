@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { V1JSONSchemaProps } from '@kubernetes/client-node';
 import { type KubeObject, Builtin, ofType, type Wire } from '../kube/object.ts';
 import type { PrinterColumn, KindDefinition, CelValidationRule } from '../machines/engine/kind.ts';

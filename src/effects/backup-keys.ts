@@ -1,5 +1,5 @@
 import { createDecipheriv, createPrivateKey, privateDecrypt } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { TerminalError } from '../kube/errors.ts';
 
 const tagBytes = 16;

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { runbookByReason } from '../machines/engine/status/runbook.ts';
 import type { ResourceRef } from './root-cause.ts';
 import type { ResourceSummary } from './summary.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { V1ContainerStatus } from '@kubernetes/client-node';
 import type { CachedPod, CachedJob } from '../machines/engine/render-context.ts';
 import {

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseCustomResource } from '../runtime/controller/snapshot.ts';
 import type { Authorizer } from './access/access.ts';
 import type { WebContext } from './context.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { KubeEvent } from '../runtime/controller/list-events.ts';
 
 /** The displayed fields of an events.k8s.io/v1 Event. */

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { createMergePatch } from '../kube/foreign-fields.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, refOf, type KubeObject } from '../kube/object.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { KubeObject } from '../kube/object.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 import { blockerCategories } from '../machines/engine/status/blocker-category.ts';

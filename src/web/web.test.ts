@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createActor, createMachine, transition, type Snapshot } from 'xstate';
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   keystoneStack,
   createReadyCluster,

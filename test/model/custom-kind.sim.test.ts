@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineKind } from '../../src/machines/engine/kind.ts';
 import type { RenderContext } from '../../src/machines/engine/render-context.ts';
 import { kinds } from '../../src/machines/index.ts';

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse as parseYaml } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { KubeObject } from '../../src/kube/object.ts';
 import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
 import { defineKind, type KindDefinition } from '../../src/machines/engine/kind.ts';

@@ -1,5 +1,5 @@
 import { describe } from 'vitest';
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageThrownBy, snapshotMessages } from '../../../test/support/messages.ts';
 import {
   buildLiveObject,

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineKind } from '../engine/kind.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../resources/network-policy.ts';
 import { restrictedPodSpec, minimalResourceRequests } from '../resources/pod-spec.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { tlsPort } from '../engine/ingress-rules.ts';
 import type { PrinterColumn } from '../engine/kind.ts';
 import type { ManagedResource } from '../engine/managed-resource.ts';

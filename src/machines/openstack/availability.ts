@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import type { StoredResource } from '../engine/status/stored-status.ts';

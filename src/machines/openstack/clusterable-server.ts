@@ -1,5 +1,5 @@
 /** The parts that MariaDB, RabbitMQ and the OVN databases share. Each runs as a single server or as a cluster. */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { CelValidationRule } from '../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import { podAntiAffinityFor, restrictedPodSpec } from '../resources/pod-spec.ts';

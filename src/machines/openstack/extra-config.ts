@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { patternStringField } from '../resources/field-validation.ts';
 import {
   forbiddenOptionMessages,

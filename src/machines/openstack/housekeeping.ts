@@ -3,7 +3,7 @@
  * operator runs the Job `-housekeeping` until it succeeds, and then stores the next scheduled time.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { asset } from '../engine/asset.ts';
 import { type ManagedResource, type Observation, unneeded } from '../engine/managed-resource.ts';
 import { buildManagedObject, isOwned } from '../engine/ownership.ts';

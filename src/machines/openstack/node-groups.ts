@@ -1,7 +1,7 @@
 /** Node groups: sets of nodes with their own settings. Each group gets its own DaemonSet of a node agent (ADR 42). */
 
 import type { V1Affinity } from '@kubernetes/client-node';
-import { z } from 'zod';
+import * as z from 'zod';
 import { Label } from '../engine/annotations.ts';
 import type { CelValidationRule } from '../engine/kind.ts';
 import { type ManagedResource, type Observation, unneeded } from '../engine/managed-resource.ts';

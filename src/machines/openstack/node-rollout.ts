@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { celValidations, objectNameField } from './spec-fields.ts';
 
 const maxUnavailablePattern = /^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$/;

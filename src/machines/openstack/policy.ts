@@ -3,7 +3,7 @@
  * The operator writes the overrides to the Secret `-policy`, which the Pods mount, only after that Job has succeeded.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { asset } from '../engine/asset.ts';
 import {
   expandInstances,

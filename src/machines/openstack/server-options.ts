@@ -4,7 +4,7 @@
  * forbidden options would be incomplete.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { extraConfigRule } from './extra-config.ts';
 
 /** Options whose values have the same format. */

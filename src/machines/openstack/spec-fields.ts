@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { leastPrivilegeField } from './credentials/least-privilege.ts';
 import { availabilityField } from './availability.ts';
 import { parseQuantity } from '../../kube/quantity.ts';

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { z } from 'zod';
+import * as z from 'zod';
 import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
 import { defineKind } from '../engine/kind.ts';

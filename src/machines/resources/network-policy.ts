@@ -5,7 +5,7 @@ import { buildManagedObject } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { serverSideAppliedResource } from './applied-resource.ts';
 import { nonBlockingResource, optionalResource } from './optional-resource.ts';
-import { z } from 'zod';
+import * as z from 'zod';
 import { patternStringField } from './field-validation.ts';
 
 /**

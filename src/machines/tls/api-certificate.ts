@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { Builtin } from '../../kube/object.ts';
 import { CertificateSecretID } from '../engine/certificates.ts';
 import { type ManagedResource, type Observation, unneeded } from '../engine/managed-resource.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { apiCertificateKeyTypes } from '../engine/certificates.ts';
 import { celValidations, patternStringField } from '../resources/field-validation.ts';
 

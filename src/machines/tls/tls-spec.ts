@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { objectNameField, celValidations, patternStringField } from '../resources/field-validation.ts';
 import { certificateOptionsField } from './certificate-options.ts';
 

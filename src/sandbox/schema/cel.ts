@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
+import * as z from 'zod';
 import { type ASTNode, parse } from '@marcbachmann/cel-js';
 import { isRecord, type JsonObject } from '../json.ts';
 import { notEmulatedError } from '../status-errors.ts';

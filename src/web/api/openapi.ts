@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ApiRoute } from './route.ts';
 
 /** Generates the OpenAPI 3.1 document from the route definitions. */

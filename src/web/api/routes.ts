@@ -1,5 +1,5 @@
 import { json, type Express, type NextFunction, type Request, type Response } from 'express';
-import { z } from 'zod';
+import * as z from 'zod';
 import { getCompiledMachine, toPersistedSnapshot } from '../../machines/engine/machine/next-state.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import { findForbiddenKinds, type Authorizer } from '../access/access.ts';

@@ -1,5 +1,5 @@
 /** Response schemas of the HTTP API. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { ResourceSummary } from '../summary.ts';
 
 export const StateMachineResponse = z.object({

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleResources, type WebContext } from '../context.ts';
 import { buildActivityTimeline, type TimelineEntry } from '../history/activity.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Authorizer } from '../access/access.ts';
 import { HttpProblemError } from '../api/problem.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';

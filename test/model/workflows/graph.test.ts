@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { z } from 'zod';
+import * as z from 'zod';
 import { guestbook } from '../../../examples/guestbook.ts';
 import { defineKind } from '../../../src/machines/engine/kind.ts';
 import { getCompiledMachine } from '../../../src/machines/engine/machine/next-state.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** Limits the number of node names in the status, which bounds its size. */
 export const MAX_LISTED_NODES = 64;

@@ -1,6 +1,6 @@
 /** The OpenStackBackup kind, which creates one encrypted backup (ADR 49). */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { Annotation } from '../../engine/annotations.ts';
 import { asset } from '../../engine/asset.ts';
 import { isJobRunInvalidated } from '../../engine/checkpoint.ts';

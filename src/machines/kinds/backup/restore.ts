@@ -1,6 +1,6 @@
 /** The OpenStackRestore kind, which replaces the databases and encryption keys of a control plane (ADR 49). */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import { asset } from '../../engine/asset.ts';

@@ -1,6 +1,6 @@
 /** The OpenStackBackupSchedule kind, which creates an OpenStackBackup at each scheduled time. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { Annotation } from '../../engine/annotations.ts';
 import { defineKind, type KindDefinition } from '../../engine/kind.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';

@@ -1,6 +1,6 @@
 /** The spec fields that backups, schedules and restores share. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { schedulingFields } from '../../openstack/spec-fields.ts';
 import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { cephClusterField, cephPoolField, cephUserFields } from '../../openstack/ceph/spec.ts';
 import type { ServiceSpec } from '../../openstack/define-service-kind.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
 import { parseSpec, type KindDefinition } from '../../engine/kind.ts';

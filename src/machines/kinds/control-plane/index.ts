@@ -2,7 +2,7 @@
  * The OpenStackControlPlane kind: its components, their public endpoints, and the order of HA, TLS and release changes.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
 import { defineKind, type ConditionInput, type KindDefinition, type ReconcileStep } from '../../engine/kind.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';

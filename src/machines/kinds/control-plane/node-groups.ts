@@ -1,6 +1,6 @@
 /** The node groups of a control plane, and their translation to the node groups of Nova and OVNNetwork. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { omitUndefined } from '../../../kube/object.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { availabilityZoneField, nodeGroupsField } from '../../openstack/node-groups.ts';

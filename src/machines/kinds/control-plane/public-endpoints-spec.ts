@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { CelValidationRule, KindDefinition } from '../../engine/kind.ts';
 import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 import { annotationsField } from '../../openstack/spec-fields.ts';

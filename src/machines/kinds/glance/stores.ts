@@ -1,6 +1,6 @@
 /** The stores that hold Glance's images: a PersistentVolumeClaim, a Ceph pool, or both during a migration. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
 import { cephConfigPath, defineCephClient, radosTimeoutSeconds } from '../../openstack/ceph/client.ts';

@@ -1,7 +1,7 @@
 /** Horizon, the web dashboard. It has no database and no catalog entry, so it does not use the service builder. */
 
 import type { V1PodSpec } from '@kubernetes/client-node';
-import { z } from 'zod';
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
 import { defineKind } from '../../engine/kind.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { commonServiceFields, dependencyRefField, patternStringField } from '../../openstack/spec-fields.ts';
 
 const { mariadbRef: _, memcachedRef: __, database: ___, leastPrivilege: ____, ...sharedFields } = commonServiceFields;

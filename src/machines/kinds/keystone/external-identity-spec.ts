@@ -1,6 +1,6 @@
 /** The fields that `spec.ldap` and `spec.oidc` share. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
 
 /**

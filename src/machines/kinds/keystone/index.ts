@@ -1,6 +1,6 @@
 /** Keystone, the Identity service, with its Fernet keys and the bootstrap Job. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';

@@ -1,6 +1,6 @@
 /** The field `spec.ldap` of Keystone. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { celValidations, patternStringField } from '../../resources/field-validation.ts';
 import { domainNameField, grantFields, secretRefField, singleLineField } from './external-identity-spec.ts';
 

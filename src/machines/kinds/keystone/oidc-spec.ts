@@ -1,6 +1,6 @@
 /** The field `spec.oidc` of Keystone, and the identifiers that clients such as Horizon need. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { patternStringField } from '../../resources/field-validation.ts';
 import { domainNameField, grantFields, secretRefField, singleLineField } from './external-identity-spec.ts';
 

@@ -1,6 +1,6 @@
 /** MariaDB: the standalone server, the Galera cluster with its proxy, and the database accounts. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { defineKind } from '../../engine/kind.ts';

@@ -1,6 +1,6 @@
 /** Neutron, the Networking service: its API and workers, the metadata agent, and the synchronization with OVN. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';

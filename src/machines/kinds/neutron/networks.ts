@@ -1,6 +1,6 @@
 /** The networks that Neutron offers: provider networks, MTUs and DNS. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { IniSections } from '../../engine/secret-template.ts';
 import { providerNetworkNameField } from '../../openstack/ovn-client.ts';
 import { celValidations, patternStringField } from '../../resources/field-validation.ts';

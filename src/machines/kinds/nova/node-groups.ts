@@ -1,6 +1,6 @@
 /** Groups of compute nodes, and the Job that puts their hosts into availability zones. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { Annotation } from '../../engine/annotations.ts';
 import { asset } from '../../engine/asset.ts';
 import { jobOutputPatterns } from '../../engine/job-outputs.ts';

@@ -1,6 +1,6 @@
 /** Nova's use of Ceph and Cinder: instance disks in RBD, volumes, and the libvirt secrets for both. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { type FileTemplates, type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';

@@ -1,6 +1,6 @@
 /** OVN: the two databases with optional Raft clustering, ovn-northd, and the node agents. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { CertificateSecretID } from '../../engine/certificates.ts';

@@ -1,6 +1,6 @@
 /** The connection of OVN to the physical network: gateway chassis, provider bridges and the tunnel interface. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { asset } from '../../engine/asset.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { nodePriorityClassField, nodeRolloutField } from '../../openstack/node-rollout.ts';
 import {

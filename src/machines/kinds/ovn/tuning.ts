@@ -1,6 +1,6 @@
 /** The Raft election timer and the inactivity probes of OVN. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const ovnTuningFields = {
   electionTimerSeconds: z

@@ -1,6 +1,6 @@
 /** RabbitMQ: the standalone broker and the cluster. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { defineKind } from '../../engine/kind.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** Schema of `spec.leastPrivilege`. */
 export const leastPrivilegeField = z
