@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineKind } from '../src/machines/engine/kind.ts';
 import type { RenderContext } from '../src/machines/engine/render-context.ts';
 import { defineWorkflow } from '../src/machines/engine/workflow.ts';

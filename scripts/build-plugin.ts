@@ -2,7 +2,7 @@ import { chmodSync, readFileSync } from 'node:fs';
 import { build } from 'esbuild';
 import { kinds } from '../src/machines/index.ts';
 import { findDiagramDirectory, loadDiagrams } from '../src/web/diagrams.ts';
-import { inlineAssets } from './inline-assets.ts';
+import { bundleOptions } from './bundle-options.ts';
 
 /**
  * A Node.js version check that is placed at the top of the plugin bundle. It gives users of an outdated Node.js a clear
@@ -15,10 +15,9 @@ const nodeVersionCheck = readFileSync(new URL('require-node.cjs', import.meta.ur
  */
 export async function buildKubectlPlugin(file: string): Promise<void> {
   await build({
+    ...bundleOptions,
     entryPoints: ['src/cli/main.ts'],
     outfile: file,
-    bundle: true,
-    platform: 'node',
     target: 'node22',
     // Emit an IIFE, which is valid both as an ES module and as CommonJS. Node.js can load the file as either, depending
     // on any package.json above the install directory.
@@ -27,13 +26,10 @@ export async function buildKubectlPlugin(file: string): Promise<void> {
       js: nodeVersionCheck + "var require = process.getBuiltinModule('node:module').createRequire(process.execPath);",
     },
     define: {
-      'process.env.NODE_ENV': '"production"',
+      ...bundleOptions.define,
       'import.meta.dirname': '""',
-      BUNDLED_DIAGRAMS: JSON.stringify(Object.fromEntries(loadDiagrams(kinds, findDiagramDirectory()))),
+      BUNDLED_DIAGRAMS: JSON.stringify(JSON.stringify([...loadDiagrams(kinds, findDiagramDirectory())])),
     },
-    plugins: [inlineAssets],
-    minifySyntax: true,
-    legalComments: 'none',
   });
   chmodSync(file, 0o755);
 }

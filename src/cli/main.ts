@@ -11,8 +11,11 @@ import { ExitCode } from './command.ts';
 import { runAttached, streamCommandOutput } from './download.ts';
 import { runCli } from './run.ts';
 
-/** The diagrams of all state machines, inlined by the plugin build. Undefined when the plugin runs from source. */
-declare const BUNDLED_DIAGRAMS: Readonly<Record<string, DiagramLayout>> | undefined;
+/**
+ * The diagrams of all state machines, inlined by the plugin build. Undefined when the plugin runs from source. The value
+ * is JSON text, so that only the command that needs the diagrams parses them.
+ */
+declare const BUNDLED_DIAGRAMS: string | undefined;
 
 // A reader such as `head` may close the pipe early. Exit silently, with the code that SIGPIPE would cause.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
@@ -24,10 +27,10 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 let client: HttpKubeClient | undefined;
 void runCli(process.argv.slice(2), {
   kinds,
-  diagrams:
+  loadDiagrams: () =>
     typeof BUNDLED_DIAGRAMS === 'undefined'
       ? loadDiagrams(kinds, findDiagramDirectory())
-      : new Map(Object.entries(BUNDLED_DIAGRAMS)),
+      : new Map(JSON.parse(BUNDLED_DIAGRAMS) as [string, DiagramLayout][]),
   connect: async ({ kubeconfig, context }) => {
     const access = await loadKubeConfig({ clock: systemClock, kubeconfig, context });
     client = new HttpKubeClient(access, { clock: systemClock, userAgent: 'kubectl-openstack' });

@@ -49,6 +49,8 @@ export interface CallOptions {
 export interface GetOptions extends CallOptions {
   /** If true, the object is read from the API server's watch cache and may be slightly stale. */
   allowStale?: boolean;
+  /** If true, the API server may omit every field except `metadata`. */
+  metadataOnly?: boolean;
 }
 
 export interface ListOptions extends CallOptions {

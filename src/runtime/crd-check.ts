@@ -29,7 +29,7 @@ export async function findUnavailableCrds(
 
 async function getCrdState(client: KubeClient, name: string): Promise<'missing' | 'terminating' | 'installed'> {
   try {
-    const { metadata } = await client.get(Builtin.CustomResourceDefinition, { name });
+    const { metadata } = await client.get(Builtin.CustomResourceDefinition, { name }, { metadataOnly: true });
     return metadata.deletionTimestamp === undefined ? 'installed' : 'terminating';
   } catch (error) {
     return isApiError(error, 'NotFound') ? 'missing' : 'installed';

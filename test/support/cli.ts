@@ -20,7 +20,7 @@ export function createTestCli(
   const { client, clock, namespace = 'default' } = connection;
   return {
     kinds,
-    diagrams,
+    loadDiagrams: () => diagrams,
     connect: () => Promise.resolve({ client, namespace }),
     kubectl: () => Promise.resolve(0),
     download: () => Promise.resolve({ code: 1, tail: '' }),

@@ -15,7 +15,7 @@ export const graphCommand: CommandDefinition<{ output: 'mermaid' | 'svg' | 'json
   examples: { 'Save the diagram as an image': 'graph -n openstack nova/cloud-nova -o svg > nova.svg' },
   async run(context, { output }) {
     const { summary, cr } = (await loadResource(context, 'file')).entry;
-    const geometry = context.cli.diagrams.get(summary.kind);
+    const geometry = context.cli.loadDiagrams().get(summary.kind);
     if (geometry === undefined)
       throw new CommandError(`This version of kubectl openstack cannot draw a diagram for ${summary.kind} resources.`);
     const overlay = { ...buildResourceOverlay(geometry, currentMoment(cr, summary)), isStandalone: true };

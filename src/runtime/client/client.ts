@@ -46,7 +46,7 @@ export class HttpKubeClient implements KubeClient {
 
   get<T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef, options: GetOptions = {}): Promise<T> {
     const query = { resourceVersion: options.allowStale === true ? '0' : undefined };
-    return this.#requestJson<T>({ verb: 'get', type, ref, query }, options);
+    return this.#requestJson<T>({ verb: 'get', type, ref, query, metadataOnly: options.metadataOnly }, options);
   }
 
   async list<T extends KubeObject>(type: ResourceType<T>, options: ListOptions = {}): Promise<KubeList<T>> {
@@ -190,7 +190,7 @@ export class HttpKubeClient implements KubeClient {
         method,
         headers: {
           ...headers,
-          Accept: 'application/json',
+          Accept: call.metadataOnly === true ? ACCEPT_METADATA : 'application/json',
           'User-Agent': userAgent ?? `openstack-operator (${process.platform}/${process.arch})`,
           ...(contentType !== undefined && { 'Content-Type': contentType }),
         },
@@ -263,9 +263,12 @@ interface ApiCall {
   readonly subresource?: string | undefined;
   readonly query?: Query;
   readonly body?: object;
+  readonly metadataOnly?: boolean | undefined;
 }
 
 type Query = Readonly<Record<string, string | number | boolean | undefined>>;
+
+const ACCEPT_METADATA = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json';
 
 const VERBS = {
   get: { method: 'GET', contentType: undefined },
