@@ -1,21 +1,27 @@
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import { build, type Metafile } from 'esbuild';
 import { bundleOptions } from './bundle-options.ts';
 
-/** Bundles the operator into `outdir/operator.js`, with lazily imported modules in separate chunks. */
+/**
+ * Writes the operator to `outdir`: the bundle `bundle.js`, its V8 code cache `bundle.cache`, and the entry point
+ * `operator.js`, which loads both. Returns the metafile of the bundle.
+ */
 export async function buildOperator(outdir: string): Promise<Metafile> {
   const { metafile } = await build({
     ...bundleOptions,
-    entryPoints: { operator: 'src/main.ts' },
+    entryPoints: { bundle: 'src/main.ts' },
     outdir,
-    chunkNames: 'chunks/[name]-[hash]',
-    splitting: true,
     target: 'node24',
-    format: 'esm',
-    // Define `require` in the ES module bundle. Bundled CommonJS packages need it to load Node.js built-in modules.
-    banner: { js: "import { createRequire } from 'node:module';\nconst require = createRequire(import.meta.url);" },
-    sourcemap: 'linked',
+    banner: { js: '(function (require, __dirname) {' },
+    footer: { js: '})' },
+    define: { ...bundleOptions.define, 'import.meta.dirname': '__dirname' },
+    sourcemap: 'external',
     sourcesContent: false,
     metafile: true,
   });
+  await build({ entryPoints: { operator: 'scripts/launch-operator.ts' }, outdir });
+  // `--version` runs the top-level code of all modules that the operator loads at startup, so the cache contains it.
+  execFileSync(process.execPath, [join(outdir, 'operator.js'), '--version'], { env: { WRITE_CODE_CACHE: 'true' } });
   return metafile;
 }

@@ -19,9 +19,8 @@ export async function buildKubectlPlugin(file: string): Promise<void> {
     entryPoints: ['src/cli/main.ts'],
     outfile: file,
     target: 'node22',
-    // Emit an IIFE, which is valid both as an ES module and as CommonJS. Node.js can load the file as either, depending
-    // on any package.json above the install directory.
-    format: 'iife',
+    // The file must be valid both as an ES module and as CommonJS. Node.js can load it as either, depending on any
+    // package.json above the install directory.
     banner: {
       js: nodeVersionCheck + "var require = process.getBuiltinModule('node:module').createRequire(process.execPath);",
     },

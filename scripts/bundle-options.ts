@@ -1,23 +1,6 @@
-import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import type { BuildOptions, Plugin } from 'esbuild';
 import { inlineAssets } from './inline-assets.ts';
-
-/**
- * Loads Node.js built-in modules without `import`. An `import` evaluates every lazy export of the module. For
- * `node:http`, that loads the WebSocket client of Node.js, which costs 14 MiB of resident memory.
- */
-const lazyBuiltinExports: Plugin = {
-  name: 'lazy-builtin-exports',
-  setup(build) {
-    build.onResolve({ filter: /^(node:)?[a-z/]+$/ }, ({ path, kind }) =>
-      kind === 'import-statement' && isBuiltin(path) ? { path, namespace: 'builtin' } : undefined,
-    );
-    build.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
-      contents: `module.exports = process.getBuiltinModule('${path}');`,
-    }));
-  },
-};
 
 /**
  * Omits the modules of @kubernetes/client-node that `KubeConfig` does not use, such as the generated API classes. The
@@ -38,10 +21,16 @@ const omitUnusedClientModules: Plugin = {
 export const bundleOptions = {
   bundle: true,
   platform: 'node',
+  // Unlike an ES module, an IIFE does not evaluate the lazy exports of the built-in modules that it imports. For
+  // `node:http`, these exports cost 14 MiB of resident memory.
+  format: 'iife',
+  supported: { 'dynamic-import': false },
   define: { 'process.env.NODE_ENV': '"production"' },
-  plugins: [inlineAssets, lazyBuiltinExports, omitUnusedClientModules],
+  plugins: [inlineAssets, omitUnusedClientModules],
   // Identifiers are not minified, so that stack traces contain the function names.
   minifySyntax: true,
   minifyWhitespace: true,
+  // Node.js prints the source line of an uncaught error.
+  lineLimit: 500,
   legalComments: 'none',
 } satisfies BuildOptions;

@@ -3,19 +3,24 @@
  * of the operator's bundle.
  */
 import { hostname } from 'node:os';
-import { operatorConfigFromFlags, parseOperatorFlags, reportFatalError, type OperatorFlags } from './flags.ts';
+import { operatorConfigFromFlags, parseOperatorFlags, reportFatalError } from './flags.ts';
 import { kinds } from './machines/index.ts';
-import { runOperatorProcess } from './runtime/main.ts';
+import { runOperatorProcess, type WebUiOptions } from './runtime/main.ts';
+import { disableWasmOptimizer } from './runtime/system.ts';
 
-try {
-  process.exitCode = await run(parseOperatorFlags(process.argv.slice(2)));
-} catch (error) {
-  process.exitCode = reportFatalError(error);
-}
+// The bundle is not an ES module, so it cannot use a top-level `await`.
+void run()
+  .catch(reportFatalError)
+  .then((code) => (process.exitCode = code));
 
-async function run(flags: OperatorFlags): Promise<number> {
-  // The web UI is imported on demand, so that it uses no memory when it is disabled.
-  const web = flags.webPort === 0 ? undefined : await import('./web/access/in-cluster.ts');
+async function run(): Promise<number> {
+  const flags = parseOperatorFlags(process.argv.slice(2));
+  disableWasmOptimizer();
+  const webUi: WebUiOptions = {
+    address: { host: flags.webHost, port: flags.webPort },
+    // The web UI is imported on demand, so that it uses no memory until its first request.
+    mount: async (...args) => (await import('./web/access/in-cluster.ts')).mountInClusterWebUi(...args),
+  };
   return runOperatorProcess({
     kinds,
     settings: operatorConfigFromFlags(flags),
@@ -25,7 +30,7 @@ async function run(flags: OperatorFlags): Promise<number> {
     ownNamespace: flags.operatorNamespace,
     workers: flags.workers,
     leaderElect: flags.leaderElect,
-    ...(web === undefined ? {} : { webUi: web.createInClusterWebUi({ host: flags.webHost, port: flags.webPort }) }),
+    ...(flags.webPort === 0 ? {} : { webUi }),
     httpHost: flags.httpHost,
     httpPort: flags.httpPort,
     logLevel: flags.logLevel,

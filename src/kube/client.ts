@@ -59,6 +59,8 @@ export interface ListOptions extends CallOptions {
   fieldSelector?: string;
   limit?: number;
   continue?: string;
+  /** Set this if a watch follows the list. The watch can then reuse the connection of the list. */
+  isFollowedByWatch?: boolean;
   /**
    * Transforms each item while the response is parsed. This keeps only one full item in memory at a time. Return
    * undefined to drop the item.

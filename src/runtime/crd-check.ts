@@ -22,7 +22,8 @@ export async function findUnavailableCrds(
   kinds: readonly KindDefinition[],
 ): Promise<UnavailableCrds> {
   const names = kinds.map(({ type }) => qualifiedResourceName(type));
-  const states = await Promise.all(names.map((name) => getCrdState(client, name)));
+  // Read the CRDs one at a time. Each concurrent request would need its own TLS handshake.
+  const states = await Array.fromAsync(names, (name) => getCrdState(client, name));
   const namesInState = (state: string): string[] => names.filter((_, index) => states[index] === state);
   return { missing: namesInState('missing'), terminating: namesInState('terminating') };
 }

@@ -51,11 +51,15 @@ export interface RunOperatorOptions {
 /** Configures how the web UI is served. */
 export interface WebUiOptions {
   /** Adds the routes of the web UI to an Express app. Returns a handle that shuts the UI down. */
-  readonly mount: (app: Express, view: OperatorView, client: HttpKubeClient) => { close: () => void };
+  readonly mount: (app: Express, view: OperatorView, client: HttpKubeClient) => MountedWebUi | Promise<MountedWebUi>;
   /**
    * The address of a separate HTTP server for the web UI. If omitted, the UI is served by the same server as /healthz.
    */
   readonly address?: { readonly host: string; readonly port: number };
+}
+
+interface MountedWebUi {
+  readonly close: () => void;
 }
 
 const name = 'openstack-operator';
@@ -134,10 +138,11 @@ export async function runOperatorProcess(options: RunOperatorOptions): Promise<n
   const eventLoopMonitor = startEventLoopMonitor(clock);
   metrics.watchEventLoop(() => eventLoopMonitor.lagMs());
   const reflectors = () => operator.caches.reflectors;
-  let mountedUi: { close: () => void } | undefined;
-  const mount = (app: Express): void => {
-    mountedUi = options.webUi?.mount(app, operator.view, client);
+  let mountedUi: MountedWebUi | undefined;
+  const mount = async (app: Express): Promise<void> => {
+    mountedUi = await options.webUi?.mount(app, operator.view, client);
   };
+  const onError = (error: unknown): void => log.error(errorLogFields(error), 'Failed to handle an HTTP request');
   const webAddress = options.webUi?.address;
   const shutDownAndRethrow = async (error: unknown): Promise<never> => {
     // Stop all background work. It would otherwise keep the process alive without a health endpoint.
@@ -151,6 +156,7 @@ export async function runOperatorProcess(options: RunOperatorOptions): Promise<n
     clock,
     host: options.httpHost,
     port: options.httpPort,
+    onError,
     metrics: {
       contentType: metrics.registry.contentType,
       metrics: () => {
@@ -171,12 +177,12 @@ export async function runOperatorProcess(options: RunOperatorOptions): Promise<n
       'etcd-restore': etcdRestoreCheck(operator),
     },
     readiness: { caches: cacheSyncCheck(reflectors) },
-    ...(webAddress === undefined ? { mount } : {}),
+    ...(options.webUi !== undefined && webAddress === undefined ? { mount } : {}),
   }).catch(shutDownAndRethrow);
   const webServer =
     webAddress === undefined
       ? undefined
-      : await startWebServer({ clock, ...webAddress, mount }).catch(async (error) => {
+      : await startWebServer({ clock, ...webAddress, mount, onError }).catch(async (error) => {
           await http.close(0);
           return shutDownAndRethrow(error);
         });

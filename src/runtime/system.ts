@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { setFlagsFromString } from 'node:v8';
 import type { Clock, Random } from '../kube/clock.ts';
 
 /** The real clock of the host. */
@@ -32,4 +33,15 @@ function after(ms: number, run: () => void): () => void {
       timer = startTimer(remainingMs - LONGEST_TIMER_MS);
     }, LONGEST_TIMER_MS);
   }
+}
+
+/**
+ * Stops V8 from optimizing WebAssembly. Call it before the first API request. The only WebAssembly module is the HTTP
+ * parser of undici, and optimizing it costs about 10 MiB of resident memory.
+ *
+ * These flags are not on the command line, because V8 rejects a code cache that was created with other flags. That
+ * includes the cache for the built-in modules of Node.js.
+ */
+export function disableWasmOptimizer(): void {
+  setFlagsFromString('--no-wasm-dynamic-tiering --no-wasm-tier-up');
 }

@@ -179,7 +179,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
   }
 
   async #list(signal: AbortSignal): Promise<void> {
-    const { client, store, onVersionRegression } = this.#options;
+    const { client, store, pollIntervalMs, onVersionRegression } = this.#options;
     this.#stats.lists++;
     const listing = store.beginListing();
     const each = (item: KubeObject): KubeObject | undefined => store.transform(item as T);
@@ -190,6 +190,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
         ...from,
         limit: this.#pages.limit,
         transformItem: each,
+        isFollowedByWatch: pollIntervalMs === undefined,
         signal,
       });
       signal.throwIfAborted();

@@ -52,7 +52,7 @@ export class HttpKubeClient implements KubeClient {
   async list<T extends KubeObject>(type: ResourceType<T>, options: ListOptions = {}): Promise<KubeList<T>> {
     const { namespace, labelSelector, fieldSelector, limit, continue: continueToken, transformItem } = options;
     const query = { labelSelector, fieldSelector, limit, continue: continueToken };
-    const call: ApiCall = { verb: 'list', type, namespace, query };
+    const call: ApiCall = { verb: 'list', type, namespace, query, usesWatchPool: options.isFollowedByWatch };
     // The API server omits `apiVersion` and `kind` from the list items of built-in types.
     const kind = { apiVersion: apiVersionOf(type), kind: type.kind };
     const items: T[] = [];
@@ -80,7 +80,7 @@ export class HttpKubeClient implements KubeClient {
       resourceVersion,
       timeoutSeconds,
     };
-    const call: ApiCall = { verb: 'watch', type, namespace, query };
+    const call: ApiCall = { verb: 'watch', type, namespace, query, usesWatchPool: true };
     const deadline = startDeadline(this.#options.clock, this.#timeoutMs, options.signal);
     try {
       const { body } = await this.#send(call, deadline.signal);
@@ -184,7 +184,7 @@ export class HttpKubeClient implements KubeClient {
     try {
       const { headers, tls } = await this.#access.credentials.get();
       const { forRequests, forWatches } = this.#getConnections(tls);
-      const response = await (call.verb === 'watch' ? forWatches : forRequests).request({
+      const response = await (call.usesWatchPool === true ? forWatches : forRequests).request({
         origin: this.#server.origin,
         path: this.#server.pathname.replace(/\/$/, '') + pathOf(call),
         method,
@@ -263,6 +263,7 @@ interface ApiCall {
   readonly subresource?: string | undefined;
   readonly query?: Query;
   readonly body?: object;
+  readonly usesWatchPool?: boolean | undefined;
   readonly metadataOnly?: boolean | undefined;
 }
 

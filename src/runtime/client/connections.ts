@@ -1,3 +1,4 @@
+import { createSecureContext } from 'node:tls';
 import { Agent, ProxyAgent, type Dispatcher } from 'undici';
 import type { ClientTlsOptions } from './credentials.ts';
 
@@ -16,11 +17,13 @@ export function createConnectionPools(
   proxy: string | undefined,
   limit: number,
 ): ConnectionPools {
+  // Share one context, so that the certificates are not parsed again for each connection.
+  const secureContext = createSecureContext(tls);
   return { tls, forRequests: createAgent(limit), forWatches: createAgent(undefined) };
 
   function createAgent(connections: number | undefined): Dispatcher {
     // Disable HTTP/2, which undici 8 negotiates by default. For the operator's requests it costs more than it saves.
-    const connect = { ...tls, allowH2: false, timeout: 10_000, keepAlive: true, keepAliveInitialDelay: 30_000 };
+    const connect = { ...tls, secureContext, allowH2: false, timeout: 10_000, keepAlive: true, keepAliveInitialDelay: 30_000 };
     const options = {
       ...(connections !== undefined && { connections }),
       allowH2: false,

@@ -1,6 +1,6 @@
-import type { Server } from 'node:http';
+import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import express, { type Express, type Response } from 'express';
+import type { Express } from 'express';
 import helmet from 'helmet';
 import type { Registry } from '@prometheus-io/client';
 import { type Clock, sleep } from '../../kube/clock.ts';
@@ -9,19 +9,23 @@ import { createLimitedHttpServer } from './connection-limits.ts';
 
 /** Serves /healthz, /readyz, /metrics and any mounted routes. Resolves when the server is listening. */
 export async function startHealthAndMetricsServer(options: HealthServerOptions): Promise<HttpServer> {
-  const app = createApp();
-  app.get('/healthz', (_request, response) => sendCheckResults(response, options.health));
-  app.get('/readyz', (_request, response) => sendCheckResults(response, options.readiness));
   let cachedMetrics = { at: -Infinity, text: Promise.resolve('') };
-  app.get('/metrics', async (_request, response) => {
+  const sendMetrics = async (response: ServerResponse): Promise<void> => {
     const at = options.clock.monotonic();
     // Cache the metrics text. Computing it visits every custom resource, and clients can call this endpoint without a
     // rate limit.
     if (at - cachedMetrics.at >= metricsCacheMs) cachedMetrics = { at, text: options.metrics.metrics() };
-    response.type(options.metrics.contentType).send(await cachedMetrics.text);
+    sendText(response, 200, await cachedMetrics.text, options.metrics.contentType);
+  };
+  const app = options.mount === undefined ? undefined : await createApp(options.mount);
+  return serve(options, async (request, response) => {
+    const path = request.method === 'GET' || request.method === 'HEAD' ? request.url?.split('?')[0] : undefined;
+    if (path === '/healthz') sendCheckResults(response, options.health);
+    else if (path === '/readyz') sendCheckResults(response, options.readiness);
+    else if (path === '/metrics') await sendMetrics(response);
+    else if (app === undefined) sendText(response, 404, 'Not Found\n');
+    else app(request, response);
   });
-  options.mount?.(app);
-  return serve(app, options);
 }
 
 /** How long a /metrics response is reused. */
@@ -29,36 +33,43 @@ const metricsCacheMs = 1_000;
 
 /**
  * Starts an HTTP server with only the routes that `mount` adds, without health or metrics endpoints. Resolves when the
- * server is listening.
+ * server is listening. The first request calls `mount`, so an unused web UI needs no memory.
  */
-export async function startWebServer(
-  options: ListenOptions & { readonly mount: (app: Express) => void },
-): Promise<HttpServer> {
-  const app = createApp();
-  options.mount(app);
-  return serve(app, options);
+export function startWebServer(options: ListenOptions & { readonly mount: MountRoutes }): Promise<HttpServer> {
+  let app: Promise<RequestListener> | undefined;
+  return serve(options, async (request, response) => {
+    app ??= createApp(options.mount);
+    (await app)(request, response);
+  });
 }
 
-function createApp(): Express {
+async function createApp(mount: MountRoutes): Promise<RequestListener> {
+  const { default: express } = await import('express');
   const app = express();
   app.disable('x-powered-by');
-  app.use(
-    helmet({
-      contentSecurityPolicy: { useDefaults: false, directives: cspDirectives },
-      strictTransportSecurity: false,
-      // Use `same-origin` rather than `no-referrer`. With `no-referrer`, browsers send `Origin: null` even for the web
-      // UI's own forms.
-      referrerPolicy: { policy: 'same-origin' },
-    }),
-  );
+  await mount(app);
   return app;
 }
 
 async function serve(
-  app: Express,
-  { clock, host = '127.0.0.1', port: requestedPort = 8080 }: ListenOptions,
+  { clock, host = '127.0.0.1', port: requestedPort = 8080, onError }: ListenOptions,
+  handle: (request: IncomingMessage, response: ServerResponse) => Promise<void>,
 ): Promise<HttpServer> {
-  const server = createLimitedHttpServer(app);
+  const setSecurityHeaders = helmet({
+    contentSecurityPolicy: { useDefaults: false, directives: cspDirectives },
+    strictTransportSecurity: false,
+    // Use `same-origin` rather than `no-referrer`. With `no-referrer`, browsers send `Origin: null` even for the web
+    // UI's own forms.
+    referrerPolicy: { policy: 'same-origin' },
+  });
+  const server = createLimitedHttpServer((request, response) =>
+    setSecurityHeaders(request, response, () => {
+      handle(request, response).catch((error: unknown) => {
+        onError?.(error);
+        sendText(response, 500, 'Internal Server Error\n');
+      });
+    }),
+  );
   await listen(server, requestedPort, host);
   const { address, port, family } = server.address() as AddressInfo;
   return {
@@ -74,7 +85,12 @@ export interface ListenOptions {
   readonly host?: string;
   /** Defaults to 8080. Use 0 for any free port. */
   readonly port?: number;
+  /** Called with the cause of a response with status 500. Mounted routes handle their own errors. */
+  readonly onError?: (error: unknown) => void;
 }
+
+/** Adds routes to an Express application. It may return a promise. */
+type MountRoutes = (app: Express) => unknown;
 
 export interface HealthServerOptions extends ListenOptions {
   /** Liveness checks. The process should be restarted if one fails. */
@@ -83,7 +99,7 @@ export interface HealthServerOptions extends ListenOptions {
   readonly readiness: HealthChecks;
   readonly metrics: Pick<Registry, 'contentType' | 'metrics'>;
   /** Adds further routes to the server. */
-  readonly mount?: (app: Express) => void;
+  readonly mount?: MountRoutes;
 }
 
 export type HealthChecks = Readonly<Record<string, HealthCheck>>;
@@ -111,16 +127,17 @@ const cspDirectives = {
 };
 
 /** Responds in the format of kube-apiserver: one line per check, with status 503 if any check fails. */
-function sendCheckResults(response: Response, checks: HealthChecks): void {
+function sendCheckResults(response: ServerResponse, checks: HealthChecks): void {
   const results = Object.entries(checks).map(([name, check]) => ({ name, reason: check() }));
   const lines = results.map(({ name, reason }) =>
     reason === undefined ? `[+]${name} ok` : `[-]${name} failed: ${reason}`,
   );
-  response.status(results.some(({ reason }) => reason !== undefined) ? 503 : 200);
-  response
-    .set('Cache-Control', 'no-store')
-    .type('text/plain')
-    .send(`${lines.join('\n')}\n`);
+  sendText(response, results.some(({ reason }) => reason !== undefined) ? 503 : 200, `${lines.join('\n')}\n`);
+}
+
+function sendText(response: ServerResponse, status: number, text: string, type = 'text/plain; charset=utf-8'): void {
+  response.statusCode = status;
+  response.setHeader('Content-Type', type).setHeader('Cache-Control', 'no-store').end(text);
 }
 
 function listen(server: Server, port: number, host: string): Promise<void> {

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import type { Request } from 'express';
+import type { Express, Request } from 'express';
 import type { HttpKubeClient } from '../../runtime/client/client.ts';
-import type { WebUiOptions } from '../../runtime/main.ts';
+import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import { systemClock } from '../../runtime/system.ts';
 import { findDiagramDirectory } from '../diagrams.ts';
 import { mountWebUiAndApi } from '../web.ts';
@@ -25,21 +25,17 @@ export function dryRunAsRequestUser(client: HttpKubeClient): (request: Request) 
 }
 
 /**
- * Configures the web UI for an operator in a cluster. The API server authenticates users, and RBAC determines which
+ * Mounts the web UI for an operator in a cluster. The API server authenticates users, and RBAC determines which
  * resources they see.
  */
-export function createInClusterWebUi(at: { readonly host: string; readonly port: number }): WebUiOptions {
-  return {
-    address: at,
-    mount: (app, view, client) =>
-      mountWebUiAndApi(app, {
-        view,
-        clock: systemClock,
-        authenticate: createClusterAuthenticator({ client, clock: systemClock, view }),
-        dryRunFor: dryRunAsRequestUser(client),
-        requiresSignIn: true,
-        epoch: randomBytes(6).toString('hex'),
-        folder: findDiagramDirectory(),
-      }),
-  };
+export function mountInClusterWebUi(app: Express, view: OperatorView, client: HttpKubeClient): { close: () => void } {
+  return mountWebUiAndApi(app, {
+    view,
+    clock: systemClock,
+    authenticate: createClusterAuthenticator({ client, clock: systemClock, view }),
+    dryRunFor: dryRunAsRequestUser(client),
+    requiresSignIn: true,
+    epoch: randomBytes(6).toString('hex'),
+    folder: findDiagramDirectory(),
+  });
 }
