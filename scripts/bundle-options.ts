@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BuildOptions, Plugin } from 'esbuild';
 import { inlineAssets } from './inline-assets.ts';
@@ -17,6 +18,21 @@ const omitUnusedClientModules: Plugin = {
   },
 };
 
+/**
+ * Escapes the non-ASCII characters of the web UI, which esbuild leaves unchanged in tagged templates and regular
+ * expressions. V8 keeps the text of the bundle in memory, and a single such character doubles its size.
+ */
+const escapeWebSources: Plugin = {
+  name: 'escape-web-sources',
+  setup(build) {
+    const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+    build.onLoad({ filter: /\/src\/web\/.*\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replaceAll(/[\u0080-\uffff]/g, escape),
+      loader: 'ts',
+    }));
+  },
+};
+
 /** The esbuild options that the operator and the kubectl plugin share. */
 export const bundleOptions = {
   bundle: true,
@@ -26,7 +42,7 @@ export const bundleOptions = {
   format: 'iife',
   supported: { 'dynamic-import': false },
   define: { 'process.env.NODE_ENV': '"production"' },
-  plugins: [inlineAssets, omitUnusedClientModules],
+  plugins: [inlineAssets, omitUnusedClientModules, escapeWebSources],
   // Identifiers are not minified, so that stack traces contain the function names.
   minifySyntax: true,
   minifyWhitespace: true,

@@ -50,7 +50,7 @@ export function shortStateName(id: string): string {
 const characterWidths: readonly (readonly [RegExp, number])[] = [
   [/[ijlI.,:;' /]/, 0.32],
   [/[frt()-]/, 0.41],
-  [/[mwMW\u2026]/, 0.95],
+  [/[mwMW…]/, 0.95],
   [/[A-Z]/, 0.72],
   [/[cszkvxy]/, 0.56],
 ];
