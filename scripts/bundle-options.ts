@@ -1,20 +1,35 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import type { BuildOptions, Plugin } from 'esbuild';
+import { dirname, join } from 'node:path';
+import { build, type BuildOptions, type Plugin } from 'esbuild';
 import { inlineAssets } from './inline-assets.ts';
 
 /**
- * Omits the modules of @kubernetes/client-node that `KubeConfig` does not use, such as the generated API classes. The
- * package does not declare `sideEffects: false`, so esbuild would keep them.
+ * Reduces @kubernetes/client-node to `KubeConfig`, without the generated API classes. This needs a separate build,
+ * because esbuild removes no unused modules from a package that is imported lazily.
  */
-const omitUnusedClientModules: Plugin = {
-  name: 'omit-unused-client-modules',
-  setup(build) {
-    build.onResolve({ filter: /^\.\.?\/.*\.js$/ }, ({ path, resolveDir }) =>
-      resolveDir.includes('/@kubernetes/client-node/dist')
-        ? { path: join(resolveDir, path), sideEffects: false }
-        : undefined,
-    );
+const keepOnlyKubeConfig: Plugin = {
+  name: 'keep-only-kubeconfig',
+  setup({ onLoad }) {
+    onLoad({ filter: /\/@kubernetes\/client-node\/dist\/index\.js$/ }, async ({ path }) => {
+      const { outputFiles } = await build({
+        stdin: { contents: "export { KubeConfig } from './index.js';", resolveDir: dirname(path) },
+        bundle: true,
+        packages: 'external',
+        platform: 'node',
+        format: 'esm',
+        plugins: [assumeNoSideEffects],
+        write: false,
+      });
+      return { contents: outputFiles.map(({ text }) => text).join('') };
+    });
+  },
+};
+
+/** Has the same effect as `sideEffects: false` in the package.json of a package. */
+const assumeNoSideEffects: Plugin = {
+  name: 'assume-no-side-effects',
+  setup({ onResolve }) {
+    onResolve({ filter: /^\./ }, ({ path, resolveDir }) => ({ path: join(resolveDir, path), sideEffects: false }));
   },
 };
 
@@ -24,9 +39,9 @@ const omitUnusedClientModules: Plugin = {
  */
 const escapeWebSources: Plugin = {
   name: 'escape-web-sources',
-  setup(build) {
+  setup({ onLoad }) {
     const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-    build.onLoad({ filter: /\/src\/web\/.*\.ts$/ }, ({ path }) => ({
+    onLoad({ filter: /\/src\/web\/.*\.ts$/ }, ({ path }) => ({
       contents: readFileSync(path, 'utf8').replaceAll(/[\u0080-\uffff]/g, escape),
       loader: 'ts',
     }));
@@ -42,7 +57,7 @@ export const bundleOptions = {
   format: 'iife',
   supported: { 'dynamic-import': false },
   define: { 'process.env.NODE_ENV': '"production"' },
-  plugins: [inlineAssets, omitUnusedClientModules, escapeWebSources],
+  plugins: [inlineAssets, keepOnlyKubeConfig, escapeWebSources],
   // Identifiers are not minified, so that stack traces contain the function names.
   minifySyntax: true,
   minifyWhitespace: true,

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import type { Dispatcher } from 'undici';
 import {
   FIELD_MANAGER,
@@ -64,6 +65,8 @@ export class HttpKubeClient implements KubeClient {
     const { envelope, bytes } = await this.#request(call, options, (body, deadline) =>
       readJsonList(readCooperatively(body, deadline, this.#options.clock), onItem),
     );
+    // undici returns the connection to its pool in the next iteration of the event loop.
+    if (call.usesWatchPool === true) await setImmediate();
     return { ...(envelope as KubeList<T>), items, bytes };
   }
 

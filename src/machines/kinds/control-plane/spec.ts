@@ -152,7 +152,7 @@ function sectionSchema(
   const applicableRules = rules.filter(
     ({ rule }) => !overriddenFields.some((field) => new RegExp(`[sS]elf\\.${field}\\b`).test(rule)),
   );
-  return (isOptional ? section.optional() : section.default(section.parse({}))).meta({
+  return (isOptional ? section.optional() : section.default(() => section.parse({}))).meta({
     ...(applicableRules.length > 0 && celValidations(...applicableRules)),
     description: `Settings for the ${name} custom resource that the control plane creates. ${description}`,
   });
