@@ -55,6 +55,8 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
     metrics: {
       'operator: CPU-s': /^operator: ([\d.]+) CPU-s/m,
       'operator: resident MiB': /^operator: .*resident ([\d.]+) MiB/m,
+      'with a kubeconfig: CPU-s': /^operator with a kubeconfig: ([\d.]+) CPU-s/m,
+      'with a kubeconfig: resident MiB': /^operator with a kubeconfig: .*resident ([\d.]+) MiB/m,
       'why, released plugin: s': /^why, released plugin: ([\d.]+) s/m,
       'why, from a checkout: s': /^why, from a checkout: ([\d.]+) s/m,
       'kubectl get: s': /^kubectl get: ([\d.]+) s/m,

@@ -1,8 +1,10 @@
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Metafile } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { version } from '../src/version.ts';
 import { buildOperator } from './build-operator.ts';
 
 describe('the operator bundle', () => {
@@ -30,11 +32,35 @@ describe('the operator bundle', () => {
   });
 
   it('loads @kubernetes/client-node only for a kubeconfig', () => {
-    const chunks = Object.values(metafile.outputs).filter(({ inputs }) =>
-      Object.entries(inputs).some(
-        ([path, { bytesInOutput }]) => path.startsWith('node_modules/@kubernetes/client-node/') && bytesInOutput > 0,
-      ),
+    const importers = Object.entries(metafile.inputs).filter(([, { imports }]) =>
+      imports.some(({ path }) => path.startsWith('node_modules/@kubernetes/client-node/')),
     );
-    expect(chunks.map(({ entryPoint }) => entryPoint)).toEqual(['src/runtime/client/kubeconfig-file.ts']);
+    expect(importers.map(([path]) => path)).toEqual(['src/runtime/client/kubeconfig-file.ts']);
+  });
+
+  it.each(['@kubernetes/client-node', '@peculiar/x509', 'express', 'yaml'])('does not load %s at startup', (name) => {
+    const loaded = new Set(['src/main.ts']);
+    for (const file of loaded)
+      for (const { path, kind } of metafile.inputs[file]?.imports ?? []) if (kind !== 'dynamic-import') loaded.add(path);
+    const isInPackage = (path: string): boolean => path.startsWith(`node_modules/${name}/`);
+    expect(loaded).toContain('src/runtime/operator.ts');
+    expect(Object.keys(metafile.inputs).some(isInPackage)).toBe(true);
+    expect([...loaded].filter(isInPackage)).toEqual([]);
+  });
+
+  it('contains only ASCII characters, which V8 stores in one byte each', () => {
+    expect(/[\u0080-\uffff].{0,40}/.exec(readFileSync(join(outdir, 'bundle.js'), 'utf8'))?.[0]).toBeUndefined();
+  });
+
+  it('has a code cache that V8 accepts with the flags of the image', () => {
+    const entrypoint = JSON.parse(/^ENTRYPOINT (.*)$/m.exec(readFileSync('Dockerfile', 'utf8'))![1]!) as string[];
+    const script = `new vm.Script(fs.readFileSync('bundle.js', 'utf8'), { cachedData: fs.readFileSync('bundle.cache') })`;
+    const args = ['--max-old-space-size=192', ...entrypoint.slice(1, -1), '-p', `${script}.cachedDataRejected`];
+    expect(execFileSync(process.execPath, args, { cwd: outdir, encoding: 'utf8', env: {} })).toBe('false\n');
+  });
+
+  it('also starts if V8 rejects the code cache', () => {
+    const args = ['--no-opt', join(outdir, 'operator.js'), '--version'];
+    expect(execFileSync(process.execPath, args, { encoding: 'utf8' })).toBe(`${version}\n`);
   });
 });

@@ -1,4 +1,6 @@
+import { createHash } from 'node:crypto';
 import { chmodSync, readFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { kinds } from '../src/machines/index.ts';
 import { findDiagramDirectory, loadDiagrams } from '../src/web/diagrams.ts';
@@ -14,20 +16,38 @@ const nodeVersionCheck = readFileSync(new URL('require-node.cjs', import.meta.ur
  * Bundles `kubectl-openstack` into one executable file. The file works from any directory and requires only Node.js.
  */
 export async function buildKubectlPlugin(file: string): Promise<void> {
-  await build({
+  const diagrams = JSON.stringify([...loadDiagrams(kinds, findDiagramDirectory())]);
+  const { outputFiles } = await build({
     ...bundleOptions,
     entryPoints: ['src/cli/main.ts'],
-    outfile: file,
     target: 'node22',
-    // The file must be valid both as an ES module and as CommonJS. Node.js can load it as either, depending on any
-    // package.json above the install directory.
+    // The plugin prints no stack traces.
+    minifyIdentifiers: true,
+    banner: { js: '(function (require) {' },
+    footer: { js: '})' },
+    define: {
+      ...bundleOptions.define,
+      'import.meta.dirname': '""',
+      BUNDLED_DIAGRAMS: JSON.stringify(gzipSync(diagrams).toString('base64')),
+    },
+    write: false,
+  });
+  const bundle = outputFiles.map(({ text }) => text).join('');
+  await build({
+    entryPoints: ['scripts/launch-plugin.ts'],
+    outfile: file,
+    bundle: true,
+    platform: 'node',
+    target: 'node22',
+    // Emit an IIFE, which is valid both as an ES module and as CommonJS. Node.js can load the file as either, depending
+    // on any package.json above the install directory.
+    format: 'iife',
     banner: {
       js: nodeVersionCheck + "var require = process.getBuiltinModule('node:module').createRequire(process.execPath);",
     },
     define: {
-      ...bundleOptions.define,
-      'import.meta.dirname': '""',
-      BUNDLED_DIAGRAMS: JSON.stringify(JSON.stringify([...loadDiagrams(kinds, findDiagramDirectory())])),
+      BUNDLE: JSON.stringify(bundle),
+      BUNDLE_HASH: JSON.stringify(createHash('sha256').update(bundle).digest('hex')),
     },
   });
   chmodSync(file, 0o755);

@@ -55,7 +55,6 @@ export const bundleOptions = {
   // Unlike an ES module, an IIFE does not evaluate the lazy exports of the built-in modules that it imports. For
   // `node:http`, these exports cost 14 MiB of resident memory.
   format: 'iife',
-  supported: { 'dynamic-import': false },
   define: { 'process.env.NODE_ENV': '"production"' },
   plugins: [inlineAssets, keepOnlyKubeConfig, escapeWebSources],
   // Identifiers are not minified, so that stack traces contain the function names.

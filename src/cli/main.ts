@@ -1,10 +1,10 @@
-#!/usr/bin/env node
 import { execFile } from 'node:child_process';
 import { createInterface } from 'node:readline/promises';
+import { gunzipSync } from 'node:zlib';
 import { kinds } from '../machines/index.ts';
 import { HttpKubeClient } from '../runtime/client/client.ts';
 import { loadKubeConfig } from '../runtime/client/kubeconfig.ts';
-import { systemClock } from '../runtime/system.ts';
+import { disableWasmOptimizer, systemClock } from '../runtime/system.ts';
 import type { DiagramLayout } from '../web/diagram/geometry.ts';
 import { findDiagramDirectory, loadDiagrams } from '../web/diagrams.ts';
 import { ExitCode } from './command.ts';
@@ -13,7 +13,7 @@ import { runCli } from './run.ts';
 
 /**
  * The diagrams of all state machines, inlined by the plugin build. Undefined when the plugin runs from source. The value
- * is JSON text, so that only the command that needs the diagrams parses them.
+ * is gzipped JSON in Base64, so that it adds little to the start of the commands that need no diagram.
  */
 declare const BUNDLED_DIAGRAMS: string | undefined;
 
@@ -30,10 +30,12 @@ void runCli(process.argv.slice(2), {
   loadDiagrams: () =>
     typeof BUNDLED_DIAGRAMS === 'undefined'
       ? loadDiagrams(kinds, findDiagramDirectory())
-      : new Map(JSON.parse(BUNDLED_DIAGRAMS) as [string, DiagramLayout][]),
+      : new Map(JSON.parse(gunzipSync(Buffer.from(BUNDLED_DIAGRAMS, 'base64')).toString()) as [string, DiagramLayout][]),
   connect: async ({ kubeconfig, context }) => {
     const access = await loadKubeConfig({ clock: systemClock, kubeconfig, context });
-    client = new HttpKubeClient(access, { clock: systemClock, userAgent: 'kubectl-openstack' });
+    disableWasmOptimizer();
+    // Use few connections. The commands list about 20 kinds at once, and each connection needs a TLS handshake.
+    client = new HttpKubeClient(access, { clock: systemClock, userAgent: 'kubectl-openstack', connections: 4 });
     return { client, namespace: access.namespace ?? 'default' };
   },
   kubectl: (args) => runAttached('kubectl', args),

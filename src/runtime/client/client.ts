@@ -31,7 +31,8 @@ import { readJsonList } from './json-list.ts';
 
 /**
  * A Kubernetes client over HTTP/1.1. It uses a bounded pool of keep-alive connections for requests and one extra
- * connection per watch. It never retries. The server may still have executed a request that was aborted or timed out.
+ * connection per watch, which also carries the list that precedes the watch. It never retries.
+ * The server may still have executed a request that was aborted or timed out.
  */
 export class HttpKubeClient implements KubeClient {
   readonly #access: KubeConnectionConfig;

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { mentions } from '../../../test/support/messages.ts';
 import { systemClock } from '../system.ts';
 import type { HealthCheck } from './health-checks.ts';
-import { startHealthAndMetricsServer, type HttpServer } from './http.ts';
+import { startHealthAndMetricsServer, startWebServer, type HttpServer } from './http.ts';
 
 let server: HttpServer;
 let health: Record<string, HealthCheck>;
@@ -69,11 +69,48 @@ describe('the HTTP server', () => {
     expect(headers.get('x-powered-by')).toBeNull();
   });
 
+  it('serves the health checks with security headers, and 404 for other paths, without mounted routes', async () => {
+    await server.close(0);
+    const metrics = new Registry();
+    server = await startHealthAndMetricsServer({ clock: systemClock, port: 0, health, readiness, metrics });
+    const { status, headers } = await read('/healthz?verbose');
+    expect([status, headers.get('x-content-type-options')]).toEqual([200, 'nosniff']);
+    expect((await read('/hello')).status).toBe(404);
+    expect((await fetch(`${server.url}/healthz`, { method: 'POST' })).status).toBe(404);
+  });
+
   it('reports why it cannot listen', async () => {
     const options = { clock: systemClock, port: server.port, health, readiness, metrics: new Registry() };
     await expect(startHealthAndMetricsServer(options)).rejects.toThrow(
       mentions('EADDRINUSE', '--http-port', '--web-port'),
     );
+  });
+});
+
+describe('the web server', () => {
+  beforeEach(() => server.close(0));
+
+  it('mounts its routes once, on the first request', async () => {
+    let mounts = 0;
+    server = await startWebServer({
+      clock: systemClock,
+      port: 0,
+      mount: (app) => {
+        mounts++;
+        app.get('/hello', (_request, response) => void response.send('hello'));
+      },
+    });
+    expect(mounts).toBe(0);
+    expect(await Promise.all([read('/hello'), read('/hello')])).toMatchObject([{ text: 'hello' }, { text: 'hello' }]);
+    expect(mounts).toBe(1);
+  });
+
+  it('responds with 500 and reports the cause if the routes cannot be mounted', async () => {
+    const [cause, errors] = [new Error('missing file'), [] as unknown[]];
+    const onError = (error: unknown): void => void errors.push(error);
+    server = await startWebServer({ clock: systemClock, port: 0, mount: () => Promise.reject(cause), onError });
+    expect(await read('/')).toMatchObject({ status: 500, text: 'Internal Server Error\n' });
+    expect(errors).toEqual([cause]);
   });
 });
 
