@@ -41,7 +41,8 @@ describe('the operator bundle', () => {
   it.each(['@kubernetes/client-node', '@peculiar/x509', 'express', 'yaml'])('does not load %s at startup', (name) => {
     const loaded = new Set(['src/main.ts']);
     for (const file of loaded)
-      for (const { path, kind } of metafile.inputs[file]?.imports ?? []) if (kind !== 'dynamic-import') loaded.add(path);
+      for (const { path, kind } of metafile.inputs[file]?.imports ?? [])
+        if (kind !== 'dynamic-import') loaded.add(path);
     const isInPackage = (path: string): boolean => path.startsWith(`node_modules/${name}/`);
     expect(loaded).toContain('src/runtime/operator.ts');
     expect(Object.keys(metafile.inputs).some(isInPackage)).toBe(true);

@@ -30,7 +30,9 @@ void runCli(process.argv.slice(2), {
   loadDiagrams: () =>
     typeof BUNDLED_DIAGRAMS === 'undefined'
       ? loadDiagrams(kinds, findDiagramDirectory())
-      : new Map(JSON.parse(gunzipSync(Buffer.from(BUNDLED_DIAGRAMS, 'base64')).toString()) as [string, DiagramLayout][]),
+      : new Map(
+          JSON.parse(gunzipSync(Buffer.from(BUNDLED_DIAGRAMS, 'base64')).toString()) as [string, DiagramLayout][],
+        ),
   connect: async ({ kubeconfig, context }) => {
     const access = await loadKubeConfig({ clock: systemClock, kubeconfig, context });
     disableWasmOptimizer();

@@ -27,6 +27,11 @@ describe('HttpKubeClient, requests', () => {
     expect(api.received[0]?.headers).not.toHaveProperty('impersonate-user');
   });
 
+  it('can request only the metadata of an object', async () => {
+    await api.clientFor().get(Builtin.Deployment, stubObjectRef, { metadataOnly: true });
+    expect(api.received[0]?.headers.accept).toMatch(/^application\/json;as=PartialObjectMetadata;/);
+  });
+
   const base = '/apis/apps/v1/namespaces/openstack/deployments';
   const manager = 'fieldManager=openstack-operator';
 

@@ -23,7 +23,14 @@ export function createConnectionPools(
 
   function createAgent(connections: number | undefined): Dispatcher {
     // Disable HTTP/2, which undici 8 negotiates by default. For the operator's requests it costs more than it saves.
-    const connect = { ...tls, secureContext, allowH2: false, timeout: 10_000, keepAlive: true, keepAliveInitialDelay: 30_000 };
+    const connect = {
+      ...tls,
+      secureContext,
+      allowH2: false,
+      timeout: 10_000,
+      keepAlive: true,
+      keepAliveInitialDelay: 30_000,
+    };
     const options = {
       ...(connections !== undefined && { connections }),
       allowH2: false,

@@ -152,6 +152,15 @@ describe('HttpKubeClient, watch', () => {
     expect(await captureApiError(collect(client))).toMatchObject({ reason: 'Timeout' });
   });
 
+  it('reuses the connection of the preceding list', async () => {
+    const client = api.clientFor();
+    api.handler = (_request, response) => sendJson(response, 200, { metadata: {}, items: [] });
+    await client.list(Builtin.Deployment, { isFollowedByWatch: true });
+    api.handler = (_request, response) => response.end(event('ADDED', '6'));
+    expect(await collect(client)).toEqual(['ADDED 6']);
+    expect(api.connections).toBe(1);
+  });
+
   it('does not use the connection pool for requests', async () => {
     const client = api.clientFor({ connections: 1 });
     const abort = new AbortController();
