@@ -9,8 +9,8 @@ import { inlineAssets } from './inline-assets.ts';
  */
 const keepOnlyKubeConfig: Plugin = {
   name: 'keep-only-kubeconfig',
-  setup({ onLoad }) {
-    onLoad({ filter: /\/@kubernetes\/client-node\/dist\/index\.js$/ }, async ({ path }) => {
+  setup(hooks) {
+    hooks.onLoad({ filter: /\/@kubernetes\/client-node\/dist\/index\.js$/ }, async ({ path }) => {
       const { outputFiles } = await build({
         stdin: { contents: "export { KubeConfig } from './index.js';", resolveDir: dirname(path) },
         bundle: true,
@@ -28,8 +28,11 @@ const keepOnlyKubeConfig: Plugin = {
 /** Has the same effect as `sideEffects: false` in the package.json of a package. */
 const assumeNoSideEffects: Plugin = {
   name: 'assume-no-side-effects',
-  setup({ onResolve }) {
-    onResolve({ filter: /^\./ }, ({ path, resolveDir }) => ({ path: join(resolveDir, path), sideEffects: false }));
+  setup(hooks) {
+    hooks.onResolve({ filter: /^\./ }, ({ path, resolveDir }) => ({
+      path: join(resolveDir, path),
+      sideEffects: false,
+    }));
   },
 };
 
@@ -39,9 +42,9 @@ const assumeNoSideEffects: Plugin = {
  */
 const escapeWebSources: Plugin = {
   name: 'escape-web-sources',
-  setup({ onLoad }) {
+  setup(hooks) {
     const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-    onLoad({ filter: /\/src\/web\/.*\.ts$/ }, ({ path }) => ({
+    hooks.onLoad({ filter: /\/src\/web\/.*\.ts$/ }, ({ path }) => ({
       contents: readFileSync(path, 'utf8').replaceAll(/[\u0080-\uffff]/g, escape),
       loader: 'ts',
     }));
