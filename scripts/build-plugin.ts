@@ -1,8 +1,10 @@
+import { createHash } from 'node:crypto';
 import { chmodSync, readFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { kinds } from '../src/machines/index.ts';
 import { findDiagramDirectory, loadDiagrams } from '../src/web/diagrams.ts';
-import { inlineAssets } from './inline-assets.ts';
+import { bundleOptions } from './bundle-options.ts';
 
 /**
  * A Node.js version check that is placed at the top of the plugin bundle. It gives users of an outdated Node.js a clear
@@ -14,8 +16,25 @@ const nodeVersionCheck = readFileSync(new URL('require-node.cjs', import.meta.ur
  * Bundles `kubectl-openstack` into one executable file. The file works from any directory and requires only Node.js.
  */
 export async function buildKubectlPlugin(file: string): Promise<void> {
-  await build({
+  const diagrams = JSON.stringify([...loadDiagrams(kinds, findDiagramDirectory())]);
+  const { outputFiles } = await build({
+    ...bundleOptions,
     entryPoints: ['src/cli/main.ts'],
+    target: 'node22',
+    // The plugin prints no stack traces.
+    minifyIdentifiers: true,
+    banner: { js: '(function (require) {' },
+    footer: { js: '})' },
+    define: {
+      ...bundleOptions.define,
+      'import.meta.dirname': '""',
+      BUNDLED_DIAGRAMS: JSON.stringify(gzipSync(diagrams).toString('base64')),
+    },
+    write: false,
+  });
+  const bundle = outputFiles.map(({ text }) => text).join('');
+  await build({
+    entryPoints: ['scripts/launch-plugin.ts'],
     outfile: file,
     bundle: true,
     platform: 'node',
@@ -27,13 +46,9 @@ export async function buildKubectlPlugin(file: string): Promise<void> {
       js: nodeVersionCheck + "var require = process.getBuiltinModule('node:module').createRequire(process.execPath);",
     },
     define: {
-      'process.env.NODE_ENV': '"production"',
-      'import.meta.dirname': '""',
-      BUNDLED_DIAGRAMS: JSON.stringify(Object.fromEntries(loadDiagrams(kinds, findDiagramDirectory()))),
+      BUNDLE: JSON.stringify(bundle),
+      BUNDLE_HASH: JSON.stringify(createHash('sha256').update(bundle).digest('hex')),
     },
-    plugins: [inlineAssets],
-    minifySyntax: true,
-    legalComments: 'none',
   });
   chmodSync(file, 0o755);
 }

@@ -49,6 +49,8 @@ export interface CallOptions {
 export interface GetOptions extends CallOptions {
   /** If true, the object is read from the API server's watch cache and may be slightly stale. */
   allowStale?: boolean;
+  /** If true, the API server may omit every field except `metadata`. */
+  metadataOnly?: boolean;
 }
 
 export interface ListOptions extends CallOptions {
@@ -57,6 +59,8 @@ export interface ListOptions extends CallOptions {
   fieldSelector?: string;
   limit?: number;
   continue?: string;
+  /** Set this if a watch follows the list. The watch can then reuse the connection of the list. */
+  isFollowedByWatch?: boolean;
   /**
    * Transforms each item while the response is parsed. This keeps only one full item in memory at a time. Return
    * undefined to drop the item.

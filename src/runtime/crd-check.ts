@@ -22,14 +22,15 @@ export async function findUnavailableCrds(
   kinds: readonly KindDefinition[],
 ): Promise<UnavailableCrds> {
   const names = kinds.map(({ type }) => qualifiedResourceName(type));
-  const states = await Promise.all(names.map((name) => getCrdState(client, name)));
+  // Read the CRDs one at a time. Each concurrent request would need its own TLS handshake.
+  const states = await Array.fromAsync(names, (name) => getCrdState(client, name));
   const namesInState = (state: string): string[] => names.filter((_, index) => states[index] === state);
   return { missing: namesInState('missing'), terminating: namesInState('terminating') };
 }
 
 async function getCrdState(client: KubeClient, name: string): Promise<'missing' | 'terminating' | 'installed'> {
   try {
-    const { metadata } = await client.get(Builtin.CustomResourceDefinition, { name });
+    const { metadata } = await client.get(Builtin.CustomResourceDefinition, { name }, { metadataOnly: true });
     return metadata.deletionTimestamp === undefined ? 'installed' : 'terminating';
   } catch (error) {
     return isApiError(error, 'NotFound') ? 'missing' : 'installed';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { leastPrivilegeField } from './credentials/least-privilege.ts';
 import { apiWorkersField } from './api-workers.ts';
 import { availabilityField } from './availability.ts';

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import type { Dispatcher } from 'undici';
 import {
   FIELD_MANAGER,
@@ -30,7 +31,8 @@ import { readJsonList } from './json-list.ts';
 
 /**
  * A Kubernetes client over HTTP/1.1. It uses a bounded pool of keep-alive connections for requests and one extra
- * connection per watch. It never retries. The server may still have executed a request that was aborted or timed out.
+ * connection per watch, which also carries the list that precedes the watch. It never retries.
+ * The server may still have executed a request that was aborted or timed out.
  */
 export class HttpKubeClient implements KubeClient {
   readonly #access: KubeConnectionConfig;
@@ -46,13 +48,13 @@ export class HttpKubeClient implements KubeClient {
 
   get<T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef, options: GetOptions = {}): Promise<T> {
     const query = { resourceVersion: options.allowStale === true ? '0' : undefined };
-    return this.#requestJson<T>({ verb: 'get', type, ref, query }, options);
+    return this.#requestJson<T>({ verb: 'get', type, ref, query, metadataOnly: options.metadataOnly }, options);
   }
 
   async list<T extends KubeObject>(type: ResourceType<T>, options: ListOptions = {}): Promise<KubeList<T>> {
     const { namespace, labelSelector, fieldSelector, limit, continue: continueToken, transformItem } = options;
     const query = { labelSelector, fieldSelector, limit, continue: continueToken };
-    const call: ApiCall = { verb: 'list', type, namespace, query };
+    const call: ApiCall = { verb: 'list', type, namespace, query, usesWatchPool: options.isFollowedByWatch };
     // The API server omits `apiVersion` and `kind` from the list items of built-in types.
     const kind = { apiVersion: apiVersionOf(type), kind: type.kind };
     const items: T[] = [];
@@ -64,6 +66,8 @@ export class HttpKubeClient implements KubeClient {
     const { envelope, bytes } = await this.#request(call, options, (body, deadline) =>
       readJsonList(readCooperatively(body, deadline, this.#options.clock), onItem),
     );
+    // undici returns the connection to its pool in the next iteration of the event loop.
+    if (call.usesWatchPool === true) await setImmediate();
     return { ...(envelope as KubeList<T>), items, bytes };
   }
 
@@ -80,7 +84,7 @@ export class HttpKubeClient implements KubeClient {
       resourceVersion,
       timeoutSeconds,
     };
-    const call: ApiCall = { verb: 'watch', type, namespace, query };
+    const call: ApiCall = { verb: 'watch', type, namespace, query, usesWatchPool: true };
     const deadline = startDeadline(this.#options.clock, this.#timeoutMs, options.signal);
     try {
       const { body } = await this.#send(call, deadline.signal);
@@ -184,13 +188,13 @@ export class HttpKubeClient implements KubeClient {
     try {
       const { headers, tls } = await this.#access.credentials.get();
       const { forRequests, forWatches } = this.#getConnections(tls);
-      const response = await (call.verb === 'watch' ? forWatches : forRequests).request({
+      const response = await (call.usesWatchPool === true ? forWatches : forRequests).request({
         origin: this.#server.origin,
         path: this.#server.pathname.replace(/\/$/, '') + pathOf(call),
         method,
         headers: {
           ...headers,
-          Accept: 'application/json',
+          Accept: call.metadataOnly === true ? ACCEPT_METADATA : 'application/json',
           'User-Agent': userAgent ?? `openstack-operator (${process.platform}/${process.arch})`,
           ...(contentType !== undefined && { 'Content-Type': contentType }),
         },
@@ -263,9 +267,13 @@ interface ApiCall {
   readonly subresource?: string | undefined;
   readonly query?: Query;
   readonly body?: object;
+  readonly usesWatchPool?: boolean | undefined;
+  readonly metadataOnly?: boolean | undefined;
 }
 
 type Query = Readonly<Record<string, string | number | boolean | undefined>>;
+
+const ACCEPT_METADATA = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json';
 
 const VERBS = {
   get: { method: 'GET', contentType: undefined },

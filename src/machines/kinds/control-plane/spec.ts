@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { KindDefinition } from '../../engine/kind.ts';
 import { clusterEnabledFields } from '../../openstack/availability.ts';
 import { cephClusterField } from '../../openstack/ceph/spec.ts';
@@ -152,7 +152,7 @@ function sectionSchema(
   const applicableRules = rules.filter(
     ({ rule }) => !overriddenFields.some((field) => new RegExp(`[sS]elf\\.${field}\\b`).test(rule)),
   );
-  return (isOptional ? section.optional() : section.default(section.parse({}))).meta({
+  return (isOptional ? section.optional() : section.default(() => section.parse({}))).meta({
     ...(applicableRules.length > 0 && celValidations(...applicableRules)),
     description: `Settings for the ${name} custom resource that the control plane creates. ${description}`,
   });

@@ -1,0 +1,69 @@
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { build, type BuildOptions, type Plugin } from 'esbuild';
+import { inlineAssets } from './inline-assets.ts';
+
+/**
+ * Reduces @kubernetes/client-node to `KubeConfig`, without the generated API classes. This needs a separate build,
+ * because esbuild removes no unused modules from a package that is imported lazily.
+ */
+const keepOnlyKubeConfig: Plugin = {
+  name: 'keep-only-kubeconfig',
+  setup(hooks) {
+    hooks.onLoad({ filter: /\/@kubernetes\/client-node\/dist\/index\.js$/ }, async ({ path }) => {
+      const { outputFiles } = await build({
+        stdin: { contents: "export { KubeConfig } from './index.js';", resolveDir: dirname(path) },
+        bundle: true,
+        packages: 'external',
+        platform: 'node',
+        format: 'esm',
+        plugins: [assumeNoSideEffects],
+        write: false,
+      });
+      return { contents: outputFiles.map(({ text }) => text).join('') };
+    });
+  },
+};
+
+/** Has the same effect as `sideEffects: false` in the package.json of a package. */
+const assumeNoSideEffects: Plugin = {
+  name: 'assume-no-side-effects',
+  setup(hooks) {
+    hooks.onResolve({ filter: /^\./ }, ({ path, resolveDir }) => ({
+      path: join(resolveDir, path),
+      sideEffects: false,
+    }));
+  },
+};
+
+/**
+ * Escapes the non-ASCII characters of the web UI, which esbuild leaves unchanged in tagged templates and regular
+ * expressions. V8 keeps the text of the bundle in memory, and a single such character doubles its size.
+ */
+const escapeWebSources: Plugin = {
+  name: 'escape-web-sources',
+  setup(hooks) {
+    const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+    hooks.onLoad({ filter: /\/src\/web\/.*\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replaceAll(/[\u0080-\uffff]/g, escape),
+      loader: 'ts',
+    }));
+  },
+};
+
+/** The esbuild options that the operator and the kubectl plugin share. */
+export const bundleOptions = {
+  bundle: true,
+  platform: 'node',
+  // Unlike an ES module, an IIFE does not evaluate the lazy exports of the built-in modules that it imports. For
+  // `node:http`, these exports cost 14 MiB of resident memory.
+  format: 'iife',
+  define: { 'process.env.NODE_ENV': '"production"' },
+  plugins: [inlineAssets, keepOnlyKubeConfig, escapeWebSources],
+  // Identifiers are not minified, so that stack traces contain the function names.
+  minifySyntax: true,
+  minifyWhitespace: true,
+  // Node.js prints the source line of an uncaught error.
+  lineLimit: 500,
+  legalComments: 'none',
+} satisfies BuildOptions;
