@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startComputeCluster } from '../../../test/support/compute-cluster.ts';
+import { endpointsWithConsoles } from '../../../test/support/console-endpoints.ts';
 import {
   conditionOf,
   createReadyCluster,
@@ -134,7 +135,7 @@ describe('policy overrides', () => {
 });
 
 it('restarts only the components that read a changed option or rule', async () => {
-  const cloud = await startComputeCluster();
+  const cloud = await startComputeCluster({ endpoints: endpointsWithConsoles });
   onTestFinished(cloud.stop);
   const workloads = () =>
     [Builtin.Deployment, Builtin.DaemonSet].flatMap((type) => cloud.world.api.store.list(type, namespace));

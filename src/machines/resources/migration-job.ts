@@ -67,17 +67,17 @@ export function withMigrationBudget<Spec>(job: ManagedResource<Spec>): readonly 
 export const backupJob = { kind: 'OpenStackBackup', id: 'upload' } as const;
 
 /** Returns a Pod that is dumping the databases or is about to. */
-export function findActiveBackup(pods: readonly CachedPod[]): CachedPod | undefined {
+export function findActiveBackup(pods: readonly CachedPod[], now: number): CachedPod | undefined {
   const isBackup = ({ metadata: { labels } }: CachedPod): boolean =>
     labels?.[Label.component] === backupJob.id && labels[Label.name] === backupJob.kind.toLowerCase();
   // The dump runs in an init container, so it is complete when the main container starts.
-  return pods.find((pod) => isBackup(pod) && isStarting(pod) && !isNodeUnreachable(pod));
+  return pods.find((pod) => isBackup(pod) && isStarting(pod, now) && !isNodeUnreachable(pod));
 }
 
 /** Returns a Pod that is migrating a database or is about to. */
-export function findActiveMigration(pods: readonly CachedPod[]): CachedPod | undefined {
+export function findActiveMigration(pods: readonly CachedPod[], now: number): CachedPod | undefined {
   return pods.find(
-    (pod) => pod.metadata.labels?.[Label.migration] !== undefined && (isMigrating(pod) || isStarting(pod)),
+    (pod) => pod.metadata.labels?.[Label.migration] !== undefined && (isMigrating(pod) || isStarting(pod, now)),
   );
 }
 
@@ -87,7 +87,7 @@ function deferDuringBackups<Spec>(job: ManagedResource<Spec>): ManagedResource<S
     observe: (scope) => {
       const observation = job.observe(scope);
       const { action, ...rest } = observation;
-      const backup = action?.verb === 'create' ? findActiveBackup(scope.lookup.namespacePods()) : undefined;
+      const backup = action?.verb === 'create' ? findActiveBackup(scope.lookup.namespacePods(), scope.now) : undefined;
       if (backup === undefined) return observation;
       const message = `Job/${job.name(scope)} is waiting for the database dump in Pod/${backup.metadata.name} to finish`;
       return { ...rest, health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + MIGRATION_POLL_MS };
@@ -99,11 +99,15 @@ function isMigrating(pod: CachedPod): boolean {
   return hasAnyPodStarted([pod]) && !hasPodFinished(pod) && !isNodeUnreachable(pod);
 }
 
+/** A Pod is often unschedulable for a short time, while its volume is provisioned or an autoscaler adds a node. */
+const SCHEDULING_GRACE_MS = 120_000;
+
 /** Returns true if the Pod can start at any moment, for example because it is pulling its image. */
-function isStarting(pod: CachedPod): boolean {
-  return (
-    !hasAnyPodStarted([pod]) && !hasPodFinished(pod) && !isPodTerminating(pod) && findPodFailure([pod]) === undefined
-  );
+function isStarting(pod: CachedPod, now: number): boolean {
+  if (hasAnyPodStarted([pod]) || hasPodFinished(pod) || isPodTerminating(pod)) return false;
+  const failure = findPodFailure([pod]);
+  if (failure === undefined) return true;
+  return failure.reason === 'Unschedulable' && now - (failure.since ?? 0) < SCHEDULING_GRACE_MS;
 }
 
 /**
@@ -134,7 +138,7 @@ export function deferUpdatesDuringMigrations<Spec>(workload: ManagedResource<Spe
         !restartsPods(action, listComponentPods(scope, workload.id))
       )
         return observation;
-      const migration = findActiveMigration(scope.lookup.podsOfDependents());
+      const migration = findActiveMigration(scope.lookup.podsOfDependents(), scope.now);
       if (migration === undefined) return observation;
       const workloadLabel = `${workload.type.kind}/${workload.name(scope)}`;
       const message = `The operator will update ${workloadLabel} when the database migration in Pod/${migration.metadata.name} has finished`;

@@ -94,6 +94,18 @@ describe('OpenStackBackup', () => {
     await until(() => ![undefined, migration].includes(job('c-keystone-db-sync')?.metadata.uid));
   });
 
+  it('delays a schema migration for only two minutes if its Pod cannot be scheduled', async () => {
+    const { apply, clock, job, patch, until } = await startCloud();
+    const migration = job('c-keystone-db-sync')?.metadata.uid;
+    const hasMigrationStarted = () => ![undefined, migration].includes(job('c-keystone-db-sync')?.metadata.uid);
+    await apply('OpenStackBackup', 'b', { ...backupSpec, resources: { requests: { cpu: 1000 } } });
+    await clock.advance(10_000);
+    await patch('OpenStackControlPlane', 'c', { spec: { release: '2026.1' } });
+    await clock.advance(minute);
+    expect(hasMigrationStarted()).toBe(false);
+    await until(hasMigrationStarted);
+  });
+
   it('waits while a schema migration is running or has failed', async () => {
     const { apply, clock, cr, job, override, patch, until } = await startCloud();
     override('db-sync', { runMs: 5 * minute, exitCode: 1 });

@@ -71,7 +71,7 @@ function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefi
   const restore = restoreOf(mariadb);
   if (restore !== undefined)
     return waitFor(scope, mariadb, `Waiting for OpenStackRestore/${restore} to unlock ${describeObject(mariadb)}`);
-  const migration = findActiveMigration(scope.lookup.namespacePods());
+  const migration = findActiveMigration(scope.lookup.namespacePods(), scope.now);
   if (migration !== undefined)
     return waitFor(scope, migration, `Waiting for the database migration in ${describeObject(migration)} to finish`);
   const withoutStatus = listServices(scope, kinds).find(({ checkpoint }) => checkpoint === undefined);

@@ -38,7 +38,7 @@ export function stopServices(scope: Scope, kinds: DataKinds, mariadb: StoredReso
     // The services stay paused after an interrupted restore is deleted, and the next restore takes over.
     const other = holder === undefined ? undefined : scope.getCustomResource(scope.kind, holder);
     if (other !== undefined) return waitFor(scope, other, `Waiting for ${describeObject(other)} to finish`);
-    const backup = findActiveBackup(scope.lookup.namespacePods());
+    const backup = findActiveBackup(scope.lookup.namespacePods(), scope.now);
     if (backup !== undefined) return waitFor(scope, backup, `Waiting for the backup in ${describeObject(backup)}`);
     return annotate(kinds.mariadb.type, mariadb, { [Annotation.restore]: scope.name }, 'locking the databases');
   }
