@@ -1,7 +1,17 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  lstatSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { version } from '../src/version.ts';
 import { buildKubectlPlugin } from './build-plugin.ts';
@@ -12,9 +22,9 @@ describe('the code cache of the kubectl plugin', () => {
   beforeAll(() => buildKubectlPlugin(plugin));
   afterAll(() => rmSync(folder, { recursive: true }));
 
-  function runPlugin(cacheHome: string): void {
-    const env = { XDG_CACHE_HOME: cacheHome };
-    expect(execFileSync(process.execPath, [plugin, '--version'], { env, encoding: 'utf8' })).toBe(`${version}\n`);
+  function runPlugin(cacheHome: string, cwd = folder): void {
+    const env = { XDG_CACHE_HOME: cacheHome, HOME: '.' };
+    expect(execFileSync(process.execPath, [plugin, '--version'], { cwd, env, encoding: 'utf8' })).toBe(`${version}\n`);
   }
 
   function createCache(): { cacheHome: string; file: string } {
@@ -43,6 +53,36 @@ describe('the code cache of the kubectl plugin', () => {
     writeFileSync(file, 'invalid');
     runPlugin(cacheHome);
     expect(statSync(file).size).toBeGreaterThan(100_000);
+  });
+
+  it('is replaced if it is a symbolic link', () => {
+    const { cacheHome, file } = createCache();
+    renameSync(file, join(cacheHome, 'target'));
+    symlinkSync(join(cacheHome, 'target'), file);
+    runPlugin(cacheHome);
+    expect(lstatSync(file).isFile()).toBe(true);
+  });
+
+  it('replaces the caches of other versions, and keeps other files', () => {
+    const { cacheHome, file } = createCache();
+    renameSync(file, file.replace(process.version, 'v1.0.0'));
+    writeFileSync(join(dirname(file), 'notes'), '');
+    runPlugin(cacheHome);
+    expect(readdirSync(dirname(file)).toSorted()).toEqual([basename(file), 'notes']);
+  });
+
+  it('is not written to a directory that other users can write to', () => {
+    const { cacheHome, file } = createCache();
+    rmSync(file);
+    chmodSync(dirname(file), 0o777);
+    runPlugin(cacheHome);
+    expect(readdirSync(dirname(file))).toEqual([]);
+  });
+
+  it('is never relative to the working directory', () => {
+    const cwd = mkdtempSync(join(folder, 'checkout-'));
+    runPlugin('.', cwd);
+    expect(readdirSync(cwd)).toEqual([]);
   });
 
   it('is not required', () => runPlugin('/dev/null'));
