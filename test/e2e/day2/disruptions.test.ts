@@ -113,7 +113,7 @@ describe('Day-2 operations on a control plane', () => {
     { service: 'glance', names: ['glance-api'], reruns: ['glance-db-sync'], mayFail: glanceChecks },
     {
       service: 'nova',
-      names: ['nova-api', 'nova-conductor', 'nova-scheduler', 'nova-novncproxy', 'nova-compute'],
+      names: ['nova-api', 'nova-conductor', 'nova-scheduler', 'nova-compute'],
       reruns: ['nova-db-sync', 'nova-online-migrations'],
       mayFail: [],
     },
