@@ -28,7 +28,7 @@ export interface ResourceDiagnosis {
   readonly name: string;
   readonly health: ResourceSummary['health'];
   readonly state: string;
-  /** Set while a planned change is in progress and nothing has failed. */
+  /** The change in progress, such as `Upgrading`. Undefined if there is none, or if something has failed. */
   readonly activity?: ResourceSummary['activity'];
   readonly step?: ResourceSummary['step'];
   readonly workflows?: ResourceSummary['workflows'];

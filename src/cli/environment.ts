@@ -7,7 +7,7 @@ import type { DiagramLayout } from '../web/diagram/geometry.ts';
 /** The external dependencies of the kubectl plugin: cluster access, kubectl, the terminal and the clock. */
 export interface CliEnvironment {
   readonly kinds: readonly KindDefinition[];
-  /** Returns the diagram of each kind, keyed by kind name. */
+  /** Returns the state machine diagram of each kind, keyed by kind name. */
   readonly loadDiagrams: () => ReadonlyMap<string, DiagramLayout>;
   readonly connect: (options: {
     kubeconfig?: string | undefined;

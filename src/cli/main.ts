@@ -12,8 +12,8 @@ import { runAttached, streamCommandOutput } from './download.ts';
 import { runCli } from './run.ts';
 
 /**
- * The diagrams of all state machines, inlined by the plugin build. Undefined when the plugin runs from source. The value
- * is gzipped JSON in Base64, so that it adds little to the start of the commands that need no diagram.
+ * The diagrams of all state machines, inlined by the plugin build. Undefined when the plugin runs from source. The
+ * value is gzipped JSON in Base64. It is decoded on demand, so commands that need no diagram start faster.
  */
 declare const BUNDLED_DIAGRAMS: string | undefined;
 
@@ -36,7 +36,8 @@ void runCli(process.argv.slice(2), {
   connect: async ({ kubeconfig, context }) => {
     const access = await loadKubeConfig({ clock: systemClock, kubeconfig, context });
     disableWasmOptimizer();
-    // Use few connections. The commands list about 20 kinds at once, and each connection needs a TLS handshake.
+    // Limit the pool to 4 connections. A command lists about 20 kinds at once, and each new connection costs a TLS
+    // handshake.
     client = new HttpKubeClient(access, { clock: systemClock, userAgent: 'kubectl-openstack', connections: 4 });
     return { client, namespace: access.namespace ?? 'default' };
   },

@@ -30,7 +30,8 @@ export function buildCrd(kind: KindDefinition): KubeObject {
       annotations: {
         // kube-apiserver rejects a CRD in a `k8s.io` group that lacks this annotation.
         'api-approved.kubernetes.io': 'unapproved, an operator outside the Kubernetes project',
-        // A client-side apply copies the CRD into an annotation, which is limited to 256 KiB.
+        // Make Argo CD use server-side apply. A client-side apply would copy the whole CRD into an annotation, and
+        // annotations are limited to 256 KiB.
         'argocd.argoproj.io/sync-options': 'ServerSideApply=true',
       },
       labels: { 'app.kubernetes.io/part-of': 'openstack-operator' },

@@ -148,8 +148,9 @@ const transition = object({
 });
 
 /**
- * The state of one region: a name, or an object for a nested state. A CRD field can accept both only if it has no type.
- * Each limit applies to the JSON type that it is defined for, so the size of the field is still bounded.
+ * The schema for the state value of one parallel XState region. The value is a string, or an object for a nested state.
+ * The schema has no `type`, because a CRD field cannot otherwise accept both. The size is still bounded: `maxLength`
+ * applies to a string, `maxProperties` to an object and `maxItems` to an array.
  */
 const regionState = {
   'x-kubernetes-preserve-unknown-fields': true,

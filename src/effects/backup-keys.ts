@@ -3,15 +3,18 @@ import * as z from 'zod';
 import { TerminalError } from '../kube/errors.ts';
 
 const tagBytes = 16;
-/** The nonce of a chunk that is both the first and the last one. */
+/**
+ * The AES-GCM nonce of the key file. Backup files are encrypted in chunks, and the key file has only one. The nonce is
+ * the 11-byte chunk index (0), followed by a byte that marks the last chunk (1).
+ */
 const nonce = Buffer.from([...Array<number>(11).fill(0), 1]);
 const keyFileSchema = z.record(z.string(), z.record(z.string(), z.string()));
 
 /**
- * Returns the entries of one Secret from the key file of a backup. ADR 49 describes the format of that file.
+ * Decrypts the key file of a backup, and returns the entries of one Secret from it. ADR 49 describes the file format.
  *
  * @param encrypted The key file, in base64.
- * @param secret The name of the Secret without the name of the control plane, such as `barbican-kek`.
+ * @param secret The name of the Secret without the control plane's name as a prefix, such as `barbican-kek`.
  * @throws TerminalError if the private key does not decrypt the file, or if the file lacks the Secret.
  */
 export function decryptBackupKeys(encrypted: string, privateKeyPem: string, secret: string): Record<string, string> {
@@ -22,7 +25,10 @@ export function decryptBackupKeys(encrypted: string, privateKeyPem: string, secr
   );
 }
 
-/** Returns undefined instead of throwing, because the message of a parsing error can quote the keys. */
+/**
+ * Decrypts and parses the key file. Returns undefined on any error. The error is discarded, because the message of a
+ * parsing error can contain the decrypted keys.
+ */
 function decryptKeyFile(file: Buffer, privateKeyPem: string): z.output<typeof keyFileSchema> | undefined {
   try {
     const key = createPrivateKey(privateKeyPem);

@@ -59,7 +59,7 @@ export interface ListOptions extends CallOptions {
   fieldSelector?: string;
   limit?: number;
   continue?: string;
-  /** Set this if a watch follows the list. The watch can then reuse the connection of the list. */
+  /** Set this if the caller starts a watch after the list. The watch can then reuse the list request's connection. */
   isFollowedByWatch?: boolean;
   /**
    * Transforms each item while the response is parsed. This keeps only one full item in memory at a time. Return

@@ -32,8 +32,8 @@ const path = '/playground';
 const controlPlaneKind = 'OpenStackControlPlane';
 
 /**
- * Creates the playground of the sandbox. It acts on the first control plane of the simulated cluster. Every action is a
- * POST request that must come from the web UI's own origin.
+ * Creates the playground, a web UI page on which sandbox users inject faults and start changes. It acts on the first
+ * control plane of the simulated cluster. Every action is a POST request that must come from the web UI's own origin.
  */
 export function createPlayground(world: SimulatedCluster): WebUiExtension {
   return {
@@ -49,7 +49,7 @@ function findControlPlane(context: WebContext): ControlPlane | undefined {
 }
 
 function mountActions(app: Express, world: SimulatedCluster, context: WebContext): void {
-  /** Adds a route. `act` returns the page on which the user can watch the result. */
+  /** Adds a POST route that calls `act`. The browser is then redirected to the path that `act` returns. */
   const addAction = (route: string, act: (id: string) => string | Promise<string>): void => {
     app.post(`${path}${route}`, requireSameOrigin, async (request: Request, response: Response) => {
       await context.authenticate(request);

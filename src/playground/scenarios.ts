@@ -14,17 +14,17 @@ interface Scenario {
 }
 
 export interface FaultScenario extends Scenario {
-  /** The fault specification, as for the `--fault` flag. */
+  /** The fault to inject, in the syntax of the `--fault` flag, such as `slow:5`. */
   readonly fault: string;
-  /** True if the fault has no effect until a change starts. */
+  /** True if the fault has no visible effect until the user starts a change, such as an upgrade. */
   readonly affectsOnlyChanges?: boolean;
 }
 
-/** A JSON merge patch for the control plane, or for the service that `target` names. */
+/** A change that the user can start. `patch` is a JSON merge patch for `target`, by default the control plane. */
 export interface ChangeScenario extends Scenario {
   readonly target?: { readonly kind: string; readonly name: string };
   readonly patch: object;
-  /** The reason why the change does not apply to the current spec. */
+  /** The reason why the change cannot start, such as `Enable TLS first`. Undefined if it can start. */
   readonly unavailable?: string | undefined;
 }
 

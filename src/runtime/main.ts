@@ -231,7 +231,7 @@ function updateWorkerMetrics(metrics: Metrics, { kinds, workers }: RunOperatorOp
   }
 }
 
-/** Returns the hooks through which an operator updates `metrics`. */
+/** Returns the operator callbacks that record work queue and reconcile statistics in `metrics`. */
 export function createMetricsHooks(metrics: Metrics): OperatorHooks {
   return {
     queue: metrics.queueHooks('operator'),

@@ -39,8 +39,8 @@ function after(ms: number, run: () => void): () => void {
  * Stops V8 from optimizing WebAssembly. Call it before the first API request. The only WebAssembly module is the HTTP
  * parser of undici, and optimizing it costs about 10 MiB of resident memory.
  *
- * These flags are not on the command line, because V8 rejects a code cache that was created with other flags. That
- * includes the cache for the built-in modules of Node.js.
+ * The flags are set at run time, because passing them on the command line would slow down the start. V8 rejects a code
+ * cache that was created with different flags, including the cache for the built-in modules of Node.js.
  */
 export function disableWasmOptimizer(): void {
   setFlagsFromString('--no-wasm-dynamic-tiering --no-wasm-tier-up');

@@ -168,7 +168,10 @@ export function diagnoseSteps(
   });
 }
 
-/** Returns the step that the stored status reports. If the status is out of date, returns the first unfinished step. */
+/**
+ * Returns the step that keeps the resource from being Ready, according to its status conditions. If the conditions
+ * identify no such step, returns the first unfinished step, or else the first unhealthy step.
+ */
 export function selectBlockingStep(cr: KubeObject, steps: ResourceDiagnosis['steps']) {
   const unhealthy = steps.filter(({ healthy }) => !healthy);
   const reported = findBlockingStep(

@@ -18,20 +18,20 @@ export interface MachineMoment {
   readonly cr: KubeObject;
   readonly state: string;
   readonly workflowStates: readonly string[];
-  /** The health of the work that the provisioning region waits for. */
+  /** The health of the provisioning step in progress, or of the whole resource if no step is in progress. */
   readonly health: ResourceHealth;
   /** The object that blocks the provisioning region, as `Kind/name`. */
   readonly blocker?: string | undefined;
   /** The types of the conditions that are False. Empty for a past moment, because conditions are not recorded. */
   readonly unhealthySteps: readonly string[];
   readonly workflows: readonly WorkflowStatus[];
-  /** The transitions up to this moment. */
+  /** The recorded transitions up to this point in time, oldest first. */
   readonly frames: readonly ReplayFrame[];
 }
 
 /**
- * Returns the current state of a resource, from its status alone. If the resource waits for another one, pass the
- * health of the root cause, so that a failing dependency is not drawn as ordinary waiting.
+ * Returns the current state of a resource, computed only from its status. If the resource waits for a dependency, pass
+ * the health of the root cause as `rootHealth`. If the root cause has failed, the resource is then drawn as failed.
  */
 export function currentMoment(cr: KubeObject, summary: ResourceSummary, rootHealth?: ResourceHealth): MachineMoment {
   const { conditions = [], workflows } = readStoredStatus(cr) ?? {};
@@ -78,7 +78,7 @@ export function findEdge(
   return edges.find(({ transitions }) => transitions.some((other) => other.from === from && other.to === to));
 }
 
-/** The annotations of one region. */
+/** The diagram annotations of one state machine region. `states` and `edges` are keyed by ID. */
 interface RegionOverlay {
   readonly states: Record<string, StateAnnotation>;
   readonly edges: Record<string, EdgeAnnotation>;
@@ -86,8 +86,8 @@ interface RegionOverlay {
 }
 
 /**
- * Builds the diagram overlay for one resource. In each region, it marks the completed states, the current state and
- * the transitions that the region waits for. `skipped` lists the workflow states that have no work.
+ * Builds the diagram overlay for one resource. In each region, it marks the completed states, the current state and the
+ * transitions that the region waits for. The workflow states in `skipped` get the note `skipped`.
  */
 export function buildResourceOverlay(
   graph: StateMachineGraph,
@@ -110,8 +110,8 @@ export function buildResourceOverlay(
 }
 
 /**
- * A provisioning state is named after the last completed step. The work, and any failure, therefore belongs to the
- * state after the current one.
+ * Returns the diagram annotations of the provisioning region. A provisioning state is named after the last completed
+ * step, so work in progress and failures are drawn on the state after the current one.
  */
 function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): RegionOverlay {
   const { state, health, blocker } = moment;
@@ -145,7 +145,10 @@ function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): 
   return { states, edges, focus: blocked };
 }
 
-/** Marks the edges along a path. The edge into a failing step stays unmarked, because green would suggest success. */
+/**
+ * Marks the edges between the states of `path` as taken, which draws them green. An edge into a failing step stays
+ * unmarked, because green would suggest success.
+ */
 function markTakenEdges(path: readonly string[], states: RegionOverlay['states']): RegionOverlay['edges'] {
   const edges: RegionOverlay['edges'] = {};
   for (const [index, to] of path.slice(1).entries())
@@ -153,7 +156,10 @@ function markTakenEdges(path: readonly string[], states: RegionOverlay['states']
   return edges;
 }
 
-/** Marks completed steps with their duration. If `isCause` is true, the step `cause` explains the resource's health. */
+/**
+ * Returns the annotation of each completed step: its duration, or a note if the step is no longer healthy. `cause` is
+ * the unhealthy step that keeps the resource from being Ready. It is drawn as failed only if `isCause` is true.
+ */
 function annotateCompletedSteps(
   { cr, frames, health, unhealthySteps: unhealthy }: MachineMoment,
   completed: readonly string[],
@@ -188,14 +194,14 @@ function annotateWorkflow(graph: StateMachineGraph, moment: MachineMoment, state
   const edges: Record<string, EdgeAnnotation> = {};
   const isPlanned = (id: string): boolean => graph.nodes.find((node) => node.id === id)?.category !== 'fault';
   for (const { from, to } of run) {
-    // Green means progress, so the path into a fault state stays unmarked.
+    // Do not mark an edge into a fault state as taken. Taken edges are green, which would suggest progress.
     if (isPlanned(to)) edges[`${from}>${to}`] = { mark: 'taken' };
     if (!isPlanned(from)) states[from] = { note: 'earlier' };
     else if (from !== initial)
       states[from] = { health: 'done', note: describeDone(visits.findLast((visit) => visit.state === from)) };
   }
   const health = workflowHealth(category, moment.health);
-  // The region does not wait for a transition to a fault state.
+  // Find the forward transitions that the workflow waits for. Exclude those that lead to a fault state.
   const awaited = graph.edges.filter(
     ({ from, to, direction }) => from === state && direction === 'forward' && isPlanned(to),
   );
@@ -206,7 +212,10 @@ function annotateWorkflow(graph: StateMachineGraph, moment: MachineMoment, state
   return { states, edges, focus: awaited.length === 1 ? awaited[0]?.id : state };
 }
 
-/** Returns the health of an active workflow. A planned change cannot advance while the resource fails or waits. */
+/**
+ * Returns the health to show for an active workflow. A workflow in a fault state is `failed`. Any other workflow is
+ * `waiting` while the resource has failed or is waiting, because the workflow cannot advance then.
+ */
 export function workflowHealth(category: 'planned' | 'fault', resourceHealth: ResourceHealth): ResourceHealth {
   if (category === 'fault') return 'failed';
   if (resourceHealth === 'paused') return 'paused';
@@ -229,7 +238,7 @@ const healthBySeverity: readonly ResourceHealth[] = [
   'done',
 ];
 
-/** Builds an overlay that shows the number of resources in each state, in the color of their worst health. */
+/** Builds an overlay that shows the number of resources in each state, colored by the least healthy of them. */
 export function buildStateCountOverlay(
   graph: StateMachineGraph,
   summaries: readonly ResourceSummary[],

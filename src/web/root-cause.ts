@@ -85,8 +85,10 @@ export function getBlockingObject({ kind, name, cause, ready }: ResourceSummary)
 }
 
 /**
- * Returns the step that keeps a resource from being Ready. It is not always the first unhealthy step, because a fault
- * takes precedence over a planned change. The Ready condition is a copy of that step's condition.
+ * Returns the step that keeps a resource from being Ready, or undefined if it is not in `stepNames`. The operator
+ * copies the reason and message of that step to the Ready condition, so this function looks for the matching condition.
+ * The result is not always the first unhealthy step, because a failing step takes precedence over one that is being
+ * updated.
  */
 export function findBlockingStep(cr: KubeObject, stepNames: readonly string[]): string | undefined {
   const { conditions = [] } = readStoredStatus(cr) ?? {};

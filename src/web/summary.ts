@@ -227,7 +227,7 @@ export function getStatusMessage({
   );
 }
 
-/** Returns the state as `kubectl get` shows it, with the progress of a planned change: `Upgrading 2/5 Migrating`. */
+/** Returns the state as `kubectl get` shows it, including the progress of a change: `Upgrading 2/5 Migrating`. */
 export function describeState({
   state,
   activity = state,

@@ -1,8 +1,9 @@
 type ColorPalette = Readonly<Record<string, string>>;
 
 /**
- * The colors of the light and dark themes. Each health value has one hue: a text color, a `tint` for backgrounds and a
- * `fill` for bars. Each text color has a contrast ratio of at least 4.5:1 against its tint and against `bg`, `paper` and `box`.
+ * The colors of the light and dark themes. Each health color has three variants: `<name>` for text, `<name>-tint` for
+ * backgrounds and `<name>-fill` for bars. Each text color has a contrast ratio of at least 4.5:1 against its tint and
+ * against `bg`, `paper` and `box`.
  */
 const themeColors: { readonly light: ColorPalette; readonly dark: ColorPalette } = {
   light: {

@@ -11,7 +11,10 @@ export const Annotation = {
   retry: `${API_GROUP}/retry`,
   rotate: `${API_GROUP}/rotate`,
   acceptData: `${API_GROUP}/accept-data`,
-  /** On a Glance, Cinder or Nova: the generation of the spec that may stop using a storage location. */
+  /**
+   * On a Glance, Cinder or Nova: confirms a spec change that stops using a storage location, such as a Ceph pool. The
+   * value must equal the current `metadata.generation`.
+   */
   acceptStorageChange: `${API_GROUP}/accept-storage-change`,
   /**
    * On a MariaDB: the UUID of a Galera cluster whose data may be discarded. A Pod with that data may then drop it and
@@ -92,8 +95,9 @@ export const Annotation = {
   /** On a Pod template: the IDs of the certificates that it mounts. */
   certificates: `${API_GROUP}/certificates`,
   /**
-   * On a service of a control plane: the TLS changes that are being rolled out, separated by commas. The final spec of a
-   * change looks like a steady state, so only this annotation shows that its rollout belongs to the change.
+   * On a service of a control plane: the TLS changes that are being rolled out, such as `enable,remove-ca`. In the last
+   * stage of a change, the service's spec already has its final value. Only this annotation then shows that the running
+   * rollout belongs to the TLS change.
    */
   tlsChange: `${API_GROUP}/tls-change`,
 } as const;

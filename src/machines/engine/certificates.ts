@@ -52,7 +52,10 @@ export const CertificateSecretID = {
   qemuCA: 'qemu-tls-ca',
 } as const;
 
-/** The most IP addresses in one certificate. With IPv6, the PEM file then stays below the 64 KiB that libvirt reads. */
+/**
+ * The maximum number of IP addresses in one certificate. libvirt reads PEM files of up to 64 KiB, and a certificate
+ * with this many IPv6 addresses still fits.
+ */
 export const maxCertificateAddresses = 2500;
 
 /** Key types for API certificates. Gateways and browsers do not accept Ed25519. */
@@ -71,7 +74,10 @@ export interface CertificateSubject {
 
 /** The content of a certificate to issue. Times are milliseconds since the epoch. */
 export interface CertificateRequest {
-  /** `server` allows server authentication. `peer` and `hypervisor` (libvirt and QEMU) also allow client authentication. */
+  /**
+   * The purpose of the certificate. `server` allows only server authentication. `peer` and `hypervisor` (for libvirt
+   * and QEMU) allow both server and client authentication.
+   */
   readonly usage: 'ca' | 'server' | 'peer' | 'hypervisor';
   readonly subject: CertificateSubject;
   readonly dnsNames?: readonly string[];

@@ -12,8 +12,8 @@ export interface Checkpoint {
    */
   readonly owner?: string;
   /**
-   * The UID of the custom resource, once all of its steps have been complete at the same time. From then on, an
-   * incomplete step is a planned change or a fault, not a part of the first deployment.
+   * Marks the first deployment as finished. It is set to the UID of the custom resource when all reconcile steps are
+   * complete for the first time. After that, an incomplete step means a change in progress or a fault.
    */
   readonly provisioned?: string;
   /** The inputs of each Job's last successful run, by resource ID. */
@@ -21,8 +21,8 @@ export interface Checkpoint {
   /** The image of each workload's last completed rollout, by resource ID. */
   readonly completed: Readonly<Record<string, string>>;
   /**
-   * Maps `<secret>/<key>` to the digest of the generated value, and `rollout:<workload>` to the digest of the manifest
-   * whose rollout completed last.
+   * Digests that detect changes. The key `<Secret ID>/<key>` holds the digest of a generated Secret value. The key
+   * `rollout:<workload ID>` holds the digest of the last manifest that the workload rolled out completely.
    */
   readonly digests: Readonly<Record<string, string>>;
   /**

@@ -29,7 +29,10 @@ export function memoizedDigest(digest: KeyedDigestFn, name: string): string {
   return result;
 }
 
-/** Returns the FNV-1a hash as 8 hex digits. It never changes with the operator's key, so `text` must not be secret. */
+/**
+ * Returns the FNV-1a hash of `text` as 8 hex digits. The hash uses no secret key, so it stays the same if the
+ * operator's digest key changes. Do not pass secret text, because the hash does not protect it.
+ */
 export function unkeyedHash(text: string): string {
   let value = 0x81_1c_9d_c5;
   for (const character of text) value = Math.imul(value ^ (character.codePointAt(0) ?? 0), 0x01_00_01_93);

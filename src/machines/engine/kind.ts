@@ -171,7 +171,10 @@ export interface KindDefinition<Spec = unknown> {
   readonly stepNames: readonly string[];
   /** The managed resources of all steps, in step order. */
   readonly managedResources: readonly ManagedResource<Spec>[];
-  /** Set if a managed resource has `rotationRestarts`. Its workflow is part of `plan.workflows`. */
+  /**
+   * Set if the kind has a password whose rotation restarts Pods (see `ManagedResource.rotationRestarts`). `defineKind`
+   * adds the rotation's workflow to `plan.workflows`.
+   */
   readonly passwordRotation?: PasswordRotation<Spec>;
 }
 
@@ -254,7 +257,7 @@ export function defineKind<
  * Caches the result of `parseSpec` for each raw spec object. Hits are frequent, because the watch cache reuses a spec
  * object across status updates. Resources of one kind also share the object if their specs are equal.
  *
- * An entry references only the schema. A reference to the kind would keep everything that its plan captures in memory.
+ * An entry stores the schema instead of the kind, so that the cache does not keep the whole kind definition in memory.
  */
 const parsedSpecs = new WeakMap<object, { readonly schema: object; readonly spec: object | string }>();
 

@@ -178,8 +178,9 @@ export interface Observation {
    */
   readonly interruptedAt?: number | undefined;
   /**
-   * True if the resource is unhealthy for a reason other than a planned change. It is implied by `warning`, `stalled`
-   * and the health `failed`. See `isFault` in `status/faults.ts`.
+   * True if the object is unhealthy because something failed, not because of an intended change such as a rollout. The
+   * flag is not needed if `warning` or `stalled` is set, or if `health` is `failed`. See `isFault` in
+   * `status/faults.ts`.
    */
   readonly isFault?: boolean;
   /** True if Pods have disappeared unexpectedly. */
@@ -190,8 +191,8 @@ export interface Observation {
    */
   readonly nonBlocking?: boolean;
   /**
-   * True if the object is being added to a running deployment, and nothing depends on it yet. Its faults are not
-   * outages, and any other fault is reported first.
+   * True if the object is being added to a running cloud, and nothing depends on it yet. A fault of this object does
+   * not count as an outage, and the status reports the faults of other objects first.
    */
   readonly isBeingAdded?: boolean;
   /**
@@ -376,11 +377,12 @@ export type SecretGenerator =
   /** A copy of a value from another Secret. */
   | { readonly generate: 'copy'; readonly privateKey: SecretVersionRef; readonly key: string }
   /**
-   * The keys in a backup, which replace all entries of the Secret. `encrypted` is the backup's key file in base64. The
-   * name of this generator's entry selects the Secret in that file. `privateKey` must have the entry `private.pem`.
+   * Restores a Secret from a backup, and replaces all of its entries. `encrypted` is the backup's key file in base64.
+   * That file covers several Secrets, and the name under which this generator is declared selects one. `privateKey`
+   * refers to the Secret whose entry `private.pem` decrypts the file.
    */
   | { readonly generate: 'backup'; readonly encrypted: string; readonly privateKey: SecretVersionRef }
-  /** No value. A rotation removes the entry from the Secret. */
+  /** Generates no value. A rotation with this generator removes the entry from the Secret. */
   | { readonly generate: 'none' }
   /** A literal value that is not secret. */
   | { readonly generate: 'text'; readonly text: string }

@@ -73,7 +73,9 @@ export interface ObservedState {
    * must then repeat the observation with the new checkpoint.
    */
   readonly hasWorkflowProgress?: boolean;
-  /** The IDs of the workflow states that have no work for the current spec. */
+  /**
+   * The IDs of the workflow states that the current spec skips, such as `Upgrade.UpgradingBarbican` without Barbican.
+   */
   readonly skippedStates?: readonly string[];
 }
 
@@ -146,8 +148,9 @@ export function observeCustomResource(
 }
 
 /**
- * Returns true during the upgrade of a kind whose checkpoint has no copy in a Secret. Such a resource is reported as
- * deployed, so that the loss of its status does not change its state.
+ * Returns true if the resource is being upgraded and keeps its checkpoint (the record of completed work) only in its
+ * status. The caller then treats the first deployment as finished. Otherwise, losing the status during an upgrade would
+ * move the machine back to the states of a first deployment.
  */
 function mayHaveLostCheckpoint({ plan }: KindDefinition, active: Parameters<typeof isUpgrading>[1]): boolean {
   return plan.checkpointSecret === undefined && isUpgrading(plan, active);

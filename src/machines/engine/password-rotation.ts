@@ -20,7 +20,10 @@ export const FORCE_ROTATION_SUFFIX = ':force';
  */
 const DEPENDENT_POLL_MS = 10_000;
 
-/** The entry of `Checkpoint.handledRequests` that holds the last request whose rollout has finished. */
+/**
+ * A key in `Checkpoint.handledRequests`. It stores the value of the `rotate` annotation after the rotation has finished
+ * and all affected Pods have restarted.
+ */
 const ROLLED_OUT = 'rotationRolledOut';
 
 /** A requested rotation that has not started, or whose Pods are still restarting. */
@@ -33,15 +36,19 @@ interface Rotation {
   readonly requeueAt: number | undefined;
 }
 
-/** The rotation of the passwords whose old value stops working immediately. */
+/**
+ * The workflow that rotates a password whose old value stops working immediately. `observe` returns the rotation in
+ * progress, or undefined if there is none.
+ */
 export interface PasswordRotation<Spec> {
   readonly workflow: Workflow<Spec, 'Idle' | 'Pending' | 'GeneratingPassword' | 'RestartingPods'>;
   readonly observe: (scope: RenderContext<Spec>) => Rotation | undefined;
 }
 
 /**
- * Defines the workflow that rotates the Secrets with `rotationRestarts`, or returns undefined if there are none. The
- * old value stops working immediately, so every Pod that uses it must be replaceable (ADR 32).
+ * Defines the password rotation workflow for the Secrets that set `rotationRestarts`. Returns undefined if there are
+ * none. The old password stops working immediately, so the workflow first waits until every Pod that uses it can
+ * restart (ADR 32).
  */
 export function definePasswordRotation<Spec>(
   resources: readonly ManagedResource<Spec>[],
@@ -86,8 +93,9 @@ export function definePasswordRotation<Spec>(
 }
 
 /**
- * Applies the state of the `PasswordRotation` workflow to the observation of a Secret. A requested rotation runs only
- * in the state `GeneratingPassword`. Until then, the `RotationPending` condition reports the cause of the delay.
+ * Postpones a requested password rotation until the `PasswordRotation` workflow is in the state `GeneratingPassword`.
+ * In any other state, this function removes the `rotate` action from `observation`, the reconcile result of a Secret.
+ * In the state `Pending`, it also adds the `RotationPending` condition, which explains the delay.
  */
 export function gatePasswordRotation(
   passwordRotation: PasswordRotation<unknown> | undefined,
@@ -107,12 +115,16 @@ export function gatePasswordRotation(
     return { ...gated, ...(condition && { condition }), ...(requeueAt !== undefined && { requeueAt }) };
   }
   if (!isGeneratedFor(scope, managed, request)) return gated;
-  // Record the end of the rollout, so that a later failure is not attributed to this rotation.
+  // The Pods have restarted with the new password. Record the request as finished, so that a later Pod failure does not
+  // move the workflow back to `RestartingPods`.
   const handledRequests = { ...gated.checkpointPatch?.handledRequests, [ROLLED_OUT]: request };
   return { ...gated, checkpointPatch: { ...gated.checkpointPatch, handledRequests } };
 }
 
-/** Returns the value of the `rotate` annotation if it names this Secret, and the rotation restarts Pods. */
+/**
+ * Returns the value of the `rotate` annotation if it targets this Secret. Returns undefined otherwise, or if rotating
+ * this Secret restarts no Pods.
+ */
 function findRequest<Spec>({ cr }: RenderContext<Spec>, secret: ManagedResource<Spec>): string | undefined {
   const request = cr.metadata.annotations?.[Annotation.rotate];
   if (request === undefined || secret.rotationRestarts === undefined) return undefined;

@@ -57,7 +57,7 @@ export interface CachedPod extends KubeObject {
   targetNodeName?: string;
   /**
    * The cached fields of the Pod's status. In each container status, `image` comes from the Pod spec, not from the
-   * container runtime. Only host-network Pods have `hostIP`, which is in canonical form.
+   * container runtime. `hostIP` is cached only for host-network Pods, and is normalized to its canonical text form.
    */
   status?: Pick<
     Wire<V1PodStatus>,
@@ -119,8 +119,8 @@ export interface CacheReader {
    */
   isExistenceUnknown(type: ResourceType, ref: ObjectRef): boolean;
   /**
-   * Returns the objects that match a query. A managed resource must list the query in `watches`. The result is undefined
-   * until the first read has succeeded.
+   * Returns the objects that match a field selector, or undefined until the operator has listed them once. A managed
+   * resource must return the same query from `watches`, which starts the watch.
    */
   query(query: { readonly type: ResourceType; readonly fieldSelector: string }): readonly KubeObject[] | undefined;
   /** Returns true if the API server serves this optional resource type. */
@@ -131,8 +131,8 @@ export interface CacheReader {
    */
   diagnosis(uid: string): string | undefined;
   /**
-   * Returns the objects of this type that have the labels of `owner`, regardless of their creator. `owner` defaults to
-   * this custom resource.
+   * Returns the objects of this type whose labels assign them to the custom resource `owner`, even if the operator did
+   * not create them. `owner` defaults to the custom resource that is being reconciled.
    */
   listLabeled<T extends KubeObject>(
     type: ResourceType<T>,
@@ -205,8 +205,8 @@ export interface RenderContext<Spec> {
   /** Returns the custom resources whose spec refers to this one. A change to them does not trigger a reconcile. */
   readonly dependents: () => readonly KubeObject[];
   /**
-   * Returns the first provisioning step that would be incomplete or unhealthy without the `rotate` annotation. Each call
-   * observes all managed resources again, so call it only while a rotation is in progress.
+   * Returns the first reconcile step that is incomplete or unhealthy, ignoring any request in the `rotate` annotation.
+   * Each call evaluates all managed resources again, so call it only while a password rotation is in progress.
    */
   readonly findUnhealthyStep: () => { readonly message: string } | undefined;
   /** Returns the current state of a workflow. Throws if the kind does not list it in `workflows`. */
@@ -225,8 +225,8 @@ export interface RenderContext<Spec> {
 }
 
 /**
- * Caches the result of `compute` for each render context. The guards of a workflow and its managed resources use it to
- * share one observation.
+ * Memoizes `compute` for each `RenderContext`. A context is a view of the cluster at one instant, so workflow guards
+ * and managed resources can share one result.
  */
 export function cachedPerContext<Spec, Result>(
   compute: (scope: RenderContext<Spec>) => Result,

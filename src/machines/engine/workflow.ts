@@ -14,7 +14,7 @@ export interface Workflow<Spec, State extends string = string, GuardName extends
   /** The CamelCase name of the workflow, which is also the name of its parallel region in the state machine. */
   readonly name: string;
   readonly description: string;
-  /** The word that users see, for example in `kubectl get`, while the workflow is in a planned state. */
+  /** The state that `kubectl get` shows for the custom resource while this workflow is making a change. */
   readonly activity: WorkflowActivity;
   /**
    * The workflow's guards, keyed by their label in the state diagram, such as `migration Job succeeded`. Labels must be
@@ -39,16 +39,19 @@ export type WorkflowGuard<Spec> = (
 export interface WorkflowState<State extends string, GuardName extends string, Spec = never> {
   /** Describes what the operator does in this state. It is shown in the state diagram. */
   readonly description: string;
-  /** Defaults to `idle` for the first state, and to `planned` for all other states. */
+  /**
+   * Whether this state means no work (`idle`), an intended change (`planned`) or a failure (`fault`). Defaults to
+   * `idle` for the first state, and to `planned` for all others.
+   */
   readonly category?: WorkflowStateCategory;
   /**
-   * Returns the progress to report in this state. By default, the step is the position of this state among the planned
-   * states on the longest path through it, and the message is the state's description.
+   * Returns the progress to show in the status while the workflow is in this state, such as step 2 of 5. If omitted,
+   * the engine derives the numbers from the state graph (see `positionOf`), and uses `description` as the message.
    */
   readonly progress?: (scope: RenderContext<Spec>) => WorkflowProgress;
   /**
-   * Returns true if the workflow has no work in this state for the current spec, for example because a service is
-   * disabled. It affects only the live diagram. The guards must still pass the state or end the workflow before it.
+   * Returns true if the current spec skips this state, for example because a service is disabled. This only changes how
+   * the live state diagram shows the state. The guards must still move the workflow past the state, or end it earlier.
    */
   readonly isSkipped?: (scope: RenderContext<Spec>) => boolean;
   /**
@@ -116,7 +119,10 @@ export function listSkippedStates<Spec>({ name, states }: Workflow<Spec>, scope:
   );
 }
 
-/** Counts the planned states on the longest path through `state`: up to and including that state, and in total. */
+/**
+ * Returns the default progress for `state`. It takes the longest path through the workflow that includes `state`, and
+ * counts only states with the category `planned`. For example, B in Idle → A → B → C is step 2 of 3.
+ */
 function positionOf(workflow: Workflow<never>, state: string): WorkflowProgress {
   const names = Object.keys(workflow.states);
   const weight = (name: string): number => (stateCategory(workflow, name) === 'planned' ? 1 : 0);
@@ -139,7 +145,10 @@ interface WorkflowDeclarations {
   readonly workflows?: readonly Pick<Workflow<never>, 'name' | 'activity'>[];
 }
 
-/** Returns the workflow whose progress represents the resource: a running upgrade, or else the first planned workflow. */
+/**
+ * Selects the workflow whose progress the status shows. An upgrade has priority, followed by the first other workflow
+ * that is making a change. Returns undefined if every workflow is idle or in a fault state.
+ */
 export function findLeadingWorkflow(
   { workflows = [] }: WorkflowDeclarations,
   active: readonly WorkflowStatus[] = [],
@@ -151,7 +160,7 @@ export function findLeadingWorkflow(
   return planned.find(({ activity }) => activity === 'Upgrading') ?? planned[0];
 }
 
-/** Returns true if a workflow with the activity `Upgrading` is in a planned state. */
+/** Returns true if an upgrade workflow is running and is not in a fault state. */
 export function isUpgrading(plan: WorkflowDeclarations, active: readonly WorkflowStatus[] | undefined): boolean {
   return findLeadingWorkflow(plan, active)?.activity === 'Upgrading';
 }

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { parseQuantity } from '../../kube/quantity.ts';
 import type { PodScheduling } from '../resources/pod-spec.ts';
 
-/** Each worker has its own database connections, so the operator does not derive more workers than this. */
+/** The upper limit for the default number of API workers. Each worker opens its own database connections. */
 const maxDerivedWorkers = 8;
 
 /** The `spec.apiWorkers` field of a service. */
@@ -18,7 +18,7 @@ export interface ApiWorkersSpec extends Pick<PodScheduling, 'resources'> {
   readonly apiWorkers?: number | undefined;
 }
 
-/** The properties of an API's worker processes. */
+/** The values that `sizeApiWorkers` needs to choose the worker count and the memory request of one service's API. */
 export interface WorkerProfile {
   /** The smallest default number of workers. Set it if a worker serves only one request at a time. Defaults to 1. */
   readonly minimum?: number;
@@ -27,11 +27,11 @@ export interface WorkerProfile {
 }
 
 /**
- * Returns the number of worker processes of an API Pod, and the memory request that covers them.
+ * Returns the number of worker processes of an API Pod, and the memory request for that many workers.
  *
- * A Python process uses at most one core, so the default is one worker for each core of the CPU limit, or else of the
- * CPU request. The default never exceeds the number of workers that fit into the memory limit, or else the memory
- * request, unless the profile's minimum requires it.
+ * `apiWorkers` sets the number. The default is one worker per CPU core, because a Python process uses at most one core.
+ * That default is reduced to the number of workers that fit into the Pod's memory, but never below `minimum`. CPU and
+ * memory are read from the limits in `resources`, or from the requests if no limit is set.
  */
 export function sizeApiWorkers(
   { apiWorkers, resources }: ApiWorkersSpec,
@@ -44,6 +44,6 @@ export function sizeApiWorkers(
   const cores = Math.ceil(amount('cpu') ?? 1);
   const fitInMemory = Math.floor((amount('memory') ?? Infinity) / (memoryMiB * 2 ** 20));
   const count = apiWorkers ?? Math.max(minimum, Math.min(cores, fitInMemory, maxDerivedWorkers));
-  // Forked workers share memory, so fewer workers than the minimum do not need proportionally less.
+  // Request memory for at least `minimum` workers. Forked workers share memory, so running fewer saves little.
   return { count, memory: `${Math.max(count, minimum) * memoryMiB}Mi` };
 }

@@ -26,11 +26,11 @@ export interface CatalogEntry<Spec> {
    */
   readonly roles: readonly string[];
   readonly url: (scope: RenderContext<Spec>) => string;
-  /** Further catalog services on the same host and port. */
+  /** Additional services to register in the catalog. Each URL is the scheme, host and port of `url`, plus `path`. */
   readonly otherApis?: readonly { readonly type: string; readonly name: string; readonly path: string }[];
   /**
-   * A Keystone domain in which the service creates users. The user `admin` administers the domain, with the password from
-   * the Secret `-domain-password`. `roles` are created if they do not exist.
+   * A Keystone domain in which the service creates users. `admin` is the name of the domain's administrator, whose
+   * password is in the `-domain-password` Secret. The roles in `roles` are created if they do not exist.
    */
   readonly domain?: { readonly name: string; readonly admin: string; readonly roles: readonly string[] };
 }

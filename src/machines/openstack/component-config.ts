@@ -1,6 +1,7 @@
 /**
- * Decides which components of a service receive an `extraConfig` entry (ADR 48). A component is a workload, named by the
- * suffix of its Deployment. It gets its own copy of a configuration file only if an entry is limited to it.
+ * Decides which components of a service receive an `extraConfig` entry (ADR 48). A component is a workload, such as
+ * `api` or `scheduler`. Components share one copy of each configuration file. A component gets its own copy only if it
+ * receives an entry that is limited to specific components.
  */
 
 import { Builtin } from '../../kube/object.ts';
@@ -10,9 +11,11 @@ import type { IniSections } from '../engine/secret-template.ts';
 import { renderOsloConfig, type ExtraConfigEntry } from './oslo-config.ts';
 
 /**
- * Lists the options that only some components read. Each key holds names, separated by spaces: `section` or
- * `section/option`, where a final `*` matches any text. The first matching key applies. Every component and every Job
- * receives an option that no key matches.
+ * Maps configuration options to the components (workloads) that read them. For example, `{ 'cors DEFAULT/osapi_*':
+ * ['api'] }` means that only the API reads the section `[cors]` and the `[DEFAULT]` options that start with `osapi_`.
+ *
+ * A key is a space-separated list of `section` or `section/option` patterns. If several keys match an option, the first
+ * one applies. If none matches, every component and every Job receives the option.
  */
 export type OptionReaders = Readonly<Record<string, readonly string[]>>;
 
@@ -30,7 +33,7 @@ function componentsOf(entry: ExtraConfigEntry, readers: OptionReaders): readonly
   );
 }
 
-/** Returns the entries that a component receives. Without `component`, returns those that are not limited. */
+/** Returns the `extraConfig` entries for `component`. If it is omitted, returns the entries that all components get. */
 export function entriesForComponent(
   extraConfig: readonly ExtraConfigEntry[],
   readers: OptionReaders,
@@ -53,8 +56,9 @@ export function componentConfigKey(
 }
 
 /**
- * Renders the shared copy of an oslo.config file, and the copies of the `components` that need their own. An obsolete
- * copy is kept while a Deployment mounts it, because the update of that Deployment can be postponed.
+ * Renders the shared copy of an oslo.config file, plus a separate copy for each component that has its own
+ * `extraConfig` entries. A separate copy that is no longer needed is still rendered while the component's Deployment
+ * mounts it, because the update of that Deployment can be postponed.
  */
 export function renderComponentConfigs(
   scope: RenderContext<{ readonly extraConfig: readonly ExtraConfigEntry[] }>,

@@ -83,9 +83,9 @@ function isDamagedPem<Spec>(
 }
 
 /**
- * Returns a digest of the configuration templates and the Secret values that they reference. The digest changes if and
- * only if a file or a referenced value changes. If `names` is given, it covers only those files and the CA files.
- * The CA of the APIs is then omitted for Keystone, whose API calls no other API.
+ * Returns a digest of the configuration templates and the Secret values that they reference. The digest changes when a
+ * file or a referenced value changes. If `names` is given, it covers only those files and the CA files. For Keystone,
+ * which calls no other API, it then omits the CA that signs the API certificates.
  */
 export function configSourceDigest<Spec>(
   scope: RenderContext<Spec>,
@@ -105,8 +105,8 @@ export function configSourceDigest<Spec>(
         ? segment
         : [segment.secret, segment.key, segment.encoding, secretDigest(scope, segment)];
     const spec = scope.cr.spec as TlsSpec;
-    // Two inputs besides the files restart the Pods: clients cache the Keystone catalog, and uWSGI loads its
-    // certificate only at startup.
+    // With TLS, the digest also covers two values that require a Pod restart: the URL scheme of the Keystone catalog,
+    // which clients cache, and the API certificate, which uWSGI loads only at startup.
     const servesApi = includedFiles.some(([name]) => name.endsWith('uwsgi.ini'));
     const certificate = { secret: apiCertificateSecretName(scope), key: 'tls.crt' };
     const tlsInputs =

@@ -181,7 +181,10 @@ export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
   });
 }
 
-/** Returns true if the schema has the desired release, and that release's contract migration has not succeeded yet. */
+/**
+ * Returns true if the schema is migrated to the desired release, but that release still needs its `-db-contract` Job,
+ * which drops obsolete tables and columns.
+ */
 export function isContractMigrationPending<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolean {
   const release = desiredRelease(scope);
   if (!hasContractMigration(scope.kind, release) || schemaRelease(scope.checkpoint) !== release) return false;
@@ -223,7 +226,10 @@ function runsDifferentImage<Spec>(scope: RenderContext<Spec>, deployment: string
   return live?.spec?.template.spec?.containers.some((container) => container.image !== image) === true;
 }
 
-/** Returns true if the desired release can run on the schema of a newer release that has been fully or partly migrated. */
+/**
+ * Returns true if the desired release can still run on the database after a newer release has migrated the schema,
+ * fully or partly.
+ */
 function supportsRollback<Spec extends ImageSpec & DatabaseSpec>(
   scope: RenderContext<Spec>,
   options: SchemaMigrationOptions<Spec>,
@@ -237,7 +243,8 @@ function supportsRollback<Spec extends ImageSpec & DatabaseSpec>(
   // mutation-site: rollback-after-contract
   if (!isSchemaCompatible(options.rollback, desired, newest) || jobs[contractJobId]?.['release'] === newest)
     return false;
-  // While the database is unknown, the db-sync Job is blocked and reports that cause.
+  // Refuse the rollback if MariaDB holds different data than at the last migration. Skip this test if the data ID
+  // cannot be verified, because the db-sync Job is then blocked and reports that problem itself.
   const database = verifyDatabaseDataID(scope);
   if (typeof database === 'string' && database !== lastRun['database']) return false;
   if (options.hasRunLaterRelease?.(scope) === true) return false;

@@ -122,8 +122,9 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   /** Set if the service uses RabbitMQ. It adds the spec fields, the dependency and the dedicated RabbitMQ users. */
   readonly messaging?: BrokerAccess;
   /**
-   * Set if the service can use Ceph. It adds the key Secrets and the check to the standard steps, and the workloads wait
-   * for that check. The service needs the spec fields `ceph` and `rbd`, and must add and mount the client's files.
+   * Set if the service can use Ceph. The standard steps then include the Secrets with the Ceph keys and the Deployment
+   * that checks access to Ceph. The workloads wait for that check. The service must define the spec fields `ceph` and
+   * `rbd`, add `ceph.files` to its configuration, and mount `ceph.mountedFiles`.
    */
   readonly ceph?: CephClient<Spec>;
   /** Additions to the CRD. `rules` validate the spec, and `extraConfigRules` validate each `extraConfig` entry. */
@@ -168,7 +169,7 @@ interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKin
   /** The names of the workloads to which a user can limit an `extraConfig` entry. */
   readonly components?: readonly string[];
   readonly migration: SchemaMigrationOptions<Spec>;
-  /** Set if the service has rows to purge. It adds `spec.housekeeping` and the scheduled Job. */
+  /** Set if the service must purge deleted database rows. It adds `spec.housekeeping` and a scheduled purge Job. */
   readonly housekeeping?: HousekeepingOptions<Spec> | undefined;
   readonly usesApiVolume?: ((spec: Spec) => boolean) | undefined;
   readonly upgrade: ServiceUpgradeOptions<Spec>;
@@ -280,7 +281,10 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   return untyped as TypedService<Fields, Status>;
 }
 
-/** Returns the `Upgrade` workflow, and a copy of `steps` whose workloads obey it and wait for the Ceph check. */
+/**
+ * Returns the `Upgrade` workflow and a copy of `steps`. In the copy, each workload waits for its stage of an upgrade.
+ * If the service uses Ceph, the workloads also wait for the Ceph check to pass.
+ */
 function withCephCheckAndUpgrade(
   { ceph, migration, upgrade, credentialUsers }: ServiceKindOptions<BaseServiceSpec>,
   steps: ReconcilePlan<BaseServiceSpec>['steps'],
@@ -291,7 +295,7 @@ function withCephCheckAndUpgrade(
       ? ceph.holdUntilChecked(resource)
       : resource;
   const held = Object.entries(steps).map(([name, step]) => [name, { ...step, resources: step.resources.map(hold) }]);
-  // The check is upgraded first, because any workload can be waiting for it.
+  // Upgrade the Ceph check Deployment with the first group, because a workload of any group can be waiting for it.
   const groups = upgrade.groups.map((group, index) =>
     index === 0 ? { ...group, workloads: [ceph.check.id, ...group.workloads] } : group,
   );

@@ -97,14 +97,17 @@ interface DatabaseOptions<Spec> {
   /** Returns the program whose `upgrade check` runs before an upgrade. Defaults to `<name>-status`. */
   readonly statusCommand?: (scope: RenderContext<Spec>) => readonly string[];
   readonly rollback: RollbackSupport;
-  /** Overrides for the containers of the migration Jobs. The housekeeping Job gets all of them except `command`. */
+  /** Overrides container options of the migration Jobs. The housekeeping Job uses them too, except for `command`. */
   readonly container?: ContainerOverrides<Spec>;
 }
 
-/** A background process. */
+/** A background process of the service, such as `cinder-scheduler`. Each one runs in its own Deployment. */
 interface WorkerOptions<Spec> extends WorkloadContainerOptions<Spec> {
   readonly command: ServiceCommand;
-  /** The name of the Kolla image. Defaults to the image of the API. Also add `imageTagRequiredRules` to the CRD. */
+  /**
+   * The name of the worker's Kolla image. Defaults to the API's image. If you set it, add `imageTagRequiredRules` to
+   * the CRD, because the worker's image reuses the tag of `spec.image`.
+   */
   readonly image?: string;
   /**
    * How many Pods run while `spec.replicas` is not zero.
@@ -116,7 +119,10 @@ interface WorkerOptions<Spec> extends WorkloadContainerOptions<Spec> {
   readonly scaling?: 'single' | 'exclusive' | 'replicated';
   /** Returns false if the spec does not need the worker. By default, the worker always runs. */
   readonly isEnabled?: (spec: Spec) => boolean;
-  /** Set if the API cannot serve requests without this worker. The service is then unavailable while the worker is down. */
+  /**
+   * Set if the API cannot serve requests without this worker. The service is then reported as unavailable while the
+   * worker is down.
+   */
   readonly isEssential?: true;
   /** The worker is ready while it has a connection to one of these ports. If omitted, `container` must set probes. */
   readonly connectsTo?: readonly number[];
@@ -130,13 +136,19 @@ interface ServiceOptions<Spec> extends CommonServiceOptions<Spec, ServiceContext
    * database, `[keystone_authtoken]`, messaging and other shared settings to the first file.
    */
   readonly config: Readonly<Record<string, (scope: RenderContext<Spec>) => IniSections>>;
-  /** The options that only some workloads read. A change to such an `extraConfig` entry restarts only those. */
+  /**
+   * Maps configuration options to the workloads that read them. Changing one of these options in `extraConfig` restarts
+   * only those workloads.
+   */
   readonly optionReaders?: OptionReaders;
   /** Additional files to mount in every container. */
   readonly mountedFiles?: MountedFiles<Spec>;
   /** The background processes, keyed by the name suffix of their Deployment. */
   readonly workers?: Readonly<Record<string, WorkerOptions<Spec>>>;
-  /** Returns the idempotent commands that purge deleted rows. It adds `spec.housekeeping` and the scheduled Job. */
+  /**
+   * Returns idempotent commands that purge deleted database rows. Setting this option adds `spec.housekeeping` and a
+   * scheduled Job that runs the commands.
+   */
   readonly housekeeping?: (retention: Retention) => readonly ServiceCommand[];
   /** The workloads that the `steps` hook adds. They are upgraded in this order, after the API and the workers. */
   readonly workloadGroups?: readonly WorkloadGroup[];
@@ -240,7 +252,10 @@ function withStandardSections(scope: Scope, options: Options, { DEFAULT, ...own 
   };
 }
 
-/** Maps the paths of the oslo.config files to the keys that a workload mounts. Without `id`, returns those of a Job. */
+/**
+ * Maps the path of each oslo.config file to the key of the `-config` Secret that the workload `id` mounts there. Jobs
+ * omit `id` and get the shared copy of each file.
+ */
 function configKeysByPath(scope: Scope, { config, optionReaders = {} }: Options, id?: string): Record<string, string> {
   const keyOf = (path: string) => componentConfigKey(fileNameOf(path), scope.cr.spec.extraConfig, optionReaders, id);
   return Object.fromEntries(Object.keys(config).map((path) => [path, keyOf(path)]));

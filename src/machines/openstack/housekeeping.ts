@@ -26,7 +26,10 @@ const defaultSchedule = '0 3 * * *';
 const defaultRetentionDays = 30;
 const dayMs = 86_400_000;
 
-/** The fields have no schema defaults, so that a service's section overrides only the fields that it sets. */
+/**
+ * The schema of `spec.housekeeping`. Its fields have no CRD defaults, so that a field that a service omits can inherit
+ * the value from the control plane's `spec.housekeeping`.
+ */
 export const housekeepingField = z
   .strictObject({
     enabled: z.boolean().optional().describe('Whether housekeeping runs. Defaults to true.'),
@@ -49,10 +52,13 @@ export interface HousekeepingSpec {
   readonly housekeeping?: z.output<typeof housekeepingField>;
 }
 
-/** The rows that a run may remove. Both fields describe the same limit, because the programs use different formats. */
+/**
+ * How long to keep deleted database rows. Some purge commands take an age and others a date, so `days` and `before`
+ * express the same cutoff in both forms.
+ */
 export interface Retention {
   readonly days: string;
-  /** An ISO 8601 time in UTC, without a time zone suffix. */
+  /** The cutoff as an ISO 8601 time in UTC, without a time zone suffix. */
   readonly before: string;
 }
 
@@ -62,7 +68,10 @@ export interface HousekeepingTask {
   readonly command: readonly string[];
   /** The exit codes that mean success. Defaults to 0. */
   readonly successCodes?: readonly number[];
-  /** An exit code that means either progress or a crash. The command then runs a second time, and must succeed. */
+  /**
+   * An ambiguous exit code. For example, `nova-manage db archive_deleted_rows` exits with 1 both after archiving rows
+   * and after a crash. On this code, the command runs again, and the second exit code decides the result.
+   */
   readonly repeatCode?: number;
 }
 
@@ -81,8 +90,8 @@ const retentionDays = ({ cr }: Scope): number => cr.spec.housekeeping?.retention
 const storedRunTime = ({ checkpoint }: Scope): string => checkpoint.handledRequests[id] ?? '';
 
 /**
- * Declares the Job `-housekeeping`, which never affects the readiness of the service. Put it in the first step, so that
- * the operator can cancel it while a later step is blocked.
+ * Declares the `-housekeeping` Job, which never affects the readiness of the service. Add it to the first reconcile
+ * step, so that the operator can cancel the Job even while a later step is blocked.
  *
  * @param schemaJobs The Jobs that create and migrate the database.
  */
@@ -122,7 +131,10 @@ export function housekeepingJob<Spec extends HousekeepingSpec>(
   return { ...job, observe: (scope) => ({ ...observe(scope), nonBlocking: true, isUnneeded: true }) };
 }
 
-/** Stores the next scheduled time. Scheduled times that passed during the previous run are skipped. */
+/**
+ * Reports that no housekeeping run is due, and saves the time of the next run in the checkpoint. Scheduled times that
+ * passed during the previous run are skipped.
+ */
 function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined): Observation {
   const time = nextScheduledTime(scope.cr.spec.housekeeping?.schedule ?? defaultSchedule, scope.now);
   const result = lastRun === undefined ? 'has not run yet' : `completed the run that was scheduled for ${lastRun}`;
@@ -185,12 +197,16 @@ function describeAwaitedChange<Spec>(
   return unsettled && `${unsettled.kind}/${unsettled.name} has succeeded`;
 }
 
-/** Adds the condition of an unfinished run. After a failure, it stays False until a retry succeeds. */
+/**
+ * Sets the `HousekeepingSucceeded` condition for a run that is due but has not succeeded. The condition is Unknown at
+ * first. After a failure, it stays False until a retry succeeds.
+ */
 function reportDueRun(scope: Scope, observation: Observation): Observation {
   const { health, stalled, jobInputs, reason, involvedObject } = observation;
   const type = housekeepingConditionType;
   const run = `run that was scheduled for ${storedRunTime(scope)}`;
-  // The lock and the action gates can still withhold the creation of the Job.
+  // Report "not started" even if the Job is about to be created, because the database Job mutex or an action gate (see
+  // `action-gates.ts`) can still delay its creation.
   const detail = reason === 'NotRun' ? `Job/${involvedObject.name} has not started yet` : observation.message;
   if (health === 'failed' || stalled === true || (jobInputs !== undefined && scope.attempts[id]?.key === jobInputs)) {
     const message = `The ${run} has failed. ${detail}`;

@@ -144,8 +144,9 @@ export function keystoneAuthtokenSection<Spec>(
     service_type: type,
     memcached_servers: memcachedAddress(scope),
     memcache_security_strategy: 'ENCRYPT',
-    // A cached token contains the catalog and outlives a restart. Nova, for example, reads the URL of Glance from it.
-    // The middleware derives its cache keys from this option, so another value hides the earlier entries.
+    // Append `catalogCacheKey`, so that a switch between HTTP and HTTPS invalidates the tokens in Memcached, whose
+    // cache keys keystonemiddleware derives from this option. Cached tokens survive a restart and contain the old
+    // catalog, from which Nova, for example, reads the URL of Glance.
     memcache_secret_key: [servicePasswordRef(scope, 'cache-key'), catalogCacheKey(scope.cr.spec as TlsSpec)],
     service_token_roles_required: true,
     ...tokenValidationTimeouts(scope).authtoken,

@@ -28,7 +28,7 @@ export interface KollaContainer {
   readonly env?: Readonly<Record<string, KollaEnvValue>>;
   readonly mounts: readonly HostMount[];
   readonly privileged?: true;
-  /** The Linux capabilities that an unprivileged container needs in addition to the defaults of every runtime. */
+  /** The Linux capabilities to add to an unprivileged container, beyond those that every container runtime grants. */
   readonly capabilities?: readonly string[];
   readonly readiness?: V1Probe;
   readonly liveness?: V1Probe;
@@ -40,7 +40,10 @@ export interface KollaContainer {
 /** A key of the `-config` Secret that Kolla copies to `dest`. Only `owner` can read the file. */
 export interface KollaFile {
   readonly key: string;
-  /** Another key to mount in place of `key`. Pods with different files can then share one `config.json`. */
+  /**
+   * The Secret key to read the content from. Defaults to `key`. The file is still mounted under the name `key`, so Pods
+   * that need different content, such as those of two node groups, can share one Kolla `config.json`.
+   */
   readonly substituteKey?: string;
   readonly dest: string;
   readonly owner: string;
@@ -59,7 +62,7 @@ export type HostMount =
   | { readonly path: string; readonly empty: true }
   /** One key of a Secret as a file that every user of the container can read. */
   | { readonly path: string; readonly secret: string; readonly file: string }
-  /** Changes to the Secret appear without a restart. Only root can read its files. An optional Secret may be missing. */
+  /** A whole Secret as a directory that only root can read. Its files are updated without a Pod restart. */
   | { readonly path: string; readonly secret: string; readonly isOptional?: true };
 
 /** An init container that runs a shell script as root. */
@@ -202,7 +205,7 @@ function buildInitContainer<Spec>(
 }
 
 function toEnvVar([name, value]: [string, KollaEnvValue]): V1EnvVar {
-  // The API server drops an empty `value`, and the stored Pod template would then differ from the desired one.
+  // Omit an empty `value`. The API server drops it, so the stored Pod template would never match the desired one.
   if (value === '') return { name };
   return typeof value === 'string'
     ? { name, value }

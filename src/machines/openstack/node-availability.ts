@@ -32,8 +32,9 @@ export interface UnusableNodes {
 }
 
 /**
- * Counts the nodes of the DaemonSets of all node groups, or the replicas of another workload. An unreachable or `unusable` node counts toward
- * `total` but not toward `ready`. All counts are zero if the workload does not exist.
+ * Returns the ready and total node counts of a DaemonSet, summed over all node groups. For other workloads, it counts
+ * replicas. An unreachable or `unusable` node counts toward `total` but not toward `ready`. All counts are zero if the
+ * workload does not exist.
  */
 export function countReadyNodes<Spec>(
   scope: RenderContext<Spec>,

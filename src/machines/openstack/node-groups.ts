@@ -13,7 +13,7 @@ import { optionalResource } from '../resources/optional-resource.ts';
 import { isPodTerminating, listComponentPods } from '../resources/pods.ts';
 import { celValidations, labelKey, labelValue, patternStringField } from './spec-fields.ts';
 
-/** The group of all nodes that no selector matches. It exists even if the spec does not list it. */
+/** The node group for all nodes that no other group selects. It exists even if the spec does not list it. */
 export const defaultGroupName = 'default';
 
 const nodeGroupIdentityFields = {
@@ -41,7 +41,7 @@ export const availabilityZoneField = patternStringField(
   'availabilityZone must contain only letters, digits, hyphens, underscores and dots, such as zone-a',
 ).optional();
 
-/** Returns the schema of `spec.nodeGroups`. Each group has a name, a selector and `fields`. `rules` apply to a group. */
+/** Returns the schema of `spec.nodeGroups`. Each group has a name, a selector and `fields`, and must pass `rules`. */
 export function nodeGroupsField<Fields extends z.ZodRawShape>(fields: Fields, ...rules: readonly CelValidationRule[]) {
   const selectorRule = {
     rule: `has(self.selector) != (self.name == '${defaultGroupName}')`,
@@ -74,8 +74,8 @@ export function nameForGroup(name: string, group: string): string {
 }
 
 /**
- * Declares one DaemonSet per node group. The Pods of all groups have the component label `id`. The `observe` function of
- * the result summarizes all DaemonSets, so that other resources can wait for them.
+ * Declares one DaemonSet per node group. The Pods of all groups have the component label `id`. The `observe` function
+ * of the result summarizes all DaemonSets, so that other resources can wait for them.
  */
 export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown>>(options: {
   readonly id: string;
@@ -149,15 +149,21 @@ function groupAffinity(scope: RenderContext<NodeGroupsSpec<unknown>>, component:
   };
 }
 
-/** How long two groups may compete for a node before that counts as an overlap. Their DaemonSets change separately. */
+/**
+ * How long a Pod can wait for another node group's Pod to leave its node before the operator reports that the groups'
+ * selectors overlap. A short wait is normal, because the DaemonSets of the groups are not updated at the same time.
+ */
 const overlapGraceMs = 30_000;
 
-/** A Pod that cannot be scheduled, because the Pod of another group is running on its node. */
+/** A Pod that cannot be scheduled, because a Pod of the same agent from another node group is running on its node. */
 interface WaitingPod {
   readonly node: string;
   readonly group: string;
   readonly runningGroup: string;
-  /** When the wait starts to count as an overlap, in milliseconds since the epoch. Infinite if the node is moving. */
+  /**
+   * The time from which the operator reports that both groups select the node, in milliseconds since the epoch.
+   * Infinity if the node is only moving from one group to the other.
+   */
   readonly overlapAt: number;
 }
 
@@ -189,7 +195,10 @@ export function findNodeGroupOverlap<Spec>(scope: RenderContext<Spec>, component
   return { reason: 'NodeGroupOverlap', message };
 }
 
-/** Replaces the scheduler's message about anti-affinity with its cause: an overlap, or a node that changes groups. */
+/**
+ * Rewrites the status of a node group's DaemonSet if anti-affinity makes one of its Pods unschedulable. The new message
+ * names the cause: either two node groups select the same node, or the node is moving from one group to another.
+ */
 function explainWaitingPod<Spec>(
   scope: RenderContext<Spec>,
   component: string,
@@ -200,7 +209,8 @@ function explainWaitingPod<Spec>(
   const [waiting] = listWaitingPods(scope, component)
     .filter((each) => each.group === group)
     .toSorted((a, b) => a.overlapAt - b.overlapAt);
-  // After the Pod of the other group has ended, the scheduler's message remains until its next attempt.
+  // Also handle an anti-affinity message when no other Pod is on the node. The other group's Pod has then already
+  // exited, and the message remains until the scheduler tries again.
   if (waiting === undefined && !observation.message.includes("didn't match pod anti-affinity")) return observation;
   const overlapAt = waiting?.overlapAt ?? Infinity;
   if (overlapAt <= scope.now) return { ...observation, ...findNodeGroupOverlap(scope, component), stalled: true };

@@ -24,7 +24,7 @@ export const nodeRolloutField = z
   .optional()
   .describe('Rolling update settings for the DaemonSets that run on compute and network nodes.');
 
-/** The default priority keeps the kubelet from evicting node agents when instances use most of a node's memory. */
+/** The default PriorityClass of node agents. It prevents their eviction when instances use most of a node's memory. */
 export const defaultNodePriorityClass = 'system-node-critical';
 
 export const nodePriorityClassField = objectNameField('a PriorityClass')

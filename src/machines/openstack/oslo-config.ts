@@ -13,7 +13,10 @@ export interface ExtraConfigEntry {
   readonly value?: string | undefined;
   /** An alternative to `value` for a repeatable option. The option is written once for each value. */
   readonly values?: readonly string[] | undefined;
-  /** The components that receive the option. By default, the service's `optionReaders` decide. */
+  /**
+   * The workloads that receive the option, such as `api`. Defaults to the workloads that the service's `optionReaders`
+   * lists for the option, or else to all workloads.
+   */
   readonly components?: readonly string[] | undefined;
 }
 

@@ -60,7 +60,10 @@ export const invalidPolicyExitCode = 65;
 
 const checkScript = asset(import.meta.url, 'scripts/check_policy.py');
 
-/** Returns the lines of `policy.yaml`. They contain only printable ASCII, and no `$` for Kubernetes to expand. */
+/**
+ * Returns the lines of `policy.yaml`. Characters outside printable ASCII are escaped. `$` is escaped too, because the
+ * lines are passed as container arguments, in which Kubernetes expands `$(NAME)`.
+ */
 function renderPolicyLines({ policyOverrides = {} }: PolicySpec): string[] {
   const escape = (character: string) => `\\U${(character.codePointAt(0) ?? 0).toString(16).padStart(8, '0')}`;
   const quote = (text: string) => `"${text.replaceAll(/[^ -~]|["$\\]/gu, escape)}"`;
@@ -69,7 +72,10 @@ function renderPolicyLines({ policyOverrides = {} }: PolicySpec): string[] {
     .sort();
 }
 
-/** Returns the Python arguments of the check. Each rule is one argument, because Linux limits an argument to 128 KiB. */
+/**
+ * Returns the `python3` arguments that run `check_policy.py`. Each policy rule is a separate argument, because Linux
+ * limits one argument to 128 KiB.
+ */
 export function policyCheckArguments(service: string, spec: PolicySpec): string[] {
   return ['-c', checkScript, service, ...renderPolicyLines(spec)];
 }
@@ -79,13 +85,16 @@ const renderPolicy = ({ cr }: Scope): string =>
   ['# spec.policyOverrides', ...renderPolicyLines(cr.spec), ''].join('\n');
 const policyFiles = (scope: Scope): FileTemplates => ({ [fileName]: [renderPolicy(scope)] });
 
-/** Returns the mount of the overrides, if there are any. oslo.policy finds the file next to the configuration file. */
+/**
+ * Returns the mount of `policy.yaml`, or an empty list if there are no policy overrides. The file is mounted in the
+ * directory of `configPath`, where oslo.policy finds it.
+ */
 export function policyMounts(scope: Scope, configPath: string) {
   const path = `${configPath.slice(0, configPath.lastIndexOf('/'))}/${fileName}`;
   return hasOverrides(scope) ? [{ path, secret: managedResourceName(scope, secretId), file: fileName }] : [];
 }
 
-/** Adds the overrides to the configuration digest of a workload, so that a change restarts its Pods. */
+/** Adds `spec.policyOverrides` to a workload's configuration digest, so that a policy change restarts its Pods. */
 export function withPolicyDigest(scope: Scope, configDigest: string): string {
   return hasOverrides(scope) ? scope.digest(configDigest + renderPolicy(scope)) : configDigest;
 }
@@ -126,13 +135,17 @@ export function policyResources<Spec extends PolicySpec>(options: {
   return [whileOverridden(check), keepWhileMounted(whileOverridden(secret), options.workloads)];
 }
 
-/** Reports the rules that the Job rejected. It is not retried automatically, because the result would be the same. */
+/**
+ * Reports `PolicyInvalid` if the policy check Job has rejected a rule. The Job then runs again only on request or after
+ * its inputs change, because an automatic retry would fail in the same way.
+ */
 function explainRejection(scope: Scope, observation: Observation): Observation {
   if (observation.reason !== 'JobFailed') return observation;
   const exit = listComponentPods(scope, policyCheckId)
     .flatMap(({ status }) => status?.containerStatuses ?? [])
     .find(({ name }) => name === policyCheckId)?.state?.terminated;
-  // The operator withholds the output of a Pod that is older than a Secret (ADR 33). A retry then names the rule again.
+  // Keep the normal retry unless the termination message names a rule. The operator hides the message of a Pod that
+  // started before a Secret changed (ADR 33), and a retry produces a message that it can show.
   if (exit?.exitCode !== invalidPolicyExitCode || exit.message?.startsWith("rule '") !== true) return observation;
   const { action, requeueAt: _, ...rest } = observation;
   return {

@@ -1,6 +1,6 @@
 /**
- * The `extraConfig` field of MariaDB and RabbitMQ. It accepts only listed options with well-formed values, because these
- * servers do not start with an invalid option. MariaDB also accepts many spellings of each option, so a list of
+ * The `extraConfig` field of MariaDB and RabbitMQ. It accepts only listed options with well-formed values, because
+ * these servers do not start with an invalid option. MariaDB also accepts many spellings of each option, so a list of
  * forbidden options would be incomplete.
  */
 
@@ -11,7 +11,7 @@ import { extraConfigRule } from './extra-config.ts';
 export interface ServerOptionGroup {
   readonly keys: readonly string[];
   readonly pattern: RegExp;
-  /** Completes the sentence "The option must be …". */
+  /** Describes `pattern` in the validation message "the option <key> must be <format>". */
   readonly format: string;
 }
 
@@ -59,7 +59,7 @@ export interface ServerOptionsSpec {
   readonly extraConfig?: readonly { readonly key: string; readonly value: string }[] | undefined;
 }
 
-/** Returns the entries of `spec.extraConfig` by key. */
+/** Returns `spec.extraConfig` as a map from option name to value. */
 export function serverOptions({ extraConfig = [] }: ServerOptionsSpec): Record<string, string> {
   return Object.fromEntries(extraConfig.map(({ key, value }) => [key, value]));
 }

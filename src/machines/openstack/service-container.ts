@@ -16,7 +16,8 @@ export const relaxedGcScript = asset(import.meta.url, 'scripts/relaxed_gc.py');
 
 /**
  * Wraps the command of an OpenStack program, such as `nova-manage`, so that Python's garbage collector runs less often.
- * The names of these programs contain a hyphen. Returns other commands unchanged, such as `sh`, `python3` and `uwsgi`.
+ * OpenStack programs are recognized by the hyphen in their name. Other commands, such as `sh`, `python3` and `uwsgi`,
+ * are returned unchanged.
  */
 export function withRelaxedPythonGc(command: readonly string[]): readonly string[] {
   const [executable = ''] = command;

@@ -16,7 +16,10 @@ export interface ServiceDescriptor {
   /** The WSGI module of the API. Undefined if the kind builds its own workloads. */
   readonly wsgiModule?: string;
   readonly usesMessaging: boolean;
-  /** Returns true if the API mounts a PVC with this section of the control plane spec. It then runs only one Pod. */
+  /**
+   * Returns true if the API mounts a PVC, which limits it to one Pod. `section` is the service's section of the control
+   * plane spec, such as `spec.glance`.
+   */
   readonly usesApiVolume: (section: object) => boolean;
   readonly rollback: RollbackSupport;
   readonly restrictedOptions: readonly RestrictedOptions[];

@@ -1,4 +1,7 @@
-/** The `Upgrade` workflow of an OpenStack service: the schema migration, the Pods, and any migrations after them. */
+/**
+ * The `Upgrade` workflow of an OpenStack service. It migrates the database schema, replaces the Pods, and then runs any
+ * migrations that require the new Pods.
+ */
 
 import type { ReconcilePlan } from '../engine/kind.ts';
 import type { RenderContext } from '../engine/render-context.ts';
@@ -39,7 +42,7 @@ export interface ServiceUpgradeOptions<Spec> {
   readonly finalStages?: readonly UpgradeStage<Spec>[];
 }
 
-/** Returns the service's `Upgrade` workflow, and a copy of `steps` that obeys it. */
+/** Returns the service's `Upgrade` workflow, and a copy of `steps` in which workloads and Jobs wait for their stage. */
 export function withServiceUpgrade<Spec extends ImageSpec & DatabaseSpec>(
   migration: SchemaMigrationOptions<Spec>,
   { groups, finalStages = [] }: ServiceUpgradeOptions<Spec>,
@@ -57,7 +60,8 @@ export function withServiceUpgrade<Spec extends ImageSpec & DatabaseSpec>(
     state: rollbackStatePrefix,
     description: 'The operator cancels the db-sync Job, or waits for it if it has started. No Pod has changed.',
   };
-  // A service with `rollbackGuardImages` can roll back only while its workloads are unchanged.
+  // A service that sets `rollbackGuardImages`, such as Nova, cannot roll back once one of those Deployments has the new
+  // image. Its rollback therefore has no Pods to revert, and only cancels the db-sync Job.
   const rollbackStages = migration.rollbackGuardImages === undefined ? groups.map(rollbackStage) : [cancelStage];
   return withUpgradeWorkflow<Spec, string>(
     {
@@ -80,7 +84,10 @@ function findRejection<Spec extends ImageSpec & DatabaseSpec>(
   return checkReleaseCompatibility(scope, migration.image(scope)) ?? migration.upgradeBlocker?.(scope);
 }
 
-/** Returns the reason why the db-sync Job must not run while the workflow rejects the requested release. */
+/**
+ * Blocks the db-sync Job while the `Upgrade` workflow is in the `ReleaseRejected` state. Returns the reason for the
+ * rejection, or undefined in any other state.
+ */
 export function blockIfRejected<Spec extends ImageSpec & DatabaseSpec>(
   scope: RenderContext<Spec>,
   migration: SchemaMigrationOptions<Spec>,
@@ -97,7 +104,7 @@ export function contractStages<Spec extends ImageSpec>(workloads: readonly strin
       state: 'DrainingOldPods',
       description: 'The release drops tables or columns, so the operator waits until the old Pods have terminated.',
       completeWhen: 'old Pods terminated',
-      // A rollout can be complete while old Pods are still finishing requests.
+      // Check the Pods, because a Deployment reports a complete rollout while old Pods are still finishing requests.
       // mutation-site: contract-ignores-terminating-pods
       isComplete: (scope) =>
         isNeeded(scope) && workloads.flatMap((id) => listComponentPods(scope, id)).find(isPodTerminating) === undefined,

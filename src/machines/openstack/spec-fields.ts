@@ -101,13 +101,13 @@ export const annotationsField = z
   .optional()
   .meta({ maxProperties: 32, ...celValidations(keyFormatRule) });
 
-/** Selectors, NetworkPolicies and the controllers of Kubernetes depend on these labels. */
+/** Rejects user-provided labels that would override those that selectors, NetworkPolicies and controllers rely on. */
 const reservedLabelsRule: CelValidationRule = {
   rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))",
   message: 'keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name',
 };
 
-/** The `security` annotations would change the AppArmor or seccomp profile of a Pod. */
+/** Rejects the operator's own annotations, and annotations that change the AppArmor or seccomp profile of a Pod. */
 const reservedAnnotationsRule: CelValidationRule = {
   rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))",
   message: 'keys must not start with openstack.k8s.io/ or select a security profile',

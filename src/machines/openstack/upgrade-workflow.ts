@@ -14,7 +14,7 @@ import { getLiveWorkload, isRolledOut, runsNewerImage, runsOtherImage } from './
 
 type Predicate<Spec> = (scope: RenderContext<Spec>) => boolean;
 
-/** The name of the workflow in every kind that has one. */
+/** The name of the upgrade workflow. It is the same for all custom resource kinds. */
 export const upgradeWorkflowName = 'Upgrade';
 
 /** The state in which the operator refuses to deploy the requested release. */
@@ -23,7 +23,7 @@ export const releaseRejectedState = 'ReleaseRejected';
 /** The name of every rollback state starts with this prefix. */
 export const rollbackStatePrefix = 'RollingBack';
 
-/** One state of the `Upgrade` workflow, with the objects that may change from this state on. */
+/** One state of the `Upgrade` workflow. Its workloads and its Job are not upgraded until this state is reached. */
 export interface UpgradeStage<Spec> {
   readonly state: string;
   readonly description: string;
@@ -31,9 +31,9 @@ export interface UpgradeStage<Spec> {
   readonly completeWhen?: string;
   /** The IDs of the workloads that receive their new image. The stage is complete when they have rolled out. */
   readonly workloads?: readonly string[];
-  /** An additional condition for completion. It must stay true until the upgrade ends. */
+  /** An additional condition for leaving the stage. Once it is true, it must stay true until the upgrade ends. */
   readonly isComplete?: Predicate<Spec>;
-  /** The Job that may start. While `isOutdated` is true, the upgrade has not ended. */
+  /** The Job that runs in this stage. `isOutdated` returns true while the upgrade still needs the Job to run. */
   readonly job?: { readonly id: string; readonly isOutdated: Predicate<Spec> };
   /** Returns false if the upgrade ends before this stage. The progress count then omits the stage. */
   readonly isNeeded?: Predicate<Spec>;
@@ -63,30 +63,34 @@ export function rollbackStage({ name, label, workloads }: WorkloadGroup): Upgrad
 interface UpgradeOptions<Spec> {
   readonly description: string;
   readonly stages: readonly UpgradeStage<Spec>[];
-  /** The stages of a change to an older version. Without them, such a change goes through `stages`. */
+  /** The stages of a rollback to an older version. If the list is empty, a rollback goes through `stages`. */
   readonly rollbackStages: readonly UpgradeStage<Spec>[];
   /** Returns true during a rollback. Defaults to `isAnyWorkloadNewer`. */
   readonly isRollback?: (scope: RenderContext<Spec>, isAnyWorkloadNewer: boolean) => boolean;
   /** Returns a message if the requested release must not be deployed. */
   readonly findRejection?: (scope: RenderContext<Spec>) => string | undefined;
   /**
-   * Returns true if a workload may receive its new image before its stage. Use it if an earlier stage needs this
-   * workload to become ready, because waiting would keep a broken image in place.
+   * Returns true if a workload may receive its new image before the workflow reaches its stage. Use it for a broken
+   * workload that an earlier stage depends on. Otherwise, that stage and the workload would wait for each other.
    */
   readonly skipsWait?: (id: string, observation: Observation) => boolean;
 }
 
-/** A stage with its managed resources. `isDone` tests one of its workloads. */
+/**
+ * An upgrade stage whose workload IDs are resolved to managed resources. `isDone` returns true if the stage no longer
+ * has to wait for the given workload.
+ */
 interface ResolvedStage<Spec> extends UpgradeStage<Spec> {
   readonly resources: readonly ManagedResource<Spec>[];
   readonly isDone: (scope: RenderContext<Spec>, workload: ManagedResource<Spec>) => boolean;
 }
 
-/** The two branches of the workflow. */
+/** The ordered stages of an upgrade and of a rollback. */
 type Branches<Spec> = Readonly<Record<'upgrade' | 'rollback', readonly ResolvedStage<Spec>[]>>;
 
 /**
- * Returns the `Upgrade` workflow, and a copy of `steps` in which the workloads and Jobs of the stages obey it.
+ * Returns the `Upgrade` workflow and a copy of `steps`. In the copy, each workload and Job that a stage lists is not
+ * upgraded until the workflow reaches that stage.
  *
  * @throws Error if a stage lists an ID that is not a workload of `steps`.
  */
@@ -122,7 +126,7 @@ export function withUpgradeWorkflow<Spec, DependencyName extends string>(
   return { workflow, steps: Object.fromEntries(gated) };
 }
 
-/** Returns one managed resource per workload object, for example one per DaemonSet of a node group. */
+/** Expands `declared` into individual workloads. For example, a node agent expands to one DaemonSet per node group. */
 function listWorkloads<Spec>(scope: RenderContext<Spec>, declared: readonly ManagedResource<Spec>[]) {
   return expandInstances(declared, scope).filter(({ desiredImage }) => desiredImage !== undefined);
 }
@@ -163,7 +167,7 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, { upgrade, rollback 
     listWorkloads(scope, declared).some((workload) => runsOtherImage(scope, workload)) ||
     upgrade.some(({ job }) => job?.isOutdated(scope) === true);
 
-  // Each branch takes precedence over the branches that were added before it.
+  // Add the rollback after the upgrade, because `Idle` tests the guards in reverse order and a rollback has priority.
   addBranch('new image requested', (scope) => hasOutdatedObjects(scope) && !isRollbackRequested(scope), upgrade);
   addBranch('older release requested', isRollbackRequested, rollback);
   if (findRejection !== undefined) {
@@ -191,7 +195,10 @@ function stagesThrough<Stage extends { readonly state: string }>(stages: readonl
   return stages.slice(0, stages.findIndex((stage) => stage.state === state) + 1);
 }
 
-/** Postpones all updates of a workload with a pending image change until the workflow reaches the stage that lists `id`. */
+/**
+ * If the image of `workload` is about to change, postpones the whole update until the workflow reaches the stage that
+ * lists `id`.
+ */
 function gateWorkload<Spec>(
   id: string,
   workload: ManagedResource<Spec>,
@@ -208,7 +215,7 @@ function gateWorkload<Spec>(
       return observation;
 
     const state = scope.workflowState(workflow);
-    // The first deployment is not an upgrade, so a change of its image needs no order.
+    // Apply the image at once if no upgrade is in progress or needed, as during the initial deployment.
     if (state === 'Idle' && !runsOtherImage(scope, workload)) return observation;
     // An interrupted upgrade can leave both older and newer workloads. A rollback changes only the newer ones.
     const reached = [
@@ -223,7 +230,7 @@ function gateWorkload<Spec>(
   return { ...workload, observe };
 }
 
-/** Observes the first workload that a stage is waiting for. */
+/** Returns the state of the first workload that the stage is still waiting for, or undefined if there is none. */
 function findBlocker<Spec>(
   scope: RenderContext<Spec>,
   { resources, isDone }: ResolvedStage<Spec>,
@@ -233,7 +240,10 @@ function findBlocker<Spec>(
     ?.observe(scope);
 }
 
-/** Marks a postponed workload as incomplete. The status reports the problem of `blocker`, because that is the cause. */
+/**
+ * Reports a workload whose update is postponed as still progressing. `blocker` is the state of the workload that delays
+ * the upgrade. If it is given, its reason and message are reported as the cause.
+ */
 function withBlocker(observation: Observation, message: string, blocker: Observation | undefined): Observation {
   const waiting = { ...observation, health: 'progressing', completed: false } as const;
   if (blocker === undefined) return { ...waiting, reason: 'Waiting', message };
@@ -241,7 +251,10 @@ function withBlocker(observation: Observation, message: string, blocker: Observa
   return { ...waiting, reason, message: `${message}: ${blocker.message}`, involvedObject, stalled, warning };
 }
 
-/** Postpones the creation of a Job until the workflow reaches its stage. A rerun that is not part of an upgrade starts as usual. */
+/**
+ * Postpones the creation of a Job until the workflow reaches its stage. A rerun that is not part of an upgrade starts
+ * as usual.
+ */
 function gateJob<Spec>(
   job: ManagedResource<Spec>,
   workflow: Workflow<Spec>,
@@ -255,7 +268,8 @@ function gateJob<Spec>(
     const state = scope.workflowState(workflow);
     const isIdleOrPast = state === 'Idle' || stagesThrough(stages, state).includes(stage);
     const mayStart = state === stage.state || (isIdleOrPast && stage.job?.isOutdated(scope) === false);
-    // `absent` is the least severe health, so the status reports the object that the upgrade is waiting for.
+    // Report the postponed Job as `absent`. Other problems rank higher in the status, so it shows the object that
+    // delays the upgrade instead of this Job.
     return mayStart
       ? observation
       : { ...rest, health: 'absent', reason: 'Waiting', message: describeWait(scope, job, state) };

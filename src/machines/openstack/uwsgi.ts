@@ -70,7 +70,7 @@ export function uwsgiContainerOptions<Spec>(
     readonly ini?: string;
     readonly haCpuRequest?: string | undefined;
     readonly workers?: WorkerProfile | undefined;
-    /** Set if the WSGI module applies eventlet's patches. It overrides `workers`. */
+    /** Set if the WSGI module monkey-patches with eventlet. `eventletWorkers` is then used instead of `workers`. */
     readonly isEventlet?: boolean;
     /** Set to false if the service has no database. The readiness probe then uses `healthPaths.startupPath`. */
     readonly hasDatabase?: boolean;

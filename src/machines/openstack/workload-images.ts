@@ -22,8 +22,8 @@ export function getLiveWorkload<Spec>(
 
 /**
  * Returns true if the workload has completed a rollout of its desired image. A later Pod restart does not change the
- * result. A missing DaemonSet or StatefulSet counts as rolled out, because it can be disabled. A missing Deployment
- * counts only if it is disabled.
+ * result. A missing DaemonSet or StatefulSet counts as rolled out, because it may be disabled. A missing Deployment
+ * counts as rolled out only if the spec does not need it.
  */
 export function isRolledOut<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): boolean {
   const live = getLiveWorkload(scope, workload);
@@ -46,9 +46,10 @@ export function runsNewerImage<Spec>(scope: RenderContext<Spec>, workload: Manag
 }
 
 /**
- * Returns the images that the desired image replaces. The first source is the last completed rollout. That record is
- * missing after an interrupted rollout or a lost status, so the live objects count too. They count only if their
- * tag differs, because an admission policy can rewrite the registry or add a digest.
+ * Returns the images other than the desired one that the workload may still run. They come from the checkpoint, which
+ * records the image of the last completed rollout, and from the live Pod template and Pods. The live objects matter
+ * after an interrupted rollout or a lost status. Their images are compared by tag only, because an admission policy can
+ * rewrite the registry or add a digest.
  */
 function listOtherImages<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): string[] {
   const live = getLiveWorkload(scope, workload);

@@ -50,7 +50,10 @@ export interface DesiredObject {
    * Annotations for other controllers. The operator writes them with every apply, but does not check them for drift.
    */
   readonly extraAnnotations?: Readonly<Record<string, string>> | undefined;
-  /** Labels for other controllers. Like `extraAnnotations`, they are not cached and not checked for drift. */
+  /**
+   * Labels for other controllers. The operator writes them with every apply, but does not cache them or check them for
+   * drift.
+   */
   readonly extraLabels?: Readonly<Record<string, string>> | undefined;
 }
 

@@ -12,7 +12,8 @@ import {
 import { type RolloutStatus, statefulSetRolloutStatus, specReplicas } from './rollout.ts';
 
 /**
- * Observations of a quorum-based cluster. The `Membership` workflow in membership.ts uses them as its guards.
+ * Functions that inspect the members of a quorum-based cluster, such as Galera. The guards of the `Membership` workflow
+ * in membership.ts call them.
  */
 
 /** The observed and the desired state of a quorum-based cluster that runs as a StatefulSet. */
@@ -60,7 +61,10 @@ export function canRemoveLastMember(cluster: QuorumClusterState): boolean {
   return cluster.desired < size && size === liveReplicas(cluster) && canRemoveMember(cluster, size - 1);
 }
 
-/** Returns true if the Pod with the highest ordinal has left the cluster, or does not need to leave by itself. */
+/**
+ * Returns true if the Pod with the highest ordinal has left the cluster during a scale-down. Always returns true if
+ * members do not remove themselves (see `scaleDownMode`), because there is then nothing to wait for.
+ */
 export function hasLastMemberLeft(cluster: QuorumClusterState): boolean {
   if (cluster.scaleDownMode !== 'selfRemoval') return true;
   const size = currentClusterSize(cluster);
@@ -72,8 +76,11 @@ export function hasLastMemberLeft(cluster: QuorumClusterState): boolean {
 }
 
 /**
- * Counts the members of a cluster. `joined` is the highest ordinal that is ready or down, plus one. A Pod is not down
- * while it starts, terminates or leaves the cluster, unless its node is unreachable.
+ * Counts the members of a cluster:
+ *
+ * - `ready`: the Pods that are serving.
+ * - `down`: the Pods on unreachable nodes, and the unready Pods that are not starting, terminating or leaving.
+ * - `joined`: the size from which the quorum is computed. It is the highest ordinal of a ready or down Pod, plus one.
  */
 export function countMembers(cluster: QuorumClusterState): Record<'ready' | 'down' | 'joined', number> {
   const size = currentClusterSize(cluster);

@@ -3,7 +3,10 @@ import { asset, shellCommand } from '../engine/asset.ts';
 
 /** The time allowed for all nodes to stop routing Service traffic to a terminating Pod. */
 const propagationSeconds = 5;
-/** The longest time that a terminating API Pod waits for its open connections to close, by the type of its requests. */
+/**
+ * The longest time that a terminating API Pod waits for its open connections to close. `transfers` is for services with
+ * long uploads or downloads, and `requests` is for all others.
+ */
 export const drainTimeoutSeconds = { requests: 60, transfers: 600 } as const;
 const drainScript = asset(import.meta.url, 'scripts/drain_connections.sh');
 

@@ -38,7 +38,10 @@ export function resourcePerName<Spec>(options: {
   };
 }
 
-/** Applies a wrapper to a managed resource and to each of its instances. */
+/**
+ * Applies `wrap` to a managed resource. If the resource stands for several objects (see `ManagedResource.instances`),
+ * also applies `wrap` to the resource of each object.
+ */
 export function wrapWithInstances<Spec>(
   resource: ManagedResource<Spec>,
   wrap: (resource: ManagedResource<Spec>) => ManagedResource<Spec>,

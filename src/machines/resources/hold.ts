@@ -2,8 +2,8 @@ import type { ManagedResource, Observation } from '../engine/managed-resource.ts
 import type { RenderContext } from '../engine/render-context.ts';
 
 /**
- * Delays the creation and updates of `resource` while `isHeld` returns true. `describeAwaited` completes the status
- * message "… is waiting for".
+ * Postpones creating or updating `resource` while `isHeld` returns true. The status then shows "Kind/name is waiting
+ * for X", where X is the result of `describeAwaited`.
  */
 export function withHold<Spec>(
   resource: ManagedResource<Spec>,
@@ -23,7 +23,7 @@ export function withHold<Spec>(
   };
 }
 
-/** Returns the first of `resources` that is not ready or has a pending action. */
+/** Returns the kind and name of the first resource that is not ready or has a pending action, if there is one. */
 export function findUnsettled<Spec>(
   scope: RenderContext<Spec>,
   resources: readonly ManagedResource<Spec>[],

@@ -43,7 +43,7 @@ export interface QuorumCluster<Spec> extends QuorumClusterOptions<Spec> {
 export function defineQuorumCluster<Spec>(options: QuorumClusterOptions<Spec>): QuorumCluster<Spec> {
   const { label = '', scaleDownMode } = options;
   const guards: Record<string, WorkflowGuard<Spec>> = {};
-  // All guards of one evaluation share one observation of the cluster.
+  // Read the state of the cluster once per render context, and share the result between all guards.
   const observe = cachedPerContext((scope: RenderContext<Spec>) => getQuorumClusterState(scope, options));
   const when = (name: keyof typeof membershipGuards, target: MembershipState) => {
     const guard = `${label} ${name}`.trim();
@@ -117,7 +117,8 @@ type MembershipState =
 
 const membershipGuards = {
   'scaled to zero': ({ desired }) => desired === 0,
-  // A rollout can proceed while a member is still leaving. After it has left, its Pod is removed first.
+  // If a scale-down and a rollout are both pending, replace outdated Pods until the surplus member has left the
+  // cluster. After it has left, removing its Pod has priority.
   'member can leave': (cluster) =>
     canRemoveLastMember(cluster) && (hasLastMemberLeft(cluster) || nextMemberToReplace(cluster) === undefined),
   'member has left': hasLastMemberLeft,
@@ -141,7 +142,7 @@ const membershipGuards = {
   'members ready': (cluster) => countMembers(cluster).ready === cluster.desired,
 } satisfies Record<string, (cluster: QuorumClusterState) => boolean>;
 
-/** The effects of the current state of a cluster's `Membership` workflow. */
+/** The changes to make to a cluster in the current state of its `Membership` workflow. */
 export interface MembershipPlan {
   readonly cluster: QuorumClusterState;
   /** The replica count of the StatefulSet. */
@@ -152,7 +153,11 @@ export interface MembershipPlan {
   readonly replace?: CachedPod | undefined;
 }
 
-/** Returns the changes that the workflow's state permits. In all other states, the cluster keeps its members. */
+/**
+ * Returns the replica count, the member count and the Pod to replace, according to the current state of the
+ * `Membership` workflow. In a state that makes no change, such as `MemberDown`, the cluster keeps its size and its
+ * Pods.
+ */
 export function planMembership<Spec>(scope: RenderContext<Spec>, options: QuorumCluster<Spec>): MembershipPlan {
   const cluster = getQuorumClusterState(scope, options);
   return { cluster, ...planForState(scope.workflowState(options.membership), cluster) };
@@ -161,14 +166,16 @@ export function planMembership<Spec>(scope: RenderContext<Spec>, options: Quorum
 function planForState(state: string, cluster: QuorumClusterState): Omit<MembershipPlan, 'cluster'> {
   const { desired, scaleDownMode, publishedCount } = cluster;
   const size = currentClusterSize(cluster);
-  // Do not raise the published size in the middle of a scale-down, because a surplus Pod may already be leaving.
+  // The Pods read the cluster size from a Secret. If members remove themselves, do not raise that size in the middle of
+  // a scale-down, because a surplus Pod may already be leaving.
   const countAtMost = (limit: number) => () =>
     scaleDownMode === 'selfRemoval' ? Math.min(limit, Math.max(publishedCount() ?? size, desired)) : size;
   const unchanged = { replicas: size, memberCount: countAtMost(size) };
   const resized = { replicas: desired, memberCount: () => desired };
   switch (state) {
     case 'Stopped':
-      // Keep publishing the full size. With a lower size, a starting Pod would not wait for its peers.
+      // Stop all Pods, but keep the full cluster size in the Secret. With a lower size, a Pod would not wait for its
+      // peers when the cluster starts again.
       return { replicas: 0, memberCount: () => size };
     case 'Bootstrapping':
       // Restart a stopped cluster at its previous size, because any of its Pods may hold the newest data.

@@ -63,14 +63,17 @@ export function withMigrationBudget<Spec>(job: ManagedResource<Spec>): readonly 
   ];
 }
 
-/** Identifies the Job of a backup that dumps the databases. A dump and a migration wait for each other (ADR 49). */
+/**
+ * The kind and resource ID of the backup Job that dumps the databases. The operator uses them to find the Job's Pod,
+ * because a dump and a schema migration must not run at the same time (ADR 49).
+ */
 export const backupJob = { kind: 'OpenStackBackup', id: 'upload' } as const;
 
 /** Returns a Pod that is dumping the databases or is about to. */
 export function findActiveBackup(pods: readonly CachedPod[], now: number): CachedPod | undefined {
   const isBackup = ({ metadata: { labels } }: CachedPod): boolean =>
     labels?.[Label.component] === backupJob.id && labels[Label.name] === backupJob.kind.toLowerCase();
-  // The dump runs in an init container, so it is complete when the main container starts.
+  // The dump runs in an init container, so only a Pod whose main container has not started can still be dumping.
   return pods.find((pod) => isBackup(pod) && isStarting(pod, now) && !isNodeUnreachable(pod));
 }
 
@@ -99,7 +102,10 @@ function isMigrating(pod: CachedPod): boolean {
   return hasAnyPodStarted([pod]) && !hasPodFinished(pod) && !isNodeUnreachable(pod);
 }
 
-/** A Pod is often unschedulable for a short time, while its volume is provisioned or an autoscaler adds a node. */
+/**
+ * How long an unschedulable Pod still counts as about to start. Short delays are normal while its volume is provisioned
+ * or an autoscaler adds a node.
+ */
 const SCHEDULING_GRACE_MS = 120_000;
 
 /** Returns true if the Pod can start at any moment, for example because it is pulling its image. */

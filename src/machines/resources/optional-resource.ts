@@ -45,8 +45,9 @@ function observeDisabledResource<Spec>(
 }
 
 /**
- * Makes a workload optional. A disabled workload also loses the record of its last rollout, so that enabling it again is
- * neither an upgrade nor the repair of a deleted object.
+ * Manages a workload only while `isEnabled` returns true, and deletes it otherwise. Disabling it also clears the
+ * recorded image of its last rollout. If it is enabled again, the operator therefore treats it as new, not as an
+ * upgrade or as an object that was deleted by accident.
  */
 export function optionalWorkload<Spec>(
   workload: ManagedResource<Spec>,

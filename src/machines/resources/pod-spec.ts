@@ -33,13 +33,19 @@ export interface PodMetadata {
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
-/** Adds the labels and annotations from a spec to the operator's own, which take precedence. */
+/**
+ * Merges the user's `podLabels` and `podAnnotations` with the operator's Pod metadata (`own`). The operator's values
+ * win if a key is in both.
+ */
 export function podMetadata({ podLabels, podAnnotations }: PodScheduling, own: PodMetadata): PodMetadata {
   const annotations = { ...podAnnotations, ...own.annotations };
   return { labels: { ...podLabels, ...own.labels }, ...(Object.keys(annotations).length === 0 ? {} : { annotations }) };
 }
 
-/** Returns the metadata of a Job's Pod. It disables service mesh sidecars, with which the Job would never complete. */
+/**
+ * Returns the metadata of a Job's Pod. It disables service mesh injection, because a sidecar that keeps running would
+ * prevent the Job from completing.
+ */
 export function jobPodMetadata(spec: PodScheduling, own: PodMetadata): PodMetadata {
   return podMetadata(spec, {
     labels: { 'sidecar.istio.io/inject': 'false', 'kuma.io/sidecar-injection': 'disabled', ...own.labels },
@@ -79,8 +85,8 @@ export interface ContainerOptions {
 }
 
 /**
- * Another container of a Pod. It runs as the user of the main container. Containers that mount an `emptyDir` at the same
- * path share that volume.
+ * An init container or sidecar. It runs as the same user as the main container. Containers that mount an `emptyDir` at
+ * the same path share that volume.
  */
 export type AdditionalContainer = Omit<ContainerOptions, 'user' | 'gracePeriodSeconds' | 'initContainers' | 'sidecars'>;
 
@@ -237,7 +243,10 @@ function envVar([name, value]: [string, string | { secret: string; key: string }
   return { name, valueFrom: { secretKeyRef: { name: value.secret, key: value.key } } };
 }
 
-/** Returns the mounts of one container. Adds their volumes to `volumes`, and the path of each `emptyDir` to `emptyDirNames`. */
+/**
+ * Returns the volume mounts of one container, and adds the volumes that they need to `volumes`. `emptyDirNames` maps a
+ * mount path to the name of its `emptyDir` volume, so that containers with the same path share one volume.
+ */
 function declareVolumes(
   mounts: readonly ContainerMount[],
   volumes: Map<string, V1Volume>,
@@ -274,9 +283,8 @@ function declareVolumes(
 }
 
 /**
- * The timing of a readiness probe that runs a command. The Pod becomes unready after 30 s of failures, as with the
- * defaults of Kubernetes, but the probe runs less often. Starting a command in a container costs more CPU time than most
- * idle services use.
+ * The timing of an exec readiness probe. It runs less often than the Kubernetes default, because each exec costs more
+ * CPU time than most idle services use. The Pod still becomes unready after 30 s of failures.
  */
 export const infrequentReadiness = { periodSeconds: 15, failureThreshold: 2 } as const;
 

@@ -48,7 +48,10 @@ export function listComponentPods<Spec>(scope: RenderContext<Spec>, component: s
   });
 }
 
-/** Returns the cached Pods of one workload. The DaemonSets of several node groups share a component label. */
+/**
+ * Returns the cached Pods of one workload. If its selector has a node group label, the Pods are also filtered by that
+ * label, because the DaemonSets of different node groups share one component label.
+ */
 export function listWorkloadPods<Spec>(
   scope: RenderContext<Spec>,
   id: string,

@@ -3,7 +3,10 @@
 import { Cron } from 'croner';
 import { patternStringField } from './field-validation.ts';
 
-/** The pattern is kept short, because the API server quotes it in its error message. */
+/**
+ * Returns the regular expression for one cron field: `*` or `value`, with optional lists, ranges and steps. Keep it
+ * short, because the API server quotes the whole expression in its validation error.
+ */
 const listOf = (value: string): string => `(\\*|${value})([-,]${value}|,\\*|/[1-9][0-9]?)*`;
 const fieldValues = ['[0-5]?[0-9]', '([01]?[0-9]|2[0-3])', '(0?[1-9]|[12][0-9]|3[01])', '(0?[1-9]|1[0-2])', '[0-7]'];
 
@@ -31,7 +34,7 @@ export function nextScheduledTime(schedule: string, now: number): number {
   return parse(schedule)?.nextRun(new Date(now))?.getTime() ?? Infinity;
 }
 
-/** Returns undefined for an invalid expression. The result starts no timer, because it has no callback. */
+/** Parses a cron expression, or returns undefined if it is invalid. A `Cron` without a callback starts no timer. */
 function parse(schedule: string): Cron | undefined {
   try {
     return new Cron(schedule, { utcOffset: 0, mode: '5-part' });

@@ -82,7 +82,10 @@ interface GeneratedSecretOptions<Spec> {
     readonly restarts?: ManagedResource<Spec>['rotationRestarts'];
     /** The keys to regenerate. Defaults to all keys. */
     readonly keys?: readonly string[];
-    /** Set to keep the current value. A rotation then writes the new value to this key, and the caller activates it. */
+    /**
+     * If set, a rotation writes the new value to this Secret key, such as `new-kek`, and leaves the current value
+     * unchanged. The caller must then switch to the new value.
+     */
     readonly stagesAs?: string;
     /**
      * Keys that are rotated individually. To rotate one, a user puts the key's name in the `openstack.k8s.io/rotate`
@@ -277,8 +280,8 @@ function isGeneratedKey(keys: SecretGenerators, key: string): boolean {
 const rotationMarkerKey = '@rotated';
 
 /**
- * Returns true if the operator has rotated the Secret since it last saved the digests. A Secret that was restored from a
- * backup has an earlier rotation time, which does not count.
+ * Returns true if the Secret's rotation time is later than the one in the checkpoint (the record of completed work). An
+ * earlier time returns false: it means that the Secret was restored from a backup, not rotated.
  */
 export function hasUnrecordedRotation<Spec>(scope: RenderContext<Spec>, id: string, live: CachedSecret): boolean {
   const recorded = scope.checkpoint.digests[`${id}/${rotationMarkerKey}`] ?? '';

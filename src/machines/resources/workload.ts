@@ -66,7 +66,10 @@ export function deploymentResource<Spec>(
   options: ReplicatedWorkloadOptions<Spec> & {
     /** `Recreate` stops the old Pods before it starts new ones. Use a function if the strategy depends on the spec. */
     readonly strategy?: 'Recreate' | ((spec: Spec) => 'Recreate' | 'RollingUpdate') | undefined;
-    /** How long a terminating Pod waits for its open connections. Do not set it for servers with pooled connections. */
+    /**
+     * How long a terminating Pod waits for its open connections to close. Do not set it if clients keep pooled
+     * connections open, because the Pod would always wait for the full time.
+     */
     readonly drainSeconds?: number;
   },
 ): ManagedResource<Spec> {
@@ -93,8 +96,8 @@ export function deploymentResource<Spec>(
  */
 function strategyOf(type: 'Recreate' | 'RollingUpdate' | undefined, replicas: number): object {
   if (type === 'Recreate') return { strategy: { type } };
-  // Own both parameters, so that a later change to `Recreate` removes them. The API server would keep its defaults, and
-  // then reject the Deployment.
+  // Set both `rollingUpdate` fields, so that server-side apply removes them if the strategy later changes to
+  // `Recreate`. Defaulted fields would remain, and the API server rejects `Recreate` together with `rollingUpdate`.
   if (type === 'RollingUpdate') return { strategy: { type, rollingUpdate: { maxUnavailable: 0, maxSurge: '25%' } } };
   return replicas < 4 ? {} : { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } } };
 }
@@ -290,9 +293,10 @@ const rolloutKey = (id: string): string => `rollout:${id}`;
 const appliedDigest = ({ metadata }: KubeObject): string | undefined => metadata.annotations?.[Annotation.applied];
 
 /**
- * Returns true if a change explains why a workload is incomplete. The status of a workload cannot tell: the last Pod of
- * a rollout and the replacement of a lost Pod look the same. The manifest is therefore compared with the last one that
- * was rolled out. A restart that a user requested keeps the manifest, but has surplus Pods or Pods of two revisions.
+ * Returns true if a workload lacks ready Pods because of a rollout, rather than because it lost a Pod. Both cases look
+ * the same in the workload's status, so this function compares the current manifest with the last one that was fully
+ * rolled out. `kubectl rollout restart` does not change the operator's manifest. It is detected by surplus Pods, or by
+ * Pods of two revisions.
  */
 function isRolloutRequested<Spec>(
   { checkpoint }: RenderContext<Spec>,
@@ -308,10 +312,16 @@ function isRolloutRequested<Spec>(
   return isRolling && (revisions.size > 1 || pods.filter(isPodReady).length >= specReplicas(live));
 }
 
-/** A Pod that stays unready this long during a rollout is a fault. This is the default deadline of a Deployment. */
+/**
+ * A Pod that stays unready this long during a rollout counts as a fault. The value matches the default
+ * `progressDeadlineSeconds` of a Deployment.
+ */
 const rolloutDeadlineMs = 600_000;
 
-/** Reports a fault if a rollout has failed, or is overdue on a running resource. Otherwise returns the time of the next check. */
+/**
+ * Returns `isFault` if the rollout has failed, or if a Pod has been unready for `rolloutDeadlineMs`. Before that
+ * deadline, returns the time at which to check again. The deadline does not apply during the first deployment.
+ */
 function checkRolloutDeadline<Spec>(
   { checkpoint, cr, now }: RenderContext<Spec>,
   { pods = [], failed }: RolloutStatus,

@@ -27,8 +27,9 @@ export function isTlsAdvertised({ tls: tlsSpec }: TlsSpec): boolean {
 }
 
 /**
- * Returns a value that changes whenever a service must discard its copies of the Keystone catalog, because their URLs
- * are about to close. It is empty if TLS is disabled. Processes, cached tokens and Horizon sessions hold such copies.
+ * Returns the URL scheme that the service uses to call other APIs, or an empty string if TLS is disabled. When the
+ * value changes, cached copies of the Keystone catalog must be discarded, because their URLs are about to stop working.
+ * Processes, cached tokens and Horizon sessions hold such copies.
  */
 export function catalogCacheKey(spec: TlsSpec): '' | 'http' | 'https' {
   if (spec.tls === undefined) return '';

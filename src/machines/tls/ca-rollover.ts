@@ -11,12 +11,15 @@ import { earliestExpiryTime } from './lifetime.ts';
 
 export type CARolloverState = 'Idle' | 'DistributingCA' | 'ReplacingCertificates' | 'RemovingOldCA';
 
-/** The replacement of the dedicated CA of one certificate. */
+/** The workflow that replaces a certificate's dedicated CA, and functions that report and record its progress. */
 export interface CARollover<Spec> {
   readonly workflow: Workflow<Spec, CARolloverState>;
-  /** Returns a message about the Pods for which the current state waits, or undefined if there are none. */
+  /** Returns a status message that names the Pods that the rollover is waiting for, or undefined if there are none. */
   readonly describeWait: (scope: RenderContext<Spec>) => string | undefined;
-  /** Records the old CAs until no Pod trusts them. No Secret lists them in the last state. */
+  /**
+   * Saves the key IDs of the old CAs in the checkpoint until no Pod trusts them. `RemovingOldCA` needs the saved IDs,
+   * because it removes the old CAs from the Secret.
+   */
   readonly checkpointPatch: (scope: RenderContext<Spec>) => CheckpointPatch;
 }
 
@@ -24,11 +27,14 @@ export interface CARolloverOptions<Spec> {
   /** The name suffix of the certificate's Secret. The CA's Secret has the suffix `<id>-ca`. */
   readonly id: string;
   readonly isUnused?: (spec: Spec) => boolean;
-  /** Distinguishes the workflow and its guards from those of the kind's main CA, as in `ClusterCARollover`. */
+  /**
+   * A prefix for the workflow name, as in `ClusterCARollover`. Set it if a kind has several CAs, so that their
+   * workflows and guards have unique names.
+   */
   readonly qualifier?: 'Cluster' | 'Console' | 'Libvirt' | 'QEMU';
   /**
-   * Set if the Pods reload the Secret without a restart. The operator cannot observe a reload, so each state lasts until
-   * the Secret has been unchanged for this many milliseconds.
+   * Set if the Pods reload the Secret without a restart. The operator cannot observe a reload, so each state lasts
+   * until the Secret has been unchanged for this many milliseconds.
    */
   readonly reloadDelayMs?: number;
 }
@@ -143,7 +149,10 @@ function observeRollover<Spec>(
   return { oldCAIDs: removedIDs, isNewCATrusted: true, isOldCAUnused: true, blocker };
 }
 
-/** Returns true if the operator changed the Secret within `delayMs`. A time far in the future comes from a wrong clock. */
+/**
+ * Returns true if the operator changed the Secret within the last `delayMs`. A timestamp more than `delayMs` in the
+ * future is treated as old, so that a wrong clock cannot block the rollover.
+ */
 function isRecentlyChanged<Spec>(scope: RenderContext<Spec>, id: string, delayMs: number): boolean {
   const changedAt = getCachedSecret(scope, managedResourceName(scope, id))?.metadata.annotations?.[
     Annotation.rotatedAt

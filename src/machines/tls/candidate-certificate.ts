@@ -157,7 +157,7 @@ function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: reado
     },
     caBundle,
     replaceAt: ({ pem }) => (pem === chain[0]?.pem ? Infinity : 0),
-    // cert-manager creates the Secret, so a missing Secret needs no user action.
+    // Report a missing Secret as a pending certificate, because cert-manager creates the Secret without user action.
     problem: problem?.reason === 'SecretNotFound' ? { ...problem, reason: 'CertificatePending' } : problem,
   };
 }

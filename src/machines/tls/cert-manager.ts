@@ -41,7 +41,7 @@ export function certManagerCertificate(
   );
 }
 
-/** The fields of a cert-manager Certificate for `tls.certificate`. Fields that the spec omits are left to cert-manager. */
+/** The fields of a cert-manager Certificate for `tls.certificate`. Omitted fields use the cert-manager defaults. */
 function optionalFields({ cr }: RenderContext<TlsSpec>): object {
   const { subject, durationHours, renewBeforeHours, keyType } = cr.spec.tls?.certificate ?? {};
   const [, algorithm, size] = /^(\w+)-P?(\d+)$/.exec(keyType ?? '') ?? [];
@@ -59,7 +59,7 @@ function optionalFields({ cr }: RenderContext<TlsSpec>): object {
 /** A Certificate that stays unsigned this long is a fault. An ACME issuer can need several minutes. */
 const signingDeadlineMs = 600_000;
 
-/** The checkpoint entry for the time since which cert-manager has not reported on the Certificate's current spec. */
+/** The checkpoint key that stores when the operator first saw a Certificate whose conditions were all out of date. */
 const unreportedSinceKey = `${certManagerCertificateId}-unreported-since`;
 
 function assessCertificateHealth({ cr, now, checkpoint }: RenderContext<TlsSpec>, live: Certificate): HealthResult {
@@ -70,7 +70,8 @@ function assessCertificateHealth({ cr, now, checkpoint }: RenderContext<TlsSpec>
     currentConditionsOfType(live, conditions, 'Ready'),
     currentConditionsOfType(live, conditions, 'Issuing'),
   ];
-  // Conditions of an earlier generation do not show when the wait began, so the operator records that time.
+  // After a change to the Certificate's spec, its old conditions do not show when the wait for signing began. Record
+  // that time in the checkpoint until cert-manager reports on the new generation.
   const hasOnlyStaleConditions = conditions.length > 0 && (issuing ?? ready) === undefined;
   const unreportedSince = hasOnlyStaleConditions
     ? (checkpoint.jobOutputs[unreportedSinceKey] ?? new Date(now).toISOString())
@@ -96,7 +97,7 @@ function assessCertificateHealth({ cr, now, checkpoint }: RenderContext<TlsSpec>
   };
 }
 
-/** Reports a fault after the signing deadline, and schedules a reconcile before it. */
+/** Returns a fault if the signing deadline has passed. Otherwise, schedules a reconcile for the deadline. */
 function signingDeadline(pendingSince: string | undefined, now: number): Pick<HealthResult, 'isFault' | 'requeueAt'> {
   if (pendingSince === undefined) return {};
   const deadline = Date.parse(pendingSince) + signingDeadlineMs;

@@ -23,7 +23,10 @@ interface InternalCertificateOptions<Spec> extends CARolloverOptions<Spec> {
   readonly id: 'tls' | 'transport' | 'libvirt-tls' | 'qemu-tls';
   readonly usage: Exclude<CertificateRequest['usage'], 'ca'>;
   readonly dnsNames?: (scope: RenderContext<Spec>) => readonly string[];
-  /** Returns IP addresses in canonical form. An added address causes a renewal, and a removed address does not. */
+  /**
+   * Returns the IP addresses that the certificate must list, in canonical form. Adding an address renews the
+   * certificate, but removing one does not.
+   */
   readonly ipAddresses?: (scope: RenderContext<Spec>) => readonly string[];
   /** The lifetime of the leaf certificate. Defaults to 90 days. */
   readonly lifetime?: CertificateLifetime;
@@ -141,7 +144,7 @@ function planLeaf<Spec>(
   return state === 'Idle' ? { keys, renewal: { requeueAt: renewAt } } : { keys, ...waitForPods(scope, rollover) };
 }
 
-/** Returns the reason to renew a working certificate as a clause, or undefined if there is none. */
+/** Returns why a valid certificate must be renewed, such as "it is due for renewal", or undefined if it need not be. */
 function findRenewalCause<Spec>(
   scope: RenderContext<Spec>,
   options: InternalCertificateOptions<Spec>,
@@ -154,7 +157,10 @@ function findRenewalCause<Spec>(
   return missing && `it lacks the IP address ${missing}`;
 }
 
-/** Plans no change until the next poll. `isOverdue` is true if the certificate must be replaced soon. */
+/**
+ * Leaves the certificate unchanged while the CA rollover waits for Pods, and schedules another reconcile. If
+ * `isOverdue` is true, the certificate expires soon, and the status reports `RenewalOverdue`.
+ */
 function waitForPods<Spec>(
   scope: RenderContext<Spec>,
   rollover: CARollover<Spec>,

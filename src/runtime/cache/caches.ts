@@ -111,7 +111,7 @@ export class Caches {
     return this.#external.isUnsynced(type, ref);
   }
 
-  /** Returns the objects that match a watched query, or undefined until the first successful read. */
+  /** Returns the cached objects that match the query's field selector, or undefined until they have been listed. */
   query(query: ObjectQuery): readonly KubeObject[] | undefined {
     return this.#external.query(query);
   }

@@ -15,9 +15,9 @@ const minPollIntervalMs = 10_000;
 const pollSpacingMs = 100;
 
 /**
- * Caches objects that the operator does not manage, such as a user's Secret. An object (or a query) is tracked while any
- * custom resource refers to it. Custom resources share one entry per object. The number of connections is bounded, even
- * for thousands of objects.
+ * Caches objects that the operator does not manage, such as a user's Secret. The cache tracks single objects and
+ * queries (a type with a field selector) while any custom resource refers to them. Custom resources share one entry per
+ * object. The number of connections is bounded, even for thousands of objects.
  */
 export class ExternalObjectCache {
   readonly #options: ExternalObjectCacheOptions;
@@ -38,7 +38,7 @@ export class ExternalObjectCache {
     return this.#tracked.get(trackingKey({ type, ref }))?.store;
   }
 
-  /** Returns the objects that match a tracked query, or undefined if no read has succeeded yet. */
+  /** Returns the objects that match a query. Returns undefined if the query is not tracked or not listed yet. */
   query(query: ObjectQuery): readonly KubeObject[] | undefined {
     const tracked = this.#tracked.get(trackingKey(query));
     return tracked?.reflector.isSynced === true ? tracked.store.list() : undefined;

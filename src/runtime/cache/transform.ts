@@ -211,9 +211,12 @@ function parseUserCertificates(data: Readonly<Record<string, string>>): CachedCe
 }
 
 /**
- * Parses the certificates of an operator-managed Secret. A change of `certificateIDs` restarts the Pods that mount the
- * Secret, so two types of certificate have none. Compute nodes reload the migration certificates. The console proxy
- * reloads the API certificate, and the API Pods restart anyway, because their configuration digest changes.
+ * Parses the certificates of an operator-managed Secret. When `certificateIDs` changes, the operator restarts the Pods
+ * that mount the Secret. The field is omitted for the certificates that do not need this restart:
+ *
+ * - The libvirt and QEMU certificates. Compute nodes reload them.
+ * - The API certificate. The console proxy reloads it, and the API Pods restart when their configuration digest
+ *   changes.
  */
 function parseManagedCertificates(
   data: Readonly<Record<string, string>>,
@@ -302,7 +305,10 @@ function hostNetworkAddress({ spec, status }: Pick<Pod, 'spec' | 'status'>): { h
   return hostIP === undefined ? {} : { hostIP };
 }
 
-/** Returns the node of a Pod. The DaemonSet controller names the node in an affinity term until the Pod is bound. */
+/**
+ * Returns `nodeName` for a scheduled Pod. For an unscheduled DaemonSet Pod, returns the intended node as
+ * `targetNodeName`. The DaemonSet controller stores that name in the Pod's node affinity.
+ */
 function podPlacement(spec: Pod['spec']): Pick<CachedPod, 'nodeName' | 'targetNodeName'> {
   if (spec?.nodeName !== undefined) return { nodeName: truncateName(spec.nodeName) };
   const required = spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;

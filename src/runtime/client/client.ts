@@ -66,7 +66,8 @@ export class HttpKubeClient implements KubeClient {
     const { envelope, bytes } = await this.#request(call, options, (body, deadline) =>
       readJsonList(readCooperatively(body, deadline, this.#options.clock), onItem),
     );
-    // undici returns the connection to its pool in the next iteration of the event loop.
+    // Wait one iteration of the event loop, so that undici returns the connection to its pool. The watch that follows
+    // this list can then reuse the connection.
     if (call.usesWatchPool === true) await setImmediate();
     return { ...(envelope as KubeList<T>), items, bytes };
   }

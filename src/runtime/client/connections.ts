@@ -17,7 +17,7 @@ export function createConnectionPools(
   proxy: string | undefined,
   limit: number,
 ): ConnectionPools {
-  // Share one context, so that the certificates are not parsed again for each connection.
+  // Share one TLS context among all connections, so that the certificates are parsed only once.
   const secureContext = createSecureContext(tls);
   return { tls, forRequests: createAgent(limit), forWatches: createAgent(undefined) };
 

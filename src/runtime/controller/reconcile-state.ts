@@ -93,8 +93,9 @@ export class ReconcileState {
   }
 
   /**
-   * Appends transitions to the history. Consecutive transitions among Ready, Progressing and Degraded are merged,
-   * because no client can see a state that ends within one reconcile.
+   * Appends transitions to the history. Consecutive transitions among Ready, Progressing and Degraded are merged, so
+   * Ready → Degraded → Progressing becomes Ready → Progressing. The intermediate state ends within one reconcile, so no
+   * client can see it.
    */
   appendTransitions(transitions: readonly TransitionRecord[]): void {
     for (const transition of transitions) {

@@ -136,7 +136,8 @@ export async function buildClusterSnapshot(
     .listByOwner(Builtin.Pod, namespace, kind.declaration.kind, cr.metadata.name)
     .filter(({ metadata }) => isComponent(kind, metadata.labels?.[Label.component] ?? ''));
   const pods = await context.redactor.redact(ownPods, redactionScope, signal);
-  // Nova has a component for each compute node, so a scan of all Pods for each component would take quadratic time.
+  // Index the Pods by their component label. Nova has one component for each compute node, so scanning all Pods for
+  // each component would take quadratic time.
   const podsByComponent = Map.groupBy(pods, ({ metadata }) => metadata.labels?.[Label.component]);
   const lookup: CacheReader = {
     get: (type, ref) => caches.get(type, ref),

@@ -73,7 +73,8 @@ function outageEvents(
   const { startTime, endTime, reason, message, kind, name } = latest;
   const causeText = `${kind}/${name}: ${reason}`;
   if (endTime === undefined) {
-    // A fault during a planned change is already in the history.
+    // If the outage interrupted a change, the history already has the transition from Progressing to Degraded. Add a
+    // transition only for an outage that started in Ready.
     const last = machine.history.findLast(({ workflow }) => workflow === undefined);
     const from =
       last?.from === 'Progressing' && last.to === 'Degraded' && last.at === machine.since ? last.from : 'Ready';

@@ -85,7 +85,7 @@ export interface ListenOptions {
   readonly host?: string;
   /** Defaults to 8080. Use 0 for any free port. */
   readonly port?: number;
-  /** Called with the cause of a response with status 500. Mounted routes handle their own errors. */
+  /** Called with the error when the server responds with status 500. Routes from `mount` handle their own errors. */
   readonly onError?: (error: unknown) => void;
 }
 

@@ -54,7 +54,7 @@ export interface OperatorView {
 export interface ResourceEvaluation {
   readonly machineInput: MachineInput;
   readonly decision: MachineDecision;
-  /** The IDs of the workflow states that have no work for the current spec. */
+  /** The IDs of the workflow states, such as the phases of an upgrade, that have nothing to do for the current spec. */
   readonly skippedStates: readonly string[];
   /** The actions that the next reconcile would execute. */
   readonly actions: readonly Action[];

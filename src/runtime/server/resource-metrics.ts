@@ -38,7 +38,7 @@ export const resourceMetricDefinitions = {
   },
   openstack_operator_resource_job_failures: {
     help: 'Number of consecutive failures of a Job.',
-    // Prometheus reserves the label `job` for the scrape target.
+    // The label is named `job_name`, because Prometheus reserves `job` for the scrape target.
     labelNames: [...resourceLabels, 'job_name'],
   },
   openstack_operator_workflow_step: {

@@ -37,7 +37,7 @@ export class SimulatedController implements RequeueHandle {
   readonly #scheduled = new Map<string, { at: number; cancel: () => void }>();
   readonly #failures = new Map<string, number>();
   readonly #subscriptions: (() => void)[] = [];
-  /** The keys that became due during a pause. Undefined while the controller is running. */
+  /** The keys whose reconcile was deferred because the controller is paused. Undefined if it is not paused. */
   #deferredKeys: Set<string> | undefined;
 
   constructor(options: SimulatedControllerOptions) {

@@ -18,7 +18,7 @@ interface FaultDefinition {
   readonly description: string;
 }
 
-/** The exit code with which the operator's Ceph check reports each cause for its first pool. */
+/** Maps each simulated Ceph failure to the exit code with which `check_ceph.py` reports it for the first pool. */
 export const cephExitCodes: Readonly<Record<string, number>> = {
   unreachable: 10,
   'wrong-key': 30,

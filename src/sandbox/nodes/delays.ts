@@ -66,7 +66,10 @@ export const REALISTIC_DELAYS: SimulationDelays = {
   tolerationSecond: [100, 100],
 };
 
-/** The delays of `npm start`. The sample control plane becomes Ready within 15 seconds, and each step stays visible. */
+/**
+ * The simulated delays that `npm start` uses. They are short enough for the sample control plane to become Ready within
+ * 15 seconds, and long enough for a user to see each step.
+ */
 export const DEMO_DELAYS: SimulationDelays = {
   ...REALISTIC_DELAYS,
   bind: [50, 150],

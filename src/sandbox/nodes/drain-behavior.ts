@@ -2,12 +2,15 @@ import type { KubeObject } from '../../kube/object.ts';
 import { recordsAt } from '../json.ts';
 import type { PodBehavior } from './behavior.ts';
 
-/** How long a maintenance Job that has no progress to report runs in the sandbox. */
+/** The run time of a simulated node maintenance Job when instances remain but none of them can be migrated. */
 const idleRunMs = 30_000;
 
 /**
- * Imitates Nova's node maintenance Job. The Node annotation `sim/instances` is the number of instances at the start of
- * a drain, and `sim/stuck-instances` is the number of them that cannot move. Each run migrates one instance per node.
+ * Simulates the Job that migrates Nova instances off draining nodes. The first run reports the number of instances, and
+ * each later run migrates one instance per node. Two Node annotations configure the simulation:
+ *
+ * - `sim/instances`: the number of instances at the start of the drain.
+ * - `sim/stuck-instances`: how many of those instances cannot be migrated.
  */
 export function emulateNodeMaintenance(
   pod: KubeObject,

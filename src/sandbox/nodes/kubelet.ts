@@ -113,7 +113,7 @@ export class Kubelet {
     this.#allocatedIpCount = allocatedIpCount;
   }
 
-  /** Leaves all Pods unchanged until the returned function is called. */
+  /** Pauses the simulated kubelet, so that it updates no Pods. Returns a function that resumes it. */
   pause(): () => void {
     return this.#controller.pause();
   }

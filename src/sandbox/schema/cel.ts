@@ -65,7 +65,7 @@ export function compileCelMessageExpression(
   };
 }
 
-/** Implements `isIP` of Kubernetes, which rejects zones and IPv4-mapped IPv6 addresses. */
+/** Implements the Kubernetes CEL function `isIP`. It rejects IPv6 zone IDs and IPv4-mapped IPv6 addresses. */
 function isPlainIP(text: string): boolean {
   if (z.ipv4().safeParse(text).success) return true;
   return z.ipv6().safeParse(text).success && !/^\[::ffff:\w+:\w+\]$/.test(new URL(`http://[${text}]`).hostname);
@@ -226,7 +226,8 @@ class Compiler {
     const a = this.compile(left, scope);
     const b = this.compile(right, scope);
     const isEquality = op === '==' || op === '!=';
-    // Kubernetes ignores the order of some list types, so objects that contain such lists are not supported.
+    // Compare objects only if no list in them has `x-kubernetes-list-type`. Kubernetes ignores the item order when it
+    // compares `set` and `map` lists, and the sandbox does not implement that.
     const isPlainObject = a.type.kind === 'object' && !JSON.stringify(a.type).includes('x-kubernetes-list-type');
     if (isEquality && isPlainObject && isDeepStrictEqual(a.type, b.type))
       return { type: BOOL, run: (env) => isDeepStrictEqual(a.run(env), b.run(env)) === (op === '==') };

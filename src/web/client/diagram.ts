@@ -1,14 +1,14 @@
 /**
- * Adds panning, zooming, keyboard navigation and replay to the diagrams. The server renders every view from its URL, so
- * this module only changes the URL and calls `refresh`. The zoom is stored on the root element and the pan position is a
- * scroll offset, so a page update changes neither.
+ * Adds panning, zooming, keyboard navigation and history replay to the diagrams. The server renders every view from its
+ * URL, so this module changes the view by changing the URL and calling `refresh`. A refresh keeps the zoom, which is
+ * stored on the `<html>` element, and the pan position, which is a scroll offset.
  */
 export function setUpDiagrams(refresh: () => void): void {
   const navigate = (url: URL | string, mode: 'pushState' | 'replaceState'): void => {
     if (new URL(url, location.href).href !== location.href) history[mode](null, '', url);
     refresh();
   };
-  // Listen in the capture phase, so that other click handlers see that the navigation was prevented.
+  // Listen in the capture phase, so that this handler runs first and other click handlers see `defaultPrevented`.
   document.addEventListener(
     'click',
     (event) => {
@@ -27,7 +27,7 @@ export function setUpDiagrams(refresh: () => void): void {
   setUpKeyboard();
   setUpReplay((url) => navigate(url, 'replaceState'));
   for (const canvas of document.querySelectorAll('.canvas')) {
-    // On a narrow screen, start at the part of the diagram that explains the status.
+    // If the diagram is wider than the screen, scroll to the element that explains the resource's status.
     const focus = canvas.querySelector('[tabindex="0"]');
     if (focus !== null) canvas.scrollLeft += centerOf(focus).x - centerOf(canvas).x;
   }
@@ -36,8 +36,8 @@ export function setUpDiagrams(refresh: () => void): void {
 const narrowScreen = matchMedia('(max-width: 560px)');
 
 /**
- * Stores the size class of the window in a cookie, because the server computes the layout of the diagrams. All windows
- * share the cookie, so call this function before each request. Returns true if the size class has changed.
+ * Stores the window size (`narrow` or `wide`) in a cookie, which the server reads to lay out the diagrams. Another
+ * window can overwrite the cookie, so call this function before each request. Returns true if the cookie changed.
  */
 export function storeScreenSize(): boolean {
   if (document.cookie.includes('screen=narrow') === narrowScreen.matches) return false;
@@ -47,7 +47,7 @@ export function storeScreenSize(): boolean {
 
 function setUpResponsiveLayout(refresh: () => void): void {
   if (document.querySelector('.canvas') === null) return;
-  // The delay ignores brief changes, such as the resize for a screenshot of the whole page.
+  // Wait 300 ms before the refresh, so that a brief resize, such as for a full-page screenshot, keeps the layout.
   narrowScreen.addEventListener('change', () => setTimeout(refresh, 300));
   if (storeScreenSize()) setTimeout(refresh);
 }
@@ -71,7 +71,7 @@ function setUpZoom(): void {
     const canvas = button?.closest('.chart')?.querySelector('.canvas');
     if (canvas) zoomBy(canvas, zoomFactors[button?.dataset['zoom'] ?? '']);
   });
-  // Browsers report a pinch on a touchpad as a wheel event with the Control key.
+  // Zoom on Ctrl+wheel or Cmd+wheel. This also handles a touchpad pinch, which browsers report as Ctrl+wheel.
   document.querySelector('main')?.addEventListener(
     'wheel',
     (event) => {
@@ -84,14 +84,17 @@ function setUpZoom(): void {
   );
 }
 
-/** Multiplies the zoom and keeps the point `anchor` in place. Without a factor, it fits the diagram to the canvas. */
+/**
+ * Multiplies the zoom by `factor`, and scrolls so that the point `anchor` stays in place on the screen. If `factor` is
+ * undefined, it fits the diagram to the width of the canvas.
+ */
 function zoomBy(canvas: Element, factor: number | undefined, anchor = centerOf(canvas)): void {
   const diagram = canvas.querySelector('svg');
   if (diagram === null) return;
   const before = diagram.getBoundingClientRect();
   const requested = zoom * (factor ?? canvas.clientWidth / before.width);
   zoom = Math.min(4, Math.max(0.25, requested));
-  // The CSP forbids `style` attributes in markup, but allows changes through the CSS object model.
+  // Use `style.setProperty`. The Content Security Policy allows it, but forbids `style` attributes in markup.
   document.documentElement.style.setProperty('--zoom', String(zoom));
   document.documentElement.classList.toggle('zoomed', zoom > 1.01);
   const after = diagram.getBoundingClientRect();
@@ -102,7 +105,7 @@ function zoomBy(canvas: Element, factor: number | undefined, anchor = centerOf(c
   );
 }
 
-/** Lets a mouse drag the canvas. Touch input scrolls it natively. */
+/** Lets the user pan a diagram by dragging it with a mouse. Touch input uses the browser's own scrolling. */
 function setUpDragging(): void {
   let drag: { canvas: Element; x: number; y: number; isMoving: boolean } | undefined;
   document.addEventListener('pointerdown', (event) => {
@@ -112,7 +115,7 @@ function setUpDragging(): void {
   });
   document.addEventListener('pointermove', ({ buttons, clientX: x, clientY: y, pointerId }) => {
     if (drag === undefined || buttons === 0 || (!drag.isMoving && Math.hypot(x - drag.x, y - drag.y) < 5)) return;
-    // Capturing the pointer also stops the release from activating the link under it.
+    // Capture the pointer, so that releasing the mouse button over a link does not click that link.
     drag.canvas.setPointerCapture(pointerId);
     drag.canvas.scrollBy(drag.x - x, drag.y - y);
     drag = { ...drag, x, y, isMoving: true };
@@ -187,7 +190,9 @@ function setUpReplay(navigate: (url: URL) => void): void {
     setPlaying(timer === undefined);
     if (timer !== undefined) advance();
   });
-  // The URL is the source of truth. A response can be older than the last movement, and new frames shift the positions.
+  // After a page update, set the slider from the URL parameter `at`. The position that the server rendered can be
+  // outdated, because the user may have moved the slider since the request. The old position can be wrong too, because
+  // the history may have changed.
   document.addEventListener('page:updated', () => {
     const slider = findSlider();
     if (slider === null) return;

@@ -50,7 +50,8 @@ function subscribeToChanges(): void {
       scheduleRefresh(0);
     });
     source.addEventListener('error', () => {
-      // The page was current until now. If the connection keeps failing, a refresh detects an expired session.
+      // If the stream was live, the page was up to date until now. If a reconnect failed, the session may have expired,
+      // so refresh the page. The refresh then redirects to the sign-in page.
       if (document.body.dataset['connection'] === 'live') lastEventAt = Date.now();
       else if (source?.readyState === EventSource.CLOSED) scheduleRefresh(0);
       document.body.dataset['connection'] = 'lost';
@@ -62,7 +63,8 @@ function subscribeToChanges(): void {
   if (liveIndicator !== null) liveIndicator.textContent = 'Connecting';
   connect();
   setInterval(() => {
-    // Do not show the banner for a short interruption. The server ends the stream whenever it must check access again.
+    // Show the banner only after 2.5 seconds without a connection. Short interruptions are normal, because the server
+    // closes the event stream whenever it must check the user's permissions again.
     if (staleBanner !== null && document.body.dataset['connection'] === 'lost' && Date.now() - lastEventAt > 2500)
       staleBanner.textContent = `The connection to the operator was lost. This page was last updated ${formatDuration(Date.now() - lastEventAt)} ago. Reconnecting…`;
   }, 1000);

@@ -37,7 +37,10 @@ function isPreserved(node: Node): boolean {
   return node instanceof Element && node.matches('form[method="get"], [data-preserve]');
 }
 
-/** Returns true for the open state of a `<details>` element and for the names in `data-preserve-attributes`. */
+/**
+ * Returns true if a live update must not change this attribute. That applies to `open` on a `<details>` element, and to
+ * each attribute that the element lists in `data-preserve-attributes`.
+ */
 function isPreservedAttribute(element: Element, name: string): boolean {
   if (element.nodeName === 'DETAILS' && name === 'open') return true;
   return element.getAttribute('data-preserve-attributes')?.split(' ').includes(name) === true;

@@ -1,4 +1,4 @@
-/** Adds the behavior of the application shell and of the shared components. */
+/** Sets up the behavior that all pages share: the theme switch, menus, copy buttons, forms and the loading bar. */
 export function setUpShell(): void {
   document.querySelector('#theme')?.addEventListener('click', toggleTheme);
   document.addEventListener('click', onClick);

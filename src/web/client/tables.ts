@@ -1,6 +1,7 @@
 /**
- * Sorts and filters the tables that `renderHtmlTable` renders with an ID. The settings are the URL parameters `ID.sort`
- * and `ID.q`, so that a copied link shows the same rows. A leading `-` in `ID.sort` reverses the order.
+ * Sorts and filters each table that `renderHtmlTable` rendered with an `id`. The URL stores the sort column in
+ * `<id>.sort` and the filter text in `<id>.q`, so that a copied link shows the same rows. A `-` before the column name
+ * reverses the order.
  */
 export function setUpTables(): void {
   const params = new URLSearchParams(location.search);
@@ -27,7 +28,7 @@ function updateSetting(control: Element, setting: string, value: string): void {
   applyTableSettings(document);
 }
 
-/** Applies the settings in the URL to all tables in `root`. */
+/** Sorts and filters all tables in `root` according to the URL parameters. */
 export function applyTableSettings(root: ParentNode): void {
   const params = new URLSearchParams(location.search);
   for (const table of root.querySelectorAll('[data-table]')) {

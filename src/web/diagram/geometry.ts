@@ -46,7 +46,10 @@ export function shortStateName(id: string): string {
   return id.slice(id.lastIndexOf('.') + 1);
 }
 
-/** The advance widths of DejaVu Sans, the widest common system font, as a fraction of the font size. */
+/**
+ * Approximate character widths, as a fraction of the font size. They are taken from DejaVu Sans, the widest common
+ * system font.
+ */
 const characterWidths: readonly (readonly [RegExp, number])[] = [
   [/[ijlI.,:;' /]/, 0.32],
   [/[frt()-]/, 0.41],

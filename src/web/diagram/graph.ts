@@ -28,7 +28,7 @@ export interface GraphNode {
   readonly parent?: string;
   readonly type: 'state' | 'compound' | 'frame';
   readonly isInitial: boolean;
-  /** The category of a workflow state. Omitted for all other nodes. */
+  /** Whether a workflow state is idle, part of a requested change or a fault. Omitted for nodes outside workflows. */
   readonly category?: WorkflowStateCategory;
   readonly description: string;
   /** The side effects that the state performs, each as a verb and its target, such as `apply api`. */
@@ -41,7 +41,7 @@ export interface GraphEdge {
   readonly to: string;
   /** The name of the guard. Empty for an unconditional transition. */
   readonly label: string;
-  /** The text that is drawn on the edge. Empty for an edge that returns to an incomplete step. */
+  /** The text that is drawn on the edge. Empty for a backward edge that makes a provisioning step run again. */
   readonly text: string;
   /**
    * The edge's direction in the ordered sequence of states. `forward` leads to a later state and `backward` to an
@@ -54,7 +54,7 @@ export interface GraphEdge {
 
 type StateNode = ReturnType<typeof descendantStates>[number];
 
-/** The ID of the frame around the states of a resource that is neither paused nor being deleted. */
+/** The ID of the box that the diagram draws around the provisioning states, which exclude pausing and deletion. */
 export const liveFrameId = 'live';
 /**
  * The label of the edge that resets a workflow (an operation that runs alongside provisioning). Every workflow state
@@ -104,15 +104,19 @@ function toGraphNode({ plan }: KindDefinition, state: StateNode): GraphNode {
 }
 
 /**
- * Merges the transitions that many states share into one edge: pausing, deletion, the return to an incomplete step and
- * the reset of a workflow. The diagram draws a frame around the states in `live`. If all of these states have the
- * transition, the edge starts at the frame. Any other merged edge starts at the source state nearest to the target.
+ * Converts transitions to edges. Transitions that many states share are merged into one edge: pausing, deletion, the
+ * return to an incomplete step and the reset of a workflow.
+ *
+ * `live` lists the provisioning states, around which the diagram draws a frame. If all of them share a transition, its
+ * edge starts at the frame. A workflow reset starts at its last source state. Any other merged edge starts at the
+ * source state nearest to the target.
  */
 function bundleTransitions(kind: KindDefinition, states: readonly StateNode[], live: readonly string[]): GraphEdge[] {
   const order = states.map(pathOf);
   const groupOf = (state: string): string =>
     live.includes(state) ? liveFrameId : state.split('.').slice(0, -1).join('.');
-  // A resource that resumes or loses its status can jump between the steps and the states that follow them.
+  // A resource that is resumed or loses its status can jump between a provisioning step and an operating state (Ready
+  // or a later state). `isShortcut` detects these transitions, so that they are merged too.
   const isOperating = (state: string): boolean => live.indexOf(state) >= live.indexOf('Ready');
   const isShortcut = (from: string, to: string, guard: string): boolean =>
     guard !== '' &&

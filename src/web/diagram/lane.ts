@@ -21,7 +21,7 @@ const sidePadding = 30;
 type LaneBounds = Omit<BoundingBox, 'height'>;
 type LabelSize = Omit<LabelBox, 'x' | 'y'>;
 
-/** A state and its place in the grid of a lane. */
+/** A state and its position in the grid of a lane. A lane is the horizontal box that contains one region's states. */
 interface Cell {
   readonly node: GraphNode;
   readonly row: number;
@@ -29,7 +29,10 @@ interface Cell {
   readonly x: number;
 }
 
-/** The place where an edge meets the top or the bottom of a state. `towardX` is where the edge continues. */
+/**
+ * The point at which an edge attaches to the top or bottom of a state. `towardX` is the x coordinate toward which the
+ * edge runs from there.
+ */
 interface Port {
   readonly cell: Cell;
   readonly channel: number;
@@ -37,7 +40,7 @@ interface Port {
   x: number;
 }
 
-/** A horizontal part of an edge. It runs in a channel, and channel `n` is the space above row `n`. */
+/** A horizontal part of an edge. It runs in a channel, the gap between two rows. Channel `n` is above row `n`. */
 interface Segment {
   readonly channel: number;
   readonly from: { readonly x: number };
@@ -46,7 +49,10 @@ interface Segment {
   y: number;
 }
 
-/** The path of an edge between states that are not neighbors. Without `start`, it begins at its label. */
+/**
+ * The path of an edge between states that are not adjacent. If `start` is undefined, the path begins at the edge's
+ * label instead of at a state.
+ */
 interface Route {
   readonly edge: GraphEdge;
   readonly start?: Port;
@@ -55,8 +61,9 @@ interface Route {
 }
 
 /**
- * Lays out the states of one region in declaration order, in rows that wrap like text. Neighbors are connected
- * directly. All other edges run through the channels between the rows, so that no edge crosses a state.
+ * Lays out the states of one state machine region inside a box, called a lane. The states appear in declaration order,
+ * in rows that wrap like text. A straight edge connects adjacent states. All other edges run through the gaps between
+ * the rows, so that no edge crosses a state.
  */
 export function layoutLane(
   bounds: LaneBounds,
@@ -119,7 +126,7 @@ export function layoutLane(
   };
 }
 
-/** Returns the width of the states in a lane, and the smallest gap between two of them. */
+/** Returns the width of each state box in a lane, and the minimum horizontal gap between two boxes. */
 function measureGrid(states: readonly GraphNode[], edges: readonly GraphEdge[]) {
   const nameWidths = states.map(({ id }) => estimateTextWidth(shortStateName(id), fontSizesPx.title, 'bold') + 16);
   // A label can wrap only between words, so the gap between two states must fit the longest word.
@@ -129,13 +136,16 @@ function measureGrid(states: readonly GraphNode[], edges: readonly GraphEdge[]) 
   return { width: Math.max(minStateWidth, ...nameWidths), neededGap: Math.max(minGap, ...wordWidths) };
 }
 
-/** Returns the width of a lane that has two columns, which is the minimum. */
+/** Returns the minimum width of a lane, which is the width for two columns of states. */
 export function minLaneWidth(states: readonly GraphNode[], edges: readonly GraphEdge[]): number {
   const { width, neededGap } = measureGrid(states, edges);
   return 2 * (width + sidePadding) + neededGap;
 }
 
-/** Assigns a row and a column to each state. A branch starts a new row unless it fits into the rest of the last row. */
+/**
+ * Assigns a row and a column to each state. States that follow each other through transitions form a branch. A branch
+ * starts a new row unless it fits into the rest of the current row.
+ */
 function placeInGrid(bounds: LaneBounds, states: readonly GraphNode[], edges: readonly GraphEdge[]) {
   const { width, neededGap } = measureGrid(states, edges);
   const innerWidth = bounds.width - 2 * sidePadding;
@@ -144,7 +154,8 @@ function placeInGrid(bounds: LaneBounds, states: readonly GraphNode[], edges: re
   const branches: GraphNode[][] = [];
   for (const [index, state] of states.entries()) {
     const followsPrevious = edges.some(({ from, to }) => from === states[index - 1]?.id && to === state.id);
-    // Ready and the states after it are connected in both directions, so they are easier to read in one row.
+    // Start a new branch at Ready, to keep it in one row with the states after it. They have edges in both directions,
+    // which are easier to read in one row.
     if (followsPrevious && state.id !== 'Ready') branches.at(-1)?.push(state);
     else branches.push([state]);
   }
@@ -185,7 +196,10 @@ function connectNeighbors(
   return { ...edge, points: [start, end], ...centerLabel(label, center) };
 }
 
-/** Plans the edge that resets a workflow. It leaves every state in the lane, so it starts at its own label. */
+/**
+ * Routes the edge that returns a workflow to its initial state. The edge represents a transition from every state of
+ * the workflow, so it starts at its own label instead of at one state.
+ */
 function planReset(edge: GraphEdge, target: Cell, bounds: LaneBounds): Route {
   const channel = target.row + 1;
   const end = { cell: target, channel, towardX: bounds.x, x: 0 };
@@ -194,7 +208,8 @@ function planReset(edge: GraphEdge, target: Cell, bounds: LaneBounds): Route {
 
 function planRoute(edge: GraphEdge, source: Cell, target: Cell, bounds: LaneBounds, index: number): Route {
   const rows = target.row - source.row;
-  // An edge within one row runs below it, away from the edges that enter the row. The first row has room above it.
+  // Route an edge between two states of the same row below that row, because incoming edges use the space above it. In
+  // the first row that space is free, so edges that point right run there.
   const isBelow = rows === 0 && (source.row > 0 || target.column < source.column);
   const first = source.row + Number(rows > 0 || isBelow);
   const last = target.row + Number(rows < 0 || isBelow);
@@ -215,25 +230,29 @@ function planRoute(edge: GraphEdge, source: Cell, target: Cell, bounds: LaneBoun
   return { edge, start, end, segments };
 }
 
-/** Distributes the ports on each side of a state, in the order of their destinations. */
+/** Spreads out the points at which edges attach to the top or bottom of a state, ordered by where the edges lead. */
 function spreadPorts(routes: readonly Route[], stateWidth: number): void {
   const ports = routes.flatMap(({ start, end }) => (start === undefined ? [end] : [start, end]));
   for (const side of Map.groupBy(ports, ({ cell, channel }) => `${cell.node.id} ${channel}`).values()) {
     const spacing = Math.min(14, Math.floor((stateWidth - 50) / side.length));
-    // Edges that leave through the left margin start further left, so that they cross no edge to the next row.
+    // If all edges below a state in the first column lead to the left margin, attach them near the state's left corner.
+    // They then do not cross the edges that enter the next row.
     const isLeftward = side.every(
       ({ cell, channel, towardX }) => channel > cell.row && towardX < cell.x && cell.column === 0,
     );
     const center = isLeftward ? 25 + (side.length * spacing) / 2 : stateWidth / 2;
     for (const [index, port] of side.sort((a, b) => a.towardX - b.towardX).entries()) {
-      // Bottom ports are shifted, so that their lines do not coincide with those of the state below.
+      // Shift edges at the bottom of a state by 5 pixels, so that they do not overlap the edges of the state below.
       const shift = port.channel > port.cell.row ? 5 : 0;
       port.x = Math.round(port.cell.x + center + (index - (side.length - 1) / 2) * spacing) + shift;
     }
   }
 }
 
-/** Sets the `y` of each segment in a channel. Segments share a track unless they overlap. Returns the channel's end. */
+/**
+ * Sets the `y` of each horizontal edge segment in the gap between two rows. Segments get the same `y` unless they would
+ * overlap. Returns the y coordinate below the lowest segment.
+ */
 function stackSegments(segments: readonly Segment[], top: number, bounds: LaneBounds): number {
   const extentOf = (segment: Segment): readonly [number, number] => {
     const { from, to, label } = segment;
@@ -250,7 +269,7 @@ function stackSegments(segments: readonly Segment[], top: number, bounds: LaneBo
   }
   let y = top;
   for (const track of tracks) {
-    // An edge that starts at its label needs room for a visible line above the label.
+    // A workflow's reset edge starts at its label. Add space above the label, so that the line is visible.
     if (track.some(({ from, to }) => from === to)) y += 8;
     const height = Math.max(4, ...track.map(({ label }) => label?.height ?? 0)) + 4;
     for (const segment of track) segment.y = y + height / 2;

@@ -25,8 +25,8 @@ export interface DependencyLayout {
 }
 
 /**
- * Arranges the nodes in one column, for narrow screens. Each node is placed below its dependencies. The edges run to the
- * left of the column, in one track for each dependency.
+ * Arranges the nodes in one column, for narrow screens. Each node is placed below its dependencies. The edges run to
+ * the left of the column, and all edges to the same dependency share one vertical line.
  */
 export function layoutDependencyColumn(names: readonly string[], edges: readonly DependencyEdge[]): DependencyLayout {
   const order = [...layoutDependencyGraph(names, edges).boxes].sort(([, a], [, b]) => a.x - b.x).map(([name]) => name);

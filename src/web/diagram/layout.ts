@@ -14,10 +14,12 @@ const laneGap = 12;
 const lifecycleEdgeLength = 46;
 
 /**
- * Computes the coordinates of a state diagram. Each region is a horizontal lane, and the lanes are stacked in the order
- * of `visible`. The result omits all other nodes and edges. It is deterministic and fast enough for every request.
+ * Computes the coordinates of a state diagram. Each region of the state machine is drawn as a horizontal box, called a
+ * lane. The result contains only the nodes and edges in `visible`, and stacks the lanes in that order. The layout is
+ * deterministic and fast enough to compute for every request.
  *
- * If `isNarrow` is true, the lanes have two columns, unless the edges to the `Paused` state need the full width.
+ * If `isNarrow` is true, the lanes shrink to two columns of states. The flag is ignored while the `Paused` state is
+ * visible, because its edges need the full width.
  */
 export function layoutStateMachine(
   graph: StateMachineGraph,

@@ -1,8 +1,8 @@
 import { fontSizesPx } from './geometry.ts';
 
 /**
- * The CSS rules for the content of a diagram, shared by the web UI and standalone SVG files. Each health class sets
- * `--tone` and `--tint`, and the shapes take their colors from those.
+ * The CSS rules for the content of a diagram, shared by the web UI and standalone SVG files. Each health class, such as
+ * `.failed`, sets the line color `--tone` and the fill color `--tint`. The shapes use those two variables.
  */
 export const diagramCss = `
 .diagram { --tone: var(--line); --tint: var(--paper); }

@@ -19,7 +19,7 @@ import { diagramCss } from './style.ts';
 
 export interface StateAnnotation {
   readonly health?: ResourceHealth;
-  /** A short text below the name of a state, or next to the name of a lane. */
+  /** A short text, shown below the name of a state or next to the title of a region. */
   readonly note?: string;
   /** True if this is the resource's current state. */
   readonly isCurrent?: boolean;
@@ -28,17 +28,17 @@ export interface StateAnnotation {
 export interface EdgeAnnotation {
   /** `taken` is a transition that led to the current state. `blocked` is one whose guard is not satisfied yet. */
   readonly mark: 'taken' | 'blocked';
-  /** The health of the work that a blocked transition waits for. It selects the color. */
+  /** For a blocked transition, the health of the step or state that blocks it. It determines the edge's color. */
   readonly health?: ResourceHealth;
 }
 
 /** Dynamic information that is drawn on top of a state machine diagram. */
 export interface DiagramOverlay {
-  /** The annotations of states and lanes, keyed by node ID. */
+  /** The annotations of states and regions, keyed by node ID. */
   readonly states?: Readonly<Record<string, StateAnnotation>>;
   /** The annotations of edges, keyed by edge ID. */
   readonly edges?: Readonly<Record<string, EdgeAnnotation>>;
-  /** The ID of the state or edge that best explains the situation. Keyboard navigation starts there. */
+  /** The ID of the state or edge that best explains the resource's status. Keyboard navigation starts there. */
   readonly focus?: string;
   /** Accessible title for screen readers. */
   readonly title?: string;
@@ -52,7 +52,10 @@ export interface DiagramInteraction {
   readonly href?: (id: string) => string | undefined;
   /** The ID of the selected state or edge. */
   readonly selected?: string | undefined;
-  /** The transitions to animate, in order. The browser animates each `key` once. */
+  /**
+   * The edges to animate. `key` identifies the recorded transition, so that a page update does not repeat its
+   * animation. `delay` is the number of animations that play before this one.
+   */
   readonly pulses?: readonly { readonly edge: string; readonly key: string; readonly delay: number }[];
 }
 
@@ -109,7 +112,7 @@ export function renderSvg(
   </svg>`.text.replaceAll(/\n\s*/g, '\n');
 }
 
-/** Returns the title of a lane. */
+/** Returns the title that the diagram shows for a region: `Provisioning`, or otherwise the region's ID. */
 export function laneTitle(id: string): string {
   return id === liveFrameId ? 'Provisioning' : id;
 }
@@ -151,7 +154,10 @@ function renderState(node: PositionedNode, options: RenderOptions): Html {
   return renderTarget(id, html`class="${classes}" data-state="${id}" aria-label="${label}"`, body, options);
 }
 
-/** Wraps a state or an edge label in a link. Only one link in a diagram is a tab stop, and arrow keys reach the rest. */
+/**
+ * Wraps a state or an edge label in a link, if `href` returns one for it. The Tab key stops only at the link whose ID
+ * is `focus`. The arrow keys move to the other links.
+ */
 function renderTarget(id: string, attributes: Html, body: Html, { href, selected, focus }: RenderOptions): Html {
   const target = href?.(id);
   if (target === undefined) return html`<g ${attributes} role="img">${body}</g>`;

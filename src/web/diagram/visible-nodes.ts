@@ -1,17 +1,24 @@
 import { liveFrameId, type GraphEdge, type GraphNode, type StateMachineGraph } from './graph.ts';
 
 export interface VisibleNodes {
-  /** The nodes to draw. The lanes of active workflows come first. */
+  /** The nodes to draw. The nodes of active workflows come first, so that they appear at the top. */
   readonly nodes: readonly GraphNode[];
   readonly edges: readonly GraphEdge[];
-  /** The lanes that have hidden states unless the user expands them. `isPartial` is true if the lane itself is shown. */
+  /**
+   * The lanes (boxes of states) that the user can expand to see more states. `isPartial` is true if the collapsed lane
+   * is partly visible, and false if it is hidden completely.
+   */
   readonly expandable: readonly { readonly lane: GraphNode; readonly isPartial: boolean }[];
 }
 
 /**
- * Selects the part of a state machine that matters now: the provisioning lane, and the current branch of each active
- * workflow. `current` lists the state of each region. `subject` is a state or an edge that must be visible, and
- * `expanded` lists the lanes to show completely. The `skipped` states at the end of a branch are omitted.
+ * Selects the states and edges to draw. By default, these are the provisioning states and, for each active workflow,
+ * the states before and after its current state.
+ *
+ * @param current The current state of each region.
+ * @param subject The ID of a state or an edge that must be visible.
+ * @param expanded The IDs of the lanes (boxes of states) to show completely.
+ * @param skipped The workflow states that have nothing to do. They are hidden if all later states are skipped too.
  */
 export function selectVisibleNodes(
   graph: StateMachineGraph,
@@ -40,7 +47,8 @@ export function selectVisibleNodes(
     (node.category === undefined || !activeLanes.has(laneOf(node)) || (onBranch.has(node.id) && !isUnused(node.id)));
   const showsLifecycle = requiredLanes.has('Deleting') || expanded.includes('Deleting');
   return {
-    // The edges outside the normal sequence are rare, so they appear together with pausing and deletion.
+    // Edges outside the normal sequence of states are rarely taken. Show one only if it is the subject, or if the
+    // `Paused` and `Deleting` states are shown.
     edges: edges.filter((each) => each.direction !== 'other' || each === edge || showsLifecycle),
     nodes: nodes
       .filter((node) => isRelevant(node) || expanded.includes(laneOf(node)))
@@ -52,12 +60,18 @@ export function selectVisibleNodes(
   };
 }
 
-/** Returns the lane of a node: the live frame, `Deleting` or a workflow. `Paused` is drawn together with `Deleting`. */
+/**
+ * Returns the ID of the lane (box) that a node belongs to: `live` for provisioning, `Deleting` or a workflow name.
+ * `Paused` counts as part of `Deleting`, so that both are shown and hidden together.
+ */
 function laneOf({ id, parent }: GraphNode): string {
   return parent ?? (id === 'Paused' ? 'Deleting' : id);
 }
 
-/** Returns `start` and the states that forward edges connect it to, following each edge from `near` to `far`. */
+/**
+ * Returns `start` and all states that are connected to it through forward edges. Pass `'from', 'to'` for the states
+ * after `start`, or `'to', 'from'` for the states before it.
+ */
 function follow({ edges }: StateMachineGraph, start: string, near: 'from' | 'to', far: 'from' | 'to'): Set<string> {
   const found = new Set([start]);
   for (const id of found)

@@ -14,7 +14,7 @@ export interface AvailabilitySpan {
   readonly from: number;
   readonly until: number;
   readonly description: string;
-  /** Set if the period covers several outages and the recoveries between them. It is the number of outages. */
+  /** The number of outages, if this period merges several outages and the short recoveries between them. */
   readonly count?: number | undefined;
 }
 

@@ -33,7 +33,8 @@ export function findRootOutage(
     const gapTo = ({ outage }: ResourceOutage): number => gapBetween(outage, root.outage);
     const [next] = findCauseOutages(root)
       .filter((cause) => !seen.has(cause.outage) && gapTo(cause) <= detectionLagMs)
-      // An outage names its most recent cause, so the last of several overlapping outages is preferred.
+      // Reverse the list, so that the latest outage wins if several are equally close in time. An outage records only
+      // its most recent cause.
       .reverse()
       .sort((a, b) => gapTo(a) - gapTo(b));
     if (next === undefined) return root;

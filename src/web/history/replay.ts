@@ -2,14 +2,14 @@ import type { KubeObject } from '../../kube/object.ts';
 import { readStoredStatus, type Outage, type TransitionRecord } from '../../machines/engine/status/stored-status.ts';
 import { getRecordedOutages } from './outages.ts';
 
-/** One recorded transition of a resource. The slider of the state diagram has one position for each frame. */
+/** One recorded transition of a resource. The replay slider of the state diagram has one position for each frame. */
 export interface ReplayFrame extends TransitionRecord {
   /**
    * Identifies the frame in a URL. It is the time of the transition, followed by `_N` if `N` earlier frames have the
    * same time. Unlike an index, it stays valid when the operator drops old history entries.
    */
   readonly key: string;
-  /** The outage that starts with this frame. */
+  /** The outage that began with this transition. Undefined for all other transitions. */
   readonly outage?: Outage;
 }
 
@@ -34,7 +34,8 @@ export function listReplayFrames(cr: KubeObject): ReplayFrame[] {
   const frames: ReplayFrame[] = [];
   let state = history.find(({ workflow }) => workflow === undefined)?.from ?? 'Ready';
   for (const frame of [...history, ...fromOutages].sort((a, b) => Date.parse(a.at) - Date.parse(b.at))) {
-    // An outage can also occur in an earlier provisioning state. The history has its own entries for that case.
+    // Skip a transition derived from an outage if the resource was not in its `from` state. This happens when an outage
+    // occurs in a provisioning step, and the history already has the transitions for that case.
     if (fromOutages.includes(frame) && frame.from !== state) continue;
     if (frame.workflow === undefined) state = frame.to;
     const position = frames.filter(({ at }) => at === frame.at).length;
@@ -44,8 +45,8 @@ export function listReplayFrames(cr: KubeObject): ReplayFrame[] {
 }
 
 /**
- * Returns the index of the frame that `at` selects, or -1 if the history starts later. `at` is the key of a frame or
- * any RFC 3339 time. A time selects the last frame that is not later. Returns undefined if `at` is not a time.
+ * Returns the index of the frame that `at` selects. `at` is the key of a frame, or an RFC 3339 time that selects the
+ * last frame at or before that time. Returns -1 if all frames are later, and undefined if `at` is not a valid time.
  */
 export function findFrameIndex(frames: readonly ReplayFrame[], at: string): number | undefined {
   const time = Date.parse(at.split('_')[0] ?? '');
@@ -74,7 +75,7 @@ export interface StateVisit {
   readonly start: number;
   /** Undefined if the region is still in the state. */
   readonly end: number | undefined;
-  /** The state that followed. */
+  /** The state that the region entered next. Undefined if the region is still in `state`. */
   readonly next: string | undefined;
 }
 
@@ -92,7 +93,7 @@ export function listStateVisits(cr: KubeObject, transitions: readonly Transition
   ];
   return entries.map(({ at, to, workflow }, index) => {
     const next = entries.slice(index + 1).find((later) => later.workflow === workflow);
-    // A transition to `Deleting` enters its initial state.
+    // The history records only the compound state `Deleting`. Replace it with its initial child state.
     const state = to === 'Deleting' ? 'Deleting.Requested' : to;
     return { state, workflow, start: Date.parse(at), end: next && Date.parse(next.at), next: next?.to };
   });

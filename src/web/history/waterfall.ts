@@ -10,7 +10,10 @@ export interface TracedResource {
   readonly cr: KubeObject;
 }
 
-/** A period of work on a resource: its bring-up, a later update or a workflow. Times are in epoch milliseconds. */
+/**
+ * A period in which the operator worked on a resource: the first deployment (bring-up), a later update, or a workflow
+ * such as an upgrade. Times are in epoch milliseconds.
+ */
 export interface Run {
   /** `Bring-up`, `Update` or the name of the workflow. */
   readonly name: string;
@@ -28,27 +31,27 @@ export interface Span {
   readonly start: number;
   readonly end: number;
   readonly isRunning: boolean;
-  /** Set if the step only waited for a dependency during this span. It is the kind of that dependency. */
+  /** The kind of the dependency that the step waited for during this span. Undefined if the step was working. */
   readonly waitsFor?: string;
 }
 
 export interface Waterfall {
   readonly start: number;
   readonly end: number;
-  /** The spans of each resource that did any work. The owner is first, and the others are ordered by their start. */
+  /** The spans grouped by resource. The owner is first, followed by the owned resources in order of their start. */
   readonly groups: readonly { readonly cr: KubeObject; readonly spans: readonly Span[] }[];
-  /** The spans that determined the duration of the run. */
+  /** The chain of spans that determined the total duration of the chart. */
   readonly criticalPath: ReadonlySet<Span>;
   /** The longest span on the critical path. */
   readonly longest: Span | undefined;
 }
 
-/** `metadata.creationTimestamp` is rounded down to a whole second. */
+/** The precision of `metadata.creationTimestamp`, which Kubernetes rounds down to a whole second. */
 const creationTimePrecisionMs = 1000;
 
 /**
- * Returns the runs in the recorded history of a resource, oldest first. An update that overlaps a workflow is part of
- * that workflow, so it is not listed.
+ * Returns the periods in which the operator worked on a resource, oldest first. An update that overlaps a workflow in
+ * time counts as part of that workflow, so it is not listed separately.
  */
 export function listRuns(resource: TracedResource): Run[] {
   const runs: Run[] = [];
@@ -74,8 +77,8 @@ export function listRuns(resource: TracedResource): Run[] {
 }
 
 /**
- * Returns the step or the workflow state that the operator worked on during a visit, or undefined if it was idle. A
- * provisioning state is named after the last completed step, so the work belongs to the next step.
+ * Returns the step or workflow state that the operator worked on while the resource was in `state`, or undefined if the
+ * operator was idle. A provisioning state is named after the last completed step, so the result is the next step.
  */
 function workDuring({ stepNames, plan }: KindDefinition, { state, workflow }: StateVisit): string | undefined {
   if (workflow === undefined) {
@@ -87,7 +90,7 @@ function workDuring({ stepNames, plan }: KindDefinition, { state, workflow }: St
   return definition === undefined || stateCategory(definition, shortStateName(state)) === 'idle' ? undefined : state;
 }
 
-/** Builds the waterfall of one run of `owner`. `members` are the custom resources that it owns. */
+/** Builds the waterfall chart for `run`, a period of work on `owner`. `members` are the custom resources it owns. */
 export function buildWaterfall(
   owner: TracedResource,
   members: readonly TracedResource[],
@@ -106,14 +109,16 @@ export function buildWaterfall(
   const own = spansOf(owner, run.workflow);
   const memberGroups = members
     .map((member) => {
-      // A member that runs the same workflow as its owner describes the work better than its provisioning steps do.
+      // If the owned resource ran the same workflow as its owner, show the states of that workflow. Otherwise, show its
+      // provisioning steps.
       const ofWorkflow = spansOf(member, run.workflow);
       const spans = ofWorkflow.length > 0 ? ofWorkflow : spansOf(member, undefined);
       return { cr: member.cr, spans: spans.flatMap((span) => splitWaiting(span, member, members, run)) };
     })
     .filter(({ spans }) => spans.length > 0)
     .sort((a, b) => (a.spans[0]?.start ?? 0) - (b.spans[0]?.start ?? 0));
-  // The steps of the owner mostly wait for its members, so they count only where no member explains the time.
+  // Compute the critical path from the owned resources, because the owner's steps mostly wait for them. Add a step of
+  // the owner only if that path covers less than a quarter of the step's duration.
   const ofMembers = findCriticalPath(memberGroups.flatMap(({ spans }) => spans));
   const coverage = (span: Span): number =>
     ofMembers.reduce(
@@ -131,8 +136,9 @@ export function buildWaterfall(
 }
 
 /**
- * Returns the time of the first transition if it is in the second of the creation. Otherwise, the rounded creation time
- * would add up to one second to the first step.
+ * Estimates the exact creation time from `rounded`, a `creationTimestamp` in whole seconds. Returns the time of the
+ * earliest transition within that second, or `rounded` if there is none. Using the rounded time would make the first
+ * step appear up to one second longer.
  */
 function estimateCreationTime(rounded: number, resources: readonly TracedResource[]): number {
   const times = resources
@@ -145,10 +151,11 @@ export function durationOf({ start, end }: Pick<Span, 'start' | 'end'>): number 
   return end - start;
 }
 
-/** Separates the time that a step waited for its dependencies from the time that it worked. */
+/** Splits a span into the time that the step waited for its dependencies and the time that it worked. */
 function splitWaiting(span: Span, { kind, cr }: TracedResource, members: readonly TracedResource[], run: Run): Span[] {
   const { steps, dependencies = {} } = kind.plan;
-  // A deployed resource reports `Progressing` while any of its dependencies is being updated.
+  // A resource reports `Progressing` while any dependency is being updated, so consider all dependencies in that state.
+  // In a provisioning step, consider only the dependencies of that step.
   const awaited = span.state === 'Progressing' ? Object.keys(dependencies) : (steps[span.state]?.dependsOn ?? []);
   const kinds = awaited.map((name) => dependencies[name]?.kind);
   const readyTimes = members.flatMap(({ cr: other }) => {
@@ -158,7 +165,8 @@ function splitWaiting(span: Span, { kind, cr }: TracedResource, members: readonl
       .filter((at) => at > span.start && at <= span.end)
       .map((at) => ({ kind: other.kind, at }));
   });
-  // A resource that seems to be created just before another one became Ready was created because of that event.
+  // `creationTimestamp` is rounded down, so a resource's first span can start too early. If another resource became
+  // Ready within that second, assume that this triggered the creation, and start the span at that time.
   const isFirst = span.start === Date.parse(cr.metadata.creationTimestamp ?? '');
   const causes = readyTimes.filter(
     ({ at }) => isFirst && at < Math.min(span.end, span.start + creationTimePrecisionMs),
@@ -175,8 +183,9 @@ function splitWaiting(span: Span, { kind, cr }: TracedResource, members: readonl
 }
 
 /**
- * Walks back from the span that ended last. The predecessor of a span is the previous step of the same resource. For
- * a resource's first step, or after it waited, the predecessor is the work that ended most recently.
+ * Returns the chain of spans that determined the total duration, oldest first. The search starts at the span that ended
+ * last and moves backward. The predecessor of a span is the directly preceding step of the same resource. If there is
+ * none, it is the last span of any resource that ended before this span started. Waiting spans are ignored.
  */
 function findCriticalPath(spans: readonly Span[]): Span[] {
   const work = spans.filter(({ waitsFor }) => waitsFor === undefined).sort((a, b) => b.end - a.end);

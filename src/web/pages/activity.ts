@@ -85,7 +85,7 @@ export function listActivity(
   );
 }
 
-/** Only an ongoing outage has the color of a failure. */
+/** Renders the severity of an outage: a colored badge for an ongoing outage, or a neutral tag for a past one. */
 function renderOutageSeverity({ remainedAvailable, endTime }: NonNullable<TimelineEntry['outage']>): Html {
   const severity = remainedAvailable === true ? 'degraded' : 'unavailable';
   if (endTime !== undefined) return html`<span class="tag">Was ${severity}</span>`;

@@ -3,12 +3,15 @@ import { html, type Html } from '../html.ts';
 import { renderIcon } from './components.ts';
 import type { IconName } from './icon-shapes.ts';
 
-/** Returns true if the browser script has reported a screen that needs the narrow layout of the diagrams. */
+/** Returns true if the request has the cookie `screen=narrow`, which the browser script sets on narrow screens. */
 export function hasNarrowScreen(request: Request): boolean {
   return /(?:^|; )screen=narrow(?:;|$)/.test(request.get('Cookie') ?? '');
 }
 
-/** Wraps a diagram in a scrollable area. The browser script adds panning and zooming. `id` must be unique on the page. */
+/**
+ * Wraps a diagram in a scrollable area, to which the browser script adds panning and zooming. `id` must be unique on
+ * the page.
+ */
 export function renderCanvas(id: string, diagram: Html): Html {
   return html`<div class="canvas" id="${id}">${diagram}</div>`;
 }
@@ -24,7 +27,10 @@ export function renderZoomControls(): Html {
   </div>`;
 }
 
-/** Renders a legend. Each key is the CSS class of a swatch in `styles/charts.css`, and each value is its label. */
+/**
+ * Renders a legend. `entries` maps each swatch name to its label, such as `{ taken: 'Taken' }`. The name selects the
+ * CSS class `swatch-<name>` in `styles/charts.css`.
+ */
 export function renderLegend(entries: Readonly<Record<string, string>>): Html {
   return html`<ul class="legend" aria-label="Legend">
     ${Object.entries(entries).map(([swatch, label]) => html`<li><i class="swatch swatch-${swatch}"></i>${label}</li>`)}

@@ -19,8 +19,8 @@ export function renderResourceBadge(summary: ResourceSummary): Html {
 }
 
 /**
- * Renders a red badge if a resource is down, or nothing. Availability is separate from health: a resource that only waits
- * for a failed dependency can be down too.
+ * Renders a red `Unavailable` badge if a resource is down, and nothing otherwise. This badge is separate from the
+ * health badge, because a resource can be down while its health is only `waiting` for a failed dependency.
  */
 export function renderOutageBadge(summary: ResourceSummary): Html | '' {
   return isDown(summary) ? renderUnavailableBadge() : '';
@@ -137,7 +137,7 @@ export function renderCommands(commands: readonly string[]): Html {
   )}`;
 }
 
-/** Renders a button that copies the `<pre>` element in the enclosing element with a `data-copy-scope` attribute. */
+/** Renders a copy button. It copies the `<pre>` element inside its nearest ancestor that has `data-copy-scope`. */
 export function renderCopyButton(subject: string): Html {
   return html`<button
     type="button"
@@ -195,8 +195,8 @@ export function renderResourceTable(
 type Cell = Html | string | number;
 
 /**
- * Renders a table. If the table has an `id`, the browser script can sort it, and `filter` adds a search field. The script
- * stores both settings in the URL under that ID.
+ * Renders a table. If it has an `id`, the user can sort it in the browser, and `filter: true` adds a search field. The
+ * browser script stores the sort order and the search text in the URL parameters `<id>.sort` and `<id>.q`.
  */
 export function renderHtmlTable(
   headers: readonly string[],

@@ -48,7 +48,8 @@ export function renderDependenciesPage(
   const all = listVisibleSummaries(context, authorizer, namespace === undefined ? {} : { namespace });
   if (all.length > maxGraphNodes && namespace === undefined) return renderNamespacePicker(all);
   const { resources: found, edges } = buildDependencyGraph(context, authorizer, namespace);
-  // Drop Ready resources first, but keep the order, so that a change of health does not move a resource.
+  // If the graph has too many resources, drop the Ready ones first. Keep the rest in their original order, so that a
+  // resource does not move in the graph when its health changes.
   const kept = new Set(
     found.toSorted((a, b) => Number(a.health === 'done') - Number(b.health === 'done')).slice(0, maxGraphNodes),
   );

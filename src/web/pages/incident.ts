@@ -30,12 +30,13 @@ export function renderIncidentCard(
 ): Html {
   const key = formatResourceKey(root);
   const advice = suggestActionForResource(view, authorizer, root);
-  // A resource with a failure of its own can be down for another reason.
+  // The resource can also be unavailable because of a dependency, apart from its own failure. Show that reason too.
   const { cr } = findVisibleResource(view, authorizer, root.namespace, root) ?? {};
   const dependencyOutage = (cr && readStoredStatus(cr))?.conditions.find(
     ({ type, reason }) => type === 'Available' && reason === 'DependencyNotAvailable',
   );
-  // The cause of a failure can change, for example with each attempt of a Job. The incident started with the first one.
+  // For a Degraded resource, date the incident from the time it became Degraded. `cause.since` can be later, because
+  // the cause can change during an incident, for example with each attempt of a Job.
   const since = root.state === 'Degraded' ? root.since : (root.cause?.since ?? root.since);
   return html`<article class="card incident ${root.health}" id="incident-${key}">
     <div class="incident-header">

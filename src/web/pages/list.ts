@@ -107,7 +107,10 @@ export function parsePageQuery<T>(schema: z.ZodType<T>, query: PageQuery): T {
   throw new HttpProblemError(400, 'Invalid filter', result.error.issues.map(({ message }) => message).join('; '));
 }
 
-/** Returns one page of a list and the links to its neighbors. Page numbers start at 1 and stop at the last page. */
+/**
+ * Returns the items on one page of a list, and the Previous and Next links. Page numbers start at 1. A number that is
+ * too high selects the last page.
+ */
 export function paginate<T>(
   list: readonly T[],
   requestedPage: number,

@@ -32,7 +32,7 @@ import type { WebPage } from './page.ts';
 import { describeDowntime, renderAvailabilityTimeline } from './timeline.ts';
 import { renderWorkflowProgress } from './workflows.ts';
 
-/** The overview stays short with any number of resources. Each section links to a complete list. */
+/** The maximum number of items in each section of the overview page. Each section links to the complete list. */
 const maxShown = { incidents: 5, controlPlanes: 12, changes: 5, activity: 10 };
 
 /** A control plane and the services that it owns. */
@@ -109,7 +109,10 @@ export function renderOverviewPage(
   return { ...page, body };
 }
 
-/** Returns the root causes that are failures. Waiting for a dependency is a failure only if that dependency is missing. */
+/**
+ * Returns the incidents to show, grouped by root cause. A root cause is not an incident if it is only being changed, is
+ * paused, or waits for another resource in `all`.
+ */
 function listIncidents(all: readonly ResourceSummary[]): Incident[] {
   let keys: ReadonlySet<string> | undefined;
   const exists = ({ cause, namespace }: ResourceSummary): boolean =>

@@ -5,14 +5,14 @@ import type { IconName } from './icon-shapes.ts';
 
 export interface WebPage {
   readonly title: string;
-  /** The path of the navigation link that the page belongs to. */
+  /** The `href` of the sidebar link to highlight for this page, such as `/resources`. */
   readonly path: string;
   /**
    * The query string for `/api/v1/stream`. It selects which resource changes refresh the page. If undefined, the page
    * has no live updates.
    */
   readonly streamQuery?: string;
-  /** Links between the navigation link and this page in the breadcrumb trail. */
+  /** Additional breadcrumb links, shown after the sidebar section and before the title of this page. */
   readonly parents?: readonly { readonly label: string; readonly href: string }[];
   /** If set, the browser reloads the page after this many seconds. */
   readonly reloadAfterSeconds?: number;
@@ -32,14 +32,14 @@ export interface NavLink {
   readonly href: string;
   readonly label: string;
   readonly icon: IconName;
-  /** True if the page applies the `namespace` query parameter. */
+  /** True if the linked page filters its content by the `namespace` query parameter. */
   readonly isNamespaced?: boolean;
 }
 
-/** The inputs of the application shell, which surrounds every page. */
+/** The data for rendering the sidebar, the top bar and the other parts that all pages share. */
 interface Shell {
   readonly assets: AssetPaths;
-  /** The options of the namespace filter. */
+  /** The namespaces that the user can select in the namespace filter. */
   readonly namespaces: readonly string[];
   readonly query: PageQuery;
   readonly hasSession: boolean;
@@ -57,10 +57,13 @@ const navLinks: readonly NavLink[] = [
 ];
 const helpLink: NavLink = { href: '/help', label: 'Help', icon: 'circle-help' };
 
-/** Limits the size of every page. Any other namespace can be selected in the URL or found through the search. */
+/**
+ * The maximum number of namespaces in the namespace filter, which is part of every page. Users can reach other
+ * namespaces through the URL or the search.
+ */
 const maxNamespaceOptions = 200;
 
-/** Wraps the body of a page in a complete HTML document with the application shell. */
+/** Wraps the body of a page in a complete HTML document, including the sidebar and the top bar. */
 export function renderHtmlDocument(page: WebPage, shell: Shell): string {
   const { title, path, streamQuery, body } = page;
   const { assets, theme, extension } = shell;
@@ -92,7 +95,7 @@ export function renderHtmlDocument(page: WebPage, shell: Shell): string {
     </html> `.text;
 }
 
-/** Renders the navigation bar. Its links and its filter keep the parameters in `shell.query`. */
+/** Renders the sidebar. Its links keep the `namespace` parameter of `shell.query`. */
 function renderSidebar(brand: Html, links: readonly NavLink[], section: NavLink | undefined, shell: Shell): Html {
   const { namespace } = shell.query;
   return html`<aside class="sidebar" aria-label="Navigation">
@@ -104,7 +107,7 @@ function renderSidebar(brand: Html, links: readonly NavLink[], section: NavLink 
   </aside>`;
 }
 
-/** Renders the namespace filter. On a page that has no namespace, a selection opens the overview. */
+/** Renders the namespace filter. If the current page does not support the filter, a selection opens the overview. */
 function renderNamespaceFilter(section: NavLink | undefined, { namespaces, query }: Shell): Html | '' {
   const { namespace, page: _, ...filters } = query;
   const names = [

@@ -78,7 +78,8 @@ export async function renderResourcePage(
       `Unknown tab '${params.tab}'. Valid tabs: ${tabs.map(({ id }) => id).join(', ')}.`,
     );
   const hrefOf = (tab: ResourceTab): string => resourcePagePath(summary) + (tab === tabs[0] ? '' : `/${tab.id}`);
-  // The evaluation can read from the API server. If that fails, the page must still show the stored status.
+  // `evaluate` can send requests to the API server. If one fails, keep the error as a message, so that the page still
+  // shows the stored status.
   const evaluation = await context.view.evaluate(kind, cr, abortSignalForRequest(request)).catch((error: unknown) => {
     if (isApiError(error)) return `A request to the Kubernetes API server failed (${error.reason})`;
     throw error;

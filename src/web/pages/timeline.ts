@@ -95,10 +95,12 @@ function describeSpans(spans: readonly AvailabilitySpan[], startMs: number, now:
   const down = spans.filter(({ phase }) => phase === 'unavailable');
   const total = down.reduce((sum, { from, until }) => sum + until - Math.max(from, startMs), 0);
   if (down.length === 0) return `No downtime ${within}.`;
-  // The rounded durations alone can suggest that the resource was never available.
+  // Also show a percentage. The downtime and the period can round to the same duration, which would suggest that the
+  // resource was never available.
   const percent = Math.floor((100 * total) / (now - startMs));
   const times = down.reduce((sum, { count = 1 }) => sum + count, 0);
-  // The status does not record the recoveries within a merged outage.
+  // The status merges outages that recur quickly and omits the uptime between them. In that case, `total` is only an
+  // upper bound.
   if (times > down.length) return `Unavailable ${times} times, for at most ${formatDuration(total)} ${within}.`;
   return `Unavailable ${times === 1 ? 'once,' : `${times} times,`} for ${formatDuration(total)} ${within}${percent === 0 ? '' : ` (${percent}%)`}.`;
 }

@@ -38,8 +38,9 @@ export function renderTopologyLegend(): Html {
 }
 
 /**
- * Draws resources of one namespace, each to the right of its dependencies, or below them if `isNarrow` is true. Edges
- * to other resources are ignored. An edge that a longer path implies is drawn only while it blocks a resource.
+ * Draws the dependency graph of one namespace. Each resource is to the right of its dependencies, or below them if
+ * `isNarrow` is true. Edges to resources outside `nodes` are ignored. If A depends on B and B on C, a direct edge from
+ * A to C is drawn only while C blocks A.
  */
 export function renderTopologySvg(
   context: WebContext,

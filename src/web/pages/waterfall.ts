@@ -21,14 +21,14 @@ import {
   withQuery,
 } from './components.ts';
 
-/** A step that took less than this fraction of the run gets no row of its own. */
+/** A step gets its own row only if it is still running or took at least this fraction of the chart's duration. */
 const minRowFraction = 0.005;
-/** The width in pixels of the bars in a window that is wide enough to show their labels. */
+/** The assumed width of the chart's bar area, in pixels. It determines whether a label fits into its bar. */
 const minLabeledWidth = 700;
 
 /**
- * Renders the waterfall chart of one run, with links to the other runs. `selected` is the key of a run, and defaults to
- * the latest run. `href` is the path of the page.
+ * Renders the waterfall chart of one run (a deployment, an update or a workflow), with links to the other runs.
+ * `selected` identifies the run in the format of `keyOf`, and defaults to the latest run. `href` is the page's path.
  */
 export function renderWaterfallCard(
   owner: TracedResource,
@@ -72,7 +72,7 @@ function keyOf({ name, start }: Run): string {
   return `${name}_${new Date(start).toISOString()}`;
 }
 
-/** Returns the service that took longest in a bring-up. Other runs have no such service. */
+/** Returns the service that took longest in the first deployment. Returns undefined for an update or a workflow. */
 function findSlowestService({ name }: Run, { groups }: Waterfall): { kind: string; ms: number } | undefined {
   if (name !== 'Bring-up') return undefined;
   return groups
@@ -99,7 +99,7 @@ function renderHeadline(run: Run, chart: Waterfall): Html {
   </p>`;
 }
 
-/** Returns the URL that shows a span on the state diagram of its resource. */
+/** Returns the URL of the resource's state diagram at the end of a span, with the span's state selected. */
 function spanPath({ cr, state, end, isRunning }: Span): string {
   const at = isRunning ? undefined : new Date(end).toISOString();
   return withQuery(`${resourcePagePath(getResourceIdentity(cr))}/machine`, { at, select: state });

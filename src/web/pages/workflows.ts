@@ -9,8 +9,8 @@ import { renderIcon, renderResourceLinks } from './components.ts';
 const standstillLabels: Partial<Record<ResourceHealth, string>> = { waiting: ', blocked', paused: ', paused' };
 
 /**
- * Renders one progress bar for each workflow that is not idle, and whether a running upgrade can be rolled back. Each
- * bar has the color of its lane in the state diagram. `members` are the custom resources that `cr` owns.
+ * Renders a progress bar for each active workflow, in the color that the workflow has in the state diagram. For an
+ * upgrade, it also shows whether a rollback is possible. `members` are the custom resources that `cr` owns.
  */
 export function renderWorkflowProgress(
   cr: KubeObject,

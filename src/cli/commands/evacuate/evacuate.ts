@@ -40,7 +40,7 @@ export const evacuateCommand: CommandDefinition<Flags> = {
   async run(context, { poweredOff = false, timeout }) {
     const { cli, client, args } = context;
     const [name = ''] = args;
-    // Nova keeps a host that has instances, even after its Node has been deleted.
+    // Continue if the Node has been deleted. Nova still has a record of the host, so its instances can be evacuated.
     const node = await client.get(Builtin.Node, { name }).catch((error: unknown) => {
       if (isApiError(error, 'NotFound')) return undefined;
       throw error;
@@ -75,8 +75,10 @@ export const evacuateCommand: CommandDefinition<Flags> = {
 };
 
 /**
- * Returns the Keystone resource of the Nova that `cloud`, the value of the node's compute label, names. Without the
- * label, it uses the only Nova of the namespace. Throws `CommandError` if there is no such Nova.
+ * Finds the Nova resource that manages a compute node, and returns the Keystone resource that this Nova uses.
+ *
+ * `cloud` is the value of the node's compute label, `<namespace>.<Nova name>`. If it is undefined, the namespace must
+ * contain exactly one Nova. Throws `CommandError` if no Nova or several match, or if the Keystone does not exist.
  */
 function findKeystoneOfNode(
   name: string,
@@ -117,7 +119,7 @@ async function followJob(
   while (cli.clock.monotonic() < start + timeoutMs) {
     const live = await client.get(Builtin.Job, refOf(job));
     const log = await cli.captureKubectl([...kubectlFlags, 'logs', '-n', namespace, `job/${name}`]);
-    // Skip the errors that kubectl prints until the container has started.
+    // Until the container has started, `kubectl logs` prints an error instead of the log. Drop those lines.
     const lines = log.split('\n').filter((line) => !/^(Error from server|error:)/.test(line));
     for (const line of lines.slice(printedLines, -1)) {
       cli.print(`${sanitizeForTerminal(line)}\n`);

@@ -1,4 +1,4 @@
-/** Jobs that run a Python script as the OpenStack admin user on behalf of a command. */
+/** Helpers for CLI commands that run a Python script in a Job, authenticated as the OpenStack admin user. */
 
 import { randomBytes } from 'node:crypto';
 import type { KubeClient } from '../../../kube/client.ts';
@@ -25,8 +25,8 @@ interface AdminJobOptions {
 }
 
 /**
- * Builds a Job with the image, scheduling constraints and additional metadata of Keystone's Pods. The Job complies with the Pod Security
- * level `restricted`.
+ * Builds a Job that runs `script` as the OpenStack admin user. The Job uses the same image, scheduling constraints and
+ * custom Pod metadata as Keystone. It complies with the Pod Security level `restricted`.
  */
 export async function buildAdminJob(
   client: KubeClient,

@@ -16,7 +16,10 @@ export interface Guard {
   readonly name: string;
   /** The step whose progress the guard reads, if any. */
   readonly step?: string;
-  /** True if the results of the machine's other guards determine the result of this guard. */
+  /**
+   * True if this guard's result follows from the results of the other guards. The transition cache in next-state.ts
+   * therefore omits it from the cache key.
+   */
   readonly isDerived?: true;
   readonly evaluate: (input: MachineInput) => GuardResult;
 }
@@ -114,7 +117,10 @@ function lifecycleGuard(name: string, phase: LifecyclePhase, isExpected: boolean
   };
 }
 
-/** Exactly one of the three health guards is satisfied for any input. A fault takes precedence over a planned change. */
+/**
+ * Returns a guard that is satisfied if the custom resource has the `expected` health. The health is `faulty` if
+ * anything has failed, `changing` if an intended change (such as a rollout) is in progress, and `healthy` otherwise.
+ */
 function healthGuard(name: string, expected: 'healthy' | 'changing' | 'faulty'): Guard {
   return {
     name,
@@ -134,7 +140,10 @@ function healthGuard(name: string, expected: 'healthy' | 'changing' | 'faulty'):
   };
 }
 
-/** Returns a guard that is satisfied if a step is incomplete, either after or during the first deployment. */
+/**
+ * Returns a guard that is satisfied if a reconcile step is incomplete. If `isExpected` is true, the guard also requires
+ * that the first deployment has finished. If it is false, the first deployment must still be in progress.
+ */
 function incompleteStepGuard(name: string, isExpected: boolean): Guard {
   const describe = (isProvisioned: boolean) => (isProvisioned ? 'being repeated' : 'in their first run');
   return {

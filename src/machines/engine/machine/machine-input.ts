@@ -29,11 +29,17 @@ export interface StepStatus {
    */
   readonly warning?: boolean;
   readonly since?: number;
-  /** True if the step is not healthy only because of a planned change. Any other unhealthy step has a fault. */
+  /**
+   * True if the step is unhealthy only because of an intended change, such as a rollout. An unhealthy step without this
+   * flag counts as a fault.
+   */
   readonly isPlanned?: boolean;
   readonly podsLost?: boolean;
   readonly isBeingAdded?: boolean;
-  /** True if the status reports a fault of a completed object instead of the reason why the step is incomplete. */
+  /**
+   * True if the step is incomplete, but `reason` and `message` describe a different problem: the fault of an object
+   * that had already completed.
+   */
   readonly reportsCompletedObject?: boolean;
   /** True if the step is blocked because its namespace is being deleted. */
   readonly namespaceTerminating?: boolean;
@@ -56,7 +62,10 @@ export interface MachineInput {
   readonly lifecycle: LifecyclePhase;
   readonly steps: Readonly<Record<string, StepStatus>>;
   readonly deletion: Readonly<Record<DeletionStep, StepStatus>>;
-  /** True if the first deployment has finished. The machine then no longer returns to the state of a step. */
+  /**
+   * True if the first deployment has finished. If a step must then run again, the machine enters Progressing or
+   * Degraded instead of returning to that step's state.
+   */
   readonly isProvisioned?: boolean;
   /** The workflows that are not idle, in declaration order. */
   readonly activeWorkflows?: readonly WorkflowStatus[];
@@ -84,8 +93,11 @@ export const deletionNotStarted: MachineInput['deletion'] = {
 export type NamedStatus = readonly [name: string, status: StepStatus];
 
 /**
- * Returns the most relevant fault: a failed action (under the name `failure`), then the first step with a fault, and
- * then the first workflow in a fault state. Incomplete steps come before completed ones.
+ * Returns the fault to report, or undefined if there is none. The order of priority is:
+ *
+ * 1. A failed action of the current reconcile, under the name `failure`.
+ * 2. A step with a fault. Faults of objects that are still being added come last.
+ * 3. A workflow in a state with the category `fault`.
  */
 export function findFault({ steps, failure, activeWorkflows = [] }: MachineInput): NamedStatus | undefined {
   if (failure !== undefined) return ['failure', failure];
@@ -98,7 +110,10 @@ export function findFault({ steps, failure, activeWorkflows = [] }: MachineInput
   return [workflow.name, { progress: 'failed', healthy: false, reason: 'WorkflowFault', message, warning: true }];
 }
 
-/** Returns the first step that is being changed, or else the first workflow in a planned state. */
+/**
+ * Returns the intended change to report, or undefined if there is none. That is a step that is unhealthy only because
+ * of a change, or else the first workflow in a state with the category `planned`.
+ */
 export function findPlannedChange({ steps, activeWorkflows = [] }: MachineInput): NamedStatus | undefined {
   const step = findUnhealthyStep(steps, ({ isPlanned }) => isPlanned === true);
   const workflow = activeWorkflows.find(({ category }) => category === 'planned');
@@ -107,8 +122,8 @@ export function findPlannedChange({ steps, activeWorkflows = [] }: MachineInput)
 }
 
 /**
- * Returns the first incomplete step that matches, or else the first unhealthy step that matches. A fault of a completed
- * object does not give its step priority, because an earlier step may have caused that fault.
+ * Returns the first unhealthy step for which `matches` is true. Incomplete steps have priority over completed ones. A
+ * step with `reportsCompletedObject` gets no such priority, because an earlier step may have caused its fault.
  */
 export function findUnhealthyStep(
   steps: MachineInput['steps'],
@@ -125,7 +140,7 @@ const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 're
  *
  * The step is done when all required objects are complete. The object in the worst state provides the reason and
  * message. `dependencyStatus` describes the first unready dependency. That dependency blocks an incomplete step, and
- * makes a completed step unhealthy. A planned change never hides a fault in the same step.
+ * makes a completed step unhealthy. If one object is being updated and another has a fault, the fault is reported.
  */
 export function aggregateStep(
   observations: readonly Observation[],

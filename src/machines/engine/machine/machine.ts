@@ -78,7 +78,10 @@ type StateConfig = StateNodeConfig<
 interface State {
   readonly description: string;
   readonly tags?: string[];
-  /** `after` lists the steps that must be done before the effect runs, unless the state already implies that. */
+  /**
+   * The side effects that the state invokes as XState actors. An effect with `after` runs only when the listed
+   * reconcile steps are done.
+   */
   readonly effects?: readonly (MachineEffect & { readonly after?: readonly string[] })[];
   /**
    * The state's outgoing transitions, each to a sibling state. The machine takes the first one whose guard is
@@ -144,7 +147,8 @@ function compile(id: string, version: number, regions: Readonly<Record<string, S
     ActionParams,
     Record<string, undefined>
   >({
-    // This layer performs no I/O, so it only names its actors. The operator supplies their logic with `provide`.
+    // The machine definition performs no I/O, so it refers to actors only by name. The operator supplies their
+    // implementations with `machine.provide`.
     actors: {},
     guards: mapValues(
       Object.fromEntries(guards),
@@ -296,7 +300,10 @@ function deletingState(): State {
   };
 }
 
-/** Returns the actors of all steps. Each lists the steps that must be done first, according to its step's `order`. */
+/**
+ * Returns one effect for each managed resource of the kind. The effect's `after` field lists the reconcile steps that
+ * must be done before it runs. The list follows from the `order` of the resource's step.
+ */
 function resourceEffects({ stepNames, plan }: KindDefinition): NonNullable<State['effects']> {
   const prerequisites = (index: number, order: ReconcileStep<unknown>['order'] = 'sequential'): readonly string[] => {
     if (typeof order === 'object') return stepNames.slice(0, stepNames.indexOf(order.after) + 1);
@@ -358,7 +365,10 @@ export function transitionsOf({ path, always = [] }: AnyStateNode): MachineTrans
   return always.map(({ target, guard }) => describeTransition(path, target?.[0]?.path ?? path, guard));
 }
 
-/** Returns the actors that a state invokes. If `steps` is given, omits those that must wait for an incomplete step. */
+/**
+ * Returns the effects that a state invokes as XState actors. If `steps` is given, omits each effect whose prerequisite
+ * steps (`after`) are not all done.
+ */
 export function effectsOf({ invoke }: AnyStateNode, steps?: MachineInput['steps']): MachineEffect[] {
   return invoke.flatMap(({ id, src, input }): MachineEffect[] => {
     const after = input instanceof Object && 'after' in input && Array.isArray(input.after) ? input.after : [];

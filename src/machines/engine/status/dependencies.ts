@@ -22,8 +22,8 @@ export interface ServiceAvailability {
 /**
  * Returns a blocked status if the dependency is not Ready at its current generation. Otherwise returns undefined.
  *
- * @param isDeploymentPlanned False if the caller relies on a running dependency. Its first deployment, for example after
- * a deletion, then counts as a fault.
+ * @param isDeploymentPlanned Set to true if it is normal that the dependency is still in its first deployment. If
+ * false, a first deployment counts as a fault, for example after the dependency was deleted and recreated.
  */
 export function dependencyNotReady(
   dependency: ResolvedDependency,
@@ -65,13 +65,16 @@ function hasOnlyPlannedChanges({ machine, cause }: DependencyStatus, isDeploymen
   return isDeploymentPlanned && cause?.needs !== 'Retry' && cause?.needs !== 'UserAction';
 }
 
-/** The kinds of objects whose problems have a stable message. */
+/**
+ * If an object of one of these kinds makes a dependency Degraded, `describeProblem` includes the dependency's message.
+ * Unlike messages about Pods, these messages rarely change, so copying them causes few status writes.
+ */
 const quotedCauseKinds = new Set(['Job', 'Secret', 'PersistentVolumeClaim']);
 
 /**
- * Describes why a dependency is not Ready. After the first deployment, a message about Pods or a rollout is quoted only
- * if it asks for user action. The others change often, and each change would rewrite the status of every dependent
- * resource.
+ * Describes why a dependency is not Ready. For a Degraded dependency, it includes `message` only if the user must act
+ * or the cause is one of `quotedCauseKinds`. Other messages change often, and each change would rewrite the status of
+ * every dependent resource.
  */
 function describeProblem({ state, cause }: DependencyStatus, message = 'no reason given'): string {
   if (state === 'Progressing') return 'being updated';
@@ -81,7 +84,10 @@ function describeProblem({ state, cause }: DependencyStatus, message = 'no reaso
   return requiresUserAction || quotedCauseKinds.has(cause?.kind ?? '') ? `Degraded: ${message}` : 'Degraded';
 }
 
-/** Returns the status of the first named dependency that has a fault, or else of the first one that is not Ready. */
+/**
+ * Checks the dependencies in `names`, and returns the status of the first one that has a fault. If none has a fault,
+ * returns the status of the first one that is not Ready. Returns undefined if all are Ready.
+ */
 export function findUnreadyDependency(
   declared: Readonly<Record<string, { readonly critical?: true }>> | undefined,
   scope: RenderContext<unknown>,

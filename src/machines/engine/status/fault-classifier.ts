@@ -7,11 +7,12 @@ import { dependencyNotReady, dependencyUnavailable } from './dependencies.ts';
 const deletionDeadlineMs = 60_000;
 
 /**
- * Returns a function that corrects `isFault` with the facts that one managed resource does not know:
+ * Returns a function that adjusts the `isFault` flag of a managed resource, using information from outside that
+ * resource:
  *
- * - A Job that has failed has a fault until a retry succeeds.
- * - The operator deletes an object to replace it, but a deletion that does not finish is a fault.
- * - Pods may be unready while a planned change stops a critical dependency, such as the only database server.
+ * - A failed Job counts as a fault until a retry succeeds.
+ * - After the first deployment, a terminating object counts as a fault once `deletionDeadlineMs` has passed.
+ * - Unready Pods are not a fault while a required dependency, such as the only database server, is down for an update.
  */
 export function createFaultClassifier(kind: KindDefinition, scope: RenderContext<unknown>) {
   const isDependencyRestarting = (): boolean =>

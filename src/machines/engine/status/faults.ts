@@ -1,7 +1,7 @@
 import type { Observation } from '../managed-resource.ts';
 import { runbookByReason } from './runbook.ts';
 
-/** The reasons that report a fault, although the operator may recover from it without user action. */
+/** Condition reasons that always count as a fault, even though the operator may recover without user action. */
 const faultReasons = new Set(['VolumeLost', 'NamespaceUnknown']);
 
 /**

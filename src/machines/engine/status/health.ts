@@ -2,11 +2,16 @@ import type { KindDefinition } from '../kind.ts';
 import { findLeadingWorkflow, type WorkflowActivity } from '../workflow.ts';
 import type { CustomResourceStatus } from './stored-status.ts';
 
-/** The health values of a resource. `unknown` is for readers of a status that is out of date. */
+/**
+ * The health values of a custom resource. The operator never reports `unknown`. A client uses that value if the status
+ * is out of date.
+ */
 export const healthValues = ['active', 'done', 'waiting', 'failed', 'actionRequired', 'unknown', 'paused'] as const;
 export type ResourceHealth = (typeof healthValues)[number];
 
-/** What is known about a resource. `state` is its provisioning state, such as `Ready` or `Deleting.Stopped`. */
+/**
+ * The input of `assessHealth`. `state` is the provisioning state of the machine, such as `Ready` or `Deleting.Stopped`.
+ */
 export interface HealthInput extends Partial<Pick<CustomResourceStatus, 'workflows' | 'cause'>> {
   readonly state: string;
   readonly isReady: boolean;
@@ -17,9 +22,9 @@ export interface HealthInput extends Partial<Pick<CustomResourceStatus, 'workflo
 }
 
 export interface HealthAssessment {
-  /** The word that names the state for users. It is stored in `status.state`. */
+  /** The state that users see in `status.state`, such as `Ready` or `Upgrading`. */
   readonly label: string;
-  /** Set while a planned change is in progress and nothing has failed. */
+  /** The type of the change in progress. Undefined if nothing is changing, or if something has failed. */
   readonly activity?: WorkflowActivity;
   readonly health: ResourceHealth;
 }

@@ -50,7 +50,8 @@ export function updateOutages(recorded: readonly Outage[], input: OutageInput): 
   const finished = ongoing === undefined ? recorded : recorded.slice(0, -1);
   const { isDegraded, now, availability } = input;
   if (ongoing !== undefined) {
-    // A rollout that repairs a fault does not end the outage until the service is available again.
+    // Keep the outage open while the resource is Degraded. Also keep it open during a rollout, which may be the repair,
+    // until the service is available again.
     if (isDegraded || (input.isProgressing === true && !availability.available))
       return [...finished, updateOngoing(ongoing, input)];
     const from = ongoing.startTime === undefined ? 0 : Date.parse(ongoing.startTime);

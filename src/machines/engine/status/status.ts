@@ -33,7 +33,10 @@ export function failureToStepStatus({ reason, message, terminal }: ActionFailure
   return { progress: 'failed', healthy: false, reason, message, warning: true, ...(terminal ? { stalled: true } : {}) };
 }
 
-/** The number of history entries that are kept for each region, so that one workflow cannot displace another's. */
+/**
+ * The number of transitions that `status.machine.history` keeps for each parallel region of the machine. The limit is
+ * per region, so that a busy workflow cannot push out the history of the others.
+ */
 const maxHistoryLength = 20;
 
 /**
@@ -134,8 +137,9 @@ interface ChangeProgress {
 }
 
 /**
- * Returns the progress of the leading workflow, even if a fault holds it up. A change without a workflow counts the
- * steps of the kind.
+ * Returns the progress of the current change, or undefined if there is none. If a workflow (such as an upgrade) is
+ * running, returns its progress, even while the resource is Degraded. Otherwise returns the position of the unhealthy
+ * reconcile step among all steps of the kind.
  */
 function describeProgress(
   kind: KindDefinition,
@@ -246,7 +250,7 @@ type Blocker = Pick<StepStatus, 'reason' | 'message'> & Partial<StepStatus>;
 
 /**
  * Returns the first problem that prevents the resource from being Ready, or from being deleted. After the first
- * deployment, a fault takes precedence over a planned change.
+ * deployment, a fault is reported in preference to an intended change, such as a rollout.
  */
 export function findReadinessBlocker(observed: ObservedState, failure?: ActionFailure): Blocker | undefined {
   if (observed.machineInput.lifecycle === 'deleting') {

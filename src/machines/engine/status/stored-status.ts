@@ -71,7 +71,10 @@ export type ReconcileTrigger =
 export interface CustomResourceStatus {
   readonly conditions: readonly Condition[];
   readonly observedGeneration: number;
-  /** The state as users see it, such as `Ready` or `Upgrading`. `readStoredStatus` returns the machine's state instead. */
+  /**
+   * The state that users see, such as `Ready` or `Upgrading`. In the result of `readStoredStatus`, this field holds the
+   * machine's provisioning state instead, such as `Progressing`.
+   */
   readonly state: string;
   /** The progress of a planned change, such as `2/5 Migrating`. */
   readonly step?: string;

@@ -50,21 +50,24 @@ type Scope = RenderContext<Spec>;
 
 const type = customResourceType(backupJob.kind);
 const keysDirectory = '/etc/keys';
-/** The checkpoint entry that holds the creation time of the Job that dumped the databases. */
+/** The key in `checkpoint.jobOutputs` that stores the creation time of the Job that dumped the databases. */
 const startTimeKey = 'start-time';
 
 function backupID(scope: Scope): string {
   return getMilestone(scope, 'completed') ?? `${scope.name}-${scope.cr.metadata.uid?.slice(-8)}`;
 }
 
-/** Returns the services that have a database schema, with the release of that schema. */
+/** Returns the services whose database schema has been created, each with the OpenStack release of its schema. */
 function listMigratedServices(scope: Scope, kinds: DataKinds) {
   return listServices(scope, kinds).flatMap(({ checkpoint, ...service }) =>
     checkpoint?.jobs[dbSyncJobId] === undefined ? [] : [{ ...service, checkpoint, release: schemaRelease(checkpoint) }],
   );
 }
 
-/** Returns the reason why a dump that starts now could be empty or inconsistent. */
+/**
+ * Returns the reason why a database dump must wait, or undefined if it can start. A dump could be empty or inconsistent
+ * during a restore, a schema migration, an upgrade or the first deployment.
+ */
 function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
   const mariadb = requireAvailableMariaDB(scope);
   if (isWaiting(mariadb)) return mariadb;
@@ -143,7 +146,10 @@ function archiveJob(id: 'verify' | 'prune'): ManagedResource<Spec> {
   });
 }
 
-/** Declares the task that updates the `BackedUp` condition of the control plane. */
+/**
+ * Declares the task that records the time of the verified backup in an annotation on the MariaDB resource. The
+ * `BackedUp` condition is derived from that annotation.
+ */
 function recordBackupTime({ mariadb: kind }: DataKinds): ManagedResource<Spec> {
   return task<Spec>({
     id: 'record',

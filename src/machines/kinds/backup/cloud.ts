@@ -12,7 +12,7 @@ import type { BlockedResult } from '../../resources/job.ts';
 import { refOf, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import type { CommonSpec } from './spec.ts';
 
-/** The kinds whose data a backup contains. */
+/** The definitions of the custom resource kinds, such as MariaDB and Keystone, whose data a backup contains. */
 export interface DataKinds {
   readonly mariadb: KindDefinition;
   /** The services that have a database. */
@@ -21,7 +21,7 @@ export interface DataKinds {
 
 type Scope = RenderContext<CommonSpec>;
 
-/** An existing service of the control plane. */
+/** An OpenStack service of the control plane: its kind, its custom resource and the checkpoint in its status. */
 export interface CloudService {
   readonly kind: OpenStackServiceKind;
   readonly live: StoredResource;
@@ -29,12 +29,13 @@ export interface CloudService {
 }
 
 /**
- * The control plane is not a declared dependency, because a finished backup must not block its deletion. Its changes
- * therefore trigger no reconcile, and a waiting resource polls.
+ * How often a waiting backup or restore checks the control plane again. It must poll, because changes of the control
+ * plane trigger no reconcile. Declaring a dependency would trigger one, but a finished backup would then block the
+ * deletion of the control plane.
  */
 const pollIntervalMs = 3000;
 
-/** Returns the name of a component of the control plane, or of an object of that component. */
+/** Appends `suffixes` to the name of the control plane, as in `cloud-mariadb` or `cloud-mariadb-config`. */
 export function componentName({ cr }: Pick<Scope, 'cr'>, ...suffixes: readonly string[]): string {
   return [cr.spec.controlPlaneRef, ...suffixes].join('-');
 }
@@ -54,7 +55,7 @@ export function listServices(scope: Scope, { services }: DataKinds): CloudServic
   });
 }
 
-/** Returns the name suffixes, such as `barbican-kek`, of the Secrets whose keys encrypt data in a service's database. */
+/** Returns the name suffixes of the Secrets whose keys encrypt data in a service's database, such as `barbican-kek`. */
 export function listKeySecrets({ service, managedResources }: OpenStackServiceKind): string[] {
   return managedResources.flatMap(({ id, encryptsData }) => (encryptsData === true ? [`${service.name}-${id}`] : []));
 }
@@ -75,13 +76,13 @@ export function restoreOf(component: KubeObject | undefined): string | undefined
 
 export const describeObject = ({ kind, metadata }: KubeObject): string => `${kind}/${metadata.name}`;
 
-/** Returns a result that waits for `object`, and is checked again after a few seconds. */
+/** Returns a blocked result that names `object` as the cause, and requeues the reconcile after a few seconds. */
 export function waitFor(scope: Scope, object: KubeObject, message: string, reason = 'Waiting'): BlockedResult {
   const involvedObject = { kind: object.kind, name: object.metadata.name };
   return { blocked: { reason, message, involvedObject, requeueAt: scope.now + pollIntervalMs } };
 }
 
-/** Returns the MariaDB resource, or the reason why it does not exist. */
+/** Returns the MariaDB resource of the control plane, or a blocked result if either of them does not exist. */
 export function requireMariaDB(scope: Scope): StoredResource | BlockedResult {
   const controlPlane = getControlPlane(scope);
   if (controlPlane === undefined) {
@@ -92,7 +93,7 @@ export function requireMariaDB(scope: Scope): StoredResource | BlockedResult {
   return getMariaDB(scope) ?? waitFor(scope, controlPlane, message);
 }
 
-/** Returns the MariaDB resource if it accepts connections, or the reason why it does not. */
+/** Returns the MariaDB resource if the database accepts connections. Otherwise, returns a blocked result. */
 export function requireAvailableMariaDB(scope: Scope): StoredResource | BlockedResult {
   const object = requireMariaDB(scope);
   if (isWaiting(object)) return object;
@@ -104,7 +105,10 @@ export function isWaiting(result: StoredResource | BlockedResult): result is Blo
   return !('metadata' in result);
 }
 
-/** Returns an action that sets annotations, or removes those that are null. It fails if the object has changed. */
+/**
+ * Returns a patch action that sets annotations on `object`. A null value removes the annotation. The patch fails if the
+ * object has changed since it was read.
+ */
 export function annotate(
   type: ResourceType,
   object: KubeObject,

@@ -34,7 +34,7 @@ export function s3Credentials<Spec extends CommonSpec>(): ManagedResource<Spec>[
   );
 }
 
-/** Declares the user's Secret with the public key. */
+/** Declares the user-provided Secret with the RSA public key that encrypts the backups. */
 export function publicKeySecret<Spec extends { readonly publicKeySecretName: string }>(): ManagedResource<Spec> {
   const field = 'publicKeySecretName';
   return userSecret<Spec>({ id: 'public-key', name: (spec) => spec[field], key: 'public.pem', field });
@@ -50,7 +50,10 @@ export function jobWithTimeout<Spec extends CommonSpec>(
   return { ...job, observe };
 }
 
-/** The Jobs run on the nodes that the MariaDB may use, and their Pods have its additional labels and annotations. */
+/**
+ * Returns the options that all backup and restore containers share. Their Pods use the node selector, tolerations, Pod
+ * labels and Pod annotations of the MariaDB resource.
+ */
 function baseContainer(scope: Scope, name: string) {
   const mariadb: StoredResource<PodScheduling> | undefined = getMariaDB(scope);
   const { nodeSelector, tolerations, podLabels, podAnnotations } = mariadb?.spec ?? {};
@@ -66,8 +69,8 @@ function releaseOf(scope: Scope, kind: string): string | undefined {
 }
 
 /**
- * Returns a container that runs one command of `archive.py`. It uses Kolla's Glance image, which has boto3. A custom
- * image of Glance is not used, because it would receive the data of all services.
+ * Returns a container that runs one command of `archive.py`. It uses Kolla's Glance image, which includes the S3 client
+ * boto3. It ignores a custom image in the Glance spec, because that image would get access to the data of all services.
  */
 export function archiveContainer(
   scope: Scope,
@@ -98,7 +101,10 @@ export function archiveContainer(
   };
 }
 
-/** Returns a container that runs a Bash script with the MariaDB image and the root login options as arguments. */
+/**
+ * Returns a container that runs a Bash script in the MariaDB image. The script's arguments are the client options that
+ * log in to the database as root.
+ */
 export function databaseContainer(
   scope: Scope,
   name: string,

@@ -53,15 +53,15 @@ type Scope = RenderContext<Spec>;
 
 const type = customResourceType('OpenStackRestore');
 const controlPlaneType = customResourceType('OpenStackControlPlane');
-/** The checkpoint entry that holds the creation time of the Job that imported the databases. */
+/** The key in `checkpoint.jobOutputs` that stores the creation time of the Job that imported the databases. */
 const importTimeKey = 'import-time';
 
 /** The result of the `check` Job. */
 interface CheckedBackup {
   readonly id: string;
-  /** The release of each service's schema, by service name. */
+  /** Maps each service in the backup to the OpenStack release of its schema, as in `{ nova: '2026.1' }`. */
   readonly releases: Readonly<Record<string, string>>;
-  /** The encrypted keys, in base64. */
+  /** The contents of the services' key Secrets, such as Barbican's KEK, encrypted and then encoded in base64. */
   readonly keys: string;
 }
 
@@ -71,13 +71,13 @@ function getCheckedBackup({ checkpoint }: Scope): CheckedBackup | undefined {
   return { id, keys, releases: Object.fromEntries(releases.split(',').map((entry) => entry.split('='))) };
 }
 
-/** Calls `next` once the backup is checked. */
+/** Returns the result of `next` if the `check` Job has validated the backup. Until then, returns a blocked result. */
 function withCheckedBackup<T>(scope: Scope, next: (backup: CheckedBackup) => T): T | BlockedResult {
   const backup = getCheckedBackup(scope);
   return backup === undefined ? waitFor(scope, scope.cr, 'Waiting for the check of the backup') : next(backup);
 }
 
-/** Calls `next` once the backup is imported. */
+/** Returns the result of `next` if the `import` Job has loaded the backup. Until then, returns a blocked result. */
 function withImportedBackup(scope: Scope, next: (backup: CheckedBackup) => TaskProgress): TaskProgress {
   return withCheckedBackup(scope, (backup) =>
     scope.checkpoint.jobs['import']?.['backup'] === backup.id
@@ -99,7 +99,10 @@ const checkJob = jobWithTimeout<Spec>({
   output: { pattern: jobOutputPatterns.backup, missingMessage: 'it does not describe a backup' },
 });
 
-/** Returns the reason why the backup does not fit the control plane, or why that is not known yet. */
+/**
+ * Checks that the control plane runs every service in the backup, with the same OpenStack release. Returns undefined if
+ * it does. Returns a blocked result if it does not, or if the database of a service does not exist yet.
+ */
 function checkCompatibility(scope: Scope, kinds: DataKinds, { id, releases }: CheckedBackup): TaskProgress {
   const controlPlane = getControlPlane(scope);
   if (controlPlane === undefined) return requireMariaDB(scope) as BlockedResult;
@@ -174,7 +177,10 @@ function restoreKeys({ type: owner, service }: OpenStackServiceKind, suffix: str
   });
 }
 
-/** Sets the annotation that makes the services rerun their setup Jobs, and waits until the MariaDB has handled it. */
+/**
+ * Sets the `acceptData` annotation on the MariaDB resource, which makes the services rerun their setup Jobs against the
+ * restored data. The task is done when the MariaDB status reports the same value.
+ */
 function acceptData(scope: Scope, kinds: DataKinds, backup: CheckedBackup): TaskProgress {
   const mariadb = requireMariaDB(scope);
   if (isWaiting(mariadb)) return mariadb;

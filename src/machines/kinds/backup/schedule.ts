@@ -26,7 +26,10 @@ const spec = z.strictObject({
 type Spec = z.output<typeof spec>;
 type Scope = RenderContext<Spec>;
 
-/** The checkpoint entry that holds the suffix of the newest backup, so that deleting that backup does not repeat it. */
+/**
+ * The key in `checkpoint.jobOutputs` that stores the name suffix of the newest OpenStackBackup. Without it, the
+ * schedule would create that backup again if a user deleted it.
+ */
 const newestKey = 'newest-backup';
 const dayMs = 24 * 3_600_000;
 
@@ -47,7 +50,10 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
       .filter((backup) => getControllerRef(backup)?.uid === cr.metadata.uid && !backup.metadata.deletionTimestamp)
       .toSorted((a, b) => suffixOf(b).localeCompare(suffixOf(a)));
 
-  /** Returns the request that is due: the deletion of an obsolete backup resource, or the creation of the next one. */
+  /**
+   * Returns the action that deletes an expired or failed OpenStackBackup, or creates the one that is due. Returns
+   * undefined if there is nothing to do. `newest` is the name suffix of the last backup that was created.
+   */
   const planAction = (scope: Scope, backups: readonly StoredResource[], newest: string): Observation['action'] => {
     const { schedule, ...backupSpec } = scope.cr.spec;
     const expired = backups.filter(isCompleted)[backupSpec.keep];

@@ -1,6 +1,8 @@
 /**
- * Stops the services of a control plane for a restore, and resumes them. The annotation `restore` on the MariaDB is a
- * lock against backups and other restores. On a service, it shows that the restore has paused that service.
+ * Stops the services of a control plane for a restore, and resumes them afterwards.
+ *
+ * The `restore` annotation holds the name of an OpenStackRestore. On the MariaDB resource, it is a lock that blocks
+ * backups and other restores. On a service's resource, it records that a restore, and not a user, paused the service.
  */
 
 import { Builtin, refOf } from '../../../kube/object.ts';
@@ -28,14 +30,21 @@ import { getMilestone, type TaskProgress } from './tasks.ts';
 
 type Scope = RenderContext<CommonSpec>;
 
-/** The components that keep running during a restore, but cache data from the databases. */
+/**
+ * Maps a kind to the component labels of its Pods that keep running during a restore and cache database contents. The
+ * restore restarts these Pods after the import.
+ */
 const cachingComponents = { Memcached: ['server'], Nova: ['compute', 'compute-node'] };
 
-/** Returns the next step of locking the MariaDB, pausing the services and scaling their Deployments to zero. */
+/**
+ * Locks the MariaDB, pauses the services and scales their Deployments to zero, one request per call. Returns the next
+ * request, a reason to wait, or undefined when all services have stopped.
+ */
 export function stopServices(scope: Scope, kinds: DataKinds, mariadb: StoredResource): TaskProgress {
   const holder = restoreOf(mariadb);
   if (holder !== scope.name) {
-    // The services stay paused after an interrupted restore is deleted, and the next restore takes over.
+    // If the OpenStackRestore that holds the lock has been deleted, take over its lock. The services that it paused are
+    // still paused.
     const other = holder === undefined ? undefined : scope.getCustomResource(scope.kind, holder);
     if (other !== undefined) return waitFor(scope, other, `Waiting for ${describeObject(other)} to finish`);
     const backup = findActiveBackup(scope.lookup.namespacePods(), scope.now);
@@ -72,7 +81,10 @@ function stopService(scope: Scope, { kind, live }: CloudService): TaskProgress {
   return pod && waitFor(scope, pod, `Waiting for ${describeObject(pod)} to terminate`);
 }
 
-/** Returns the next step of restarting the Pods with cached data, resuming the services and unlocking the MariaDB. */
+/**
+ * Restarts the Pods that cache old data, resumes the services and unlocks the MariaDB, one request per call. Returns
+ * the next request, a reason to wait, or undefined when the lock is released.
+ */
 export function resumeServices(scope: Scope, kinds: DataKinds): TaskProgress {
   const importedAt = getMilestone(scope, 'importedAt');
   if (importedAt === undefined) return waitFor(scope, scope.cr, 'Waiting for the import of the databases');

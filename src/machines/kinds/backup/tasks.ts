@@ -9,7 +9,10 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import type { BlockedResult } from '../../resources/job.ts';
 import { annotate } from './cloud.ts';
 
-/** Returns the type of one of the operator's kinds. A kind needs it to refer to itself while it is being defined. */
+/**
+ * Builds the API type of one of the operator's kinds from its name. This lets a kind refer to its own type before
+ * `defineKind` has returned.
+ */
 export function customResourceType(kind: string): ResourceType {
   return { group: API_GROUP, version: API_VERSION, kind, plural: `${kind.toLowerCase()}s`, namespaced: true };
 }
@@ -20,7 +23,7 @@ export type TaskProgress = Action | BlockedResult | undefined;
 /** Declares a task that checks or changes objects that the custom resource does not own. */
 export function task<Spec>(options: {
   readonly id: string;
-  /** `type` and `name` identify the main object of the task. */
+  /** `type` and `name` identify the object that the task checks or changes. */
   readonly type: ResourceType;
   readonly name: (scope: RenderContext<Spec>) => string;
   /** The status message of the finished task. */
@@ -51,9 +54,9 @@ export function getMilestone({ cr }: Pick<RenderContext<unknown>, 'cr'>, milesto
 }
 
 /**
- * Makes steps run only once. When all of them are complete, the operator sets the annotation `milestone` to `value`,
- * and no longer reconciles their objects. Unlike the status, the annotation survives an export and import of the
- * custom resource.
+ * Wraps `steps` so that they run only once. When all of them are complete, the operator sets the annotation that
+ * `milestone` names to `value`. From then on, it skips these steps. The marker is an annotation because, unlike the
+ * status, an annotation survives an export and import of the custom resource.
  */
 export function runOnce<Spec>(
   type: ResourceType,

@@ -1,6 +1,6 @@
 /**
- * Barbican's key encryption key (KEK) and its rotation (ADR 45). The entries of the Secret `-kek` are the only state of a
- * rotation, and one patch performs each transition:
+ * Barbican's key encryption key (KEK) and its rotation (ADR 45). The entries of the Secret `-kek` are the only state
+ * of a rotation, and one patch performs each transition:
  *
  * 1. A request adds `new-kek`. The Pods restart, and can then decrypt with it.
  * 2. `new-kek` becomes `kek`, and `kek` becomes `old-kek`. The Pods restart, and then encrypt with the new key.
@@ -35,11 +35,14 @@ type Steps = Readonly<Record<'SecretsReady' | 'Deployed', ReconcileStep<Spec>>>;
 type BaseContainer = (scope: Scope, name: string) => ContainerOptions;
 
 const secretId = 'kek';
-/** The checkpoint entry that holds the last result of `listActiveEntries`. */
+/** The key in `checkpoint.digests` that stores the last result of `listActiveEntries`, separated by commas. */
 const activeEntriesKey = 'kek-entries';
 const keyDirectory = '/etc/barbican/keys';
 
-/** Checks the project keys in the API Pods, and re-encrypts them in the Job. */
+/**
+ * The script for Barbican's per-project keys, which the KEK encrypts. The API's readiness check uses it to verify that
+ * they can be decrypted. The `kek-rewrap` Job uses it to re-encrypt them with a new KEK.
+ */
 export const projectKeysScript = asset(import.meta.url, 'scripts/project_keys.py');
 
 function getLiveSecret(scope: Scope): CachedSecret | undefined {
@@ -47,8 +50,9 @@ function getLiveSecret(scope: Scope): CachedSecret | undefined {
 }
 
 /**
- * Returns the entries that Barbican must load, starting with the one that encrypts. An entry that another client removed
- * stays in the list, so that it is reported as missing and the configuration keeps its copy.
+ * Returns the entries of the KEK Secret that Barbican must load, such as `['kek', 'old-kek']`. Barbican encrypts with
+ * the first one. If someone other than the operator removes an entry, it stays in the list. The operator then reports
+ * it as missing, and the existing Barbican configuration keeps its copy of that key.
  */
 function listActiveEntries(scope: Scope): readonly string[] {
   const live = getLiveSecret(scope);
@@ -77,7 +81,7 @@ export function kekOption(scope: Scope): IniSections[string][string] {
   return { each: listActiveEntries(scope).map((key) => [{ secret, key, encoding: 'ini' }] as const) };
 }
 
-/** Returns the steps with the rotation added. The resource is not Ready until a rotation has finished. */
+/** Adds KEK rotation to Barbican's reconcile steps. Barbican is not Ready while a rotation is in progress. */
 export function withKekRotation({ SecretsReady, Deployed }: Steps, container: BaseContainer): Steps {
   const consumers = [...SecretsReady.resources, ...Deployed.resources].filter(
     ({ id }) => id === 'config' || id === 'api',
@@ -93,7 +97,8 @@ export function withKekRotation({ SecretsReady, Deployed }: Steps, container: Ba
   const secret: ManagedResource<Spec> = {
     ...kekSecret,
     observe: (scope) => {
-      // A request during a rotation stays pending, because it would replace a key that may be in use.
+      // Postpone a new rotation request until the current rotation has finished. It would overwrite a key that may be
+      // in use.
       const observation = kekSecret.observe(isRotating(scope) ? withoutRotationRequest(scope) : scope);
       const { health, checkpointPatch } = observation;
       const live = getLiveSecret(scope);
@@ -119,7 +124,10 @@ export function withKekRotation({ SecretsReady, Deployed }: Steps, container: Ba
   };
 }
 
-/** Also counts terminating Pods and Pods on unreachable nodes, because they can still create a project key. */
+/**
+ * Returns true if an API Pod runs with an older configuration than its Deployment specifies. Terminating Pods and Pods
+ * on unreachable nodes count, because they can still encrypt a new project key with the old KEK.
+ */
 function hasPodWithOldConfig(scope: Scope): boolean {
   const name = managedResourceName(scope, 'api');
   const { template } = scope.lookup.get(Builtin.Deployment, { namespace: scope.namespace, name })?.spec ?? {};
@@ -129,7 +137,10 @@ function hasPodWithOldConfig(scope: Scope): boolean {
   );
 }
 
-/** Returns the patch for transition 2 or 3. It fails if the Secret has changed since it was observed. */
+/**
+ * Returns the Secret patch that advances the rotation: it activates `new-kek`, or it retires `old-kek`. The patch fails
+ * if the Secret has changed since it was read.
+ */
 function nextTransition(scope: Scope, live: CachedSecret): Action {
   const { name, resourceVersion } = live.metadata;
   const copyOf = (key: string): SecretGenerator => ({ generate: 'copy', privateKey: { name, resourceVersion }, key });
@@ -142,7 +153,10 @@ function nextTransition(scope: Scope, live: CachedSecret): Action {
   return rotateAction(scope, live, { kek: copyOf('new-kek'), 'old-kek': copyOf('kek'), 'new-kek': none }, why);
 }
 
-/** Keeps the rotation times in order if the clock goes back, because an earlier time indicates a restored Secret. */
+/**
+ * Ensures that the timestamp of a rotation is later than that of the previous rotation, even if the clock has gone
+ * back. The operator would mistake an earlier timestamp for a Secret that was restored from a backup.
+ */
 function withIncreasingTime(action: Action): Action {
   if (action.verb !== 'rotate') return action;
   const earliest = Date.parse(action.previous ?? '') + 1;
@@ -156,7 +170,8 @@ function rewrapJob(container: BaseContainer): ManagedResource<Spec> {
     inputs: (scope) => {
       const database = verifyDatabaseDataID(scope);
       if (typeof database !== 'string') return database;
-      // The version makes the Job run again if a user adds the same old key again, for example after a restore.
+      // Include the Secret's resourceVersion in the Job inputs. The Job then runs again if a user puts the same
+      // `old-kek` back into the Secret, for example after a database restore.
       const { metadata, digests } = getLiveSecret(scope) ?? {};
       return { database, kek: digests?.['kek'] ?? '', secretVersion: metadata?.resourceVersion ?? '' };
     },

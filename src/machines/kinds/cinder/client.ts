@@ -1,4 +1,4 @@
-/** The details of Cinder that its clients need. */
+/** The API address and the Ceph settings of Cinder, for the services that use it. */
 
 import { internalApiUrl, type ApiServiceRef } from '../../openstack/api.ts';
 

@@ -10,12 +10,12 @@ import type { CinderSpec } from './spec.ts';
 export const cinderConfigPath = '/etc/cinder/cinder.conf';
 
 /**
- * The host name of all Cinder services. Each volume and backup belongs to a host name, so it depends neither on a Pod
- * nor on the name of the custom resource.
+ * The value of `[DEFAULT] host` for all Cinder services. Cinder stores it with each volume and backup, so it must never
+ * change. It is therefore a constant instead of the name of a Pod or of the custom resource.
  */
 export const cinderHost = 'cinder';
 
-/** Returns the configuration section of a backend. The prefix keeps it apart from Cinder's own sections. */
+/** Returns the name of a backend's section in `cinder.conf`. The prefix avoids a clash with built-in sections. */
 export const backendSection = (name: string): string => `rbd-${name}`;
 
 /** Returns the sections of `cinder.conf` that are specific to Cinder. */
@@ -23,7 +23,7 @@ export function cinderSections(scope: RenderContext<CinderSpec>): IniSections {
   const { backends, backup } = scope.cr.spec;
   const authOptions = { ...keystoneAuthOptions(scope, 'cinder'), ...apiCallTimeoutOptions(scope, 15) };
   const { cafile } = apiCAFileOption(scope);
-  // RBD needs no privileges, so the privsep helper runs as the service user.
+  // Start the privsep helper without sudo and without capabilities, because the RBD driver needs no privileges.
   const privsep = {
     helper_command: `${kollaVenvBinary('privsep-helper')} --config-file ${cinderConfigPath}`,
     capabilities: '',

@@ -33,14 +33,18 @@ const ceph = defineCephClient<CinderSpec>({
   uid,
   locations: {
     contents: 'volumes',
-    // A volume refers to its backend by name, so renaming a backend also orphans it.
+    // Include the backend name in the location. Cinder stores that name with each volume, so renaming a backend orphans
+    // its volumes, just as changing its pool does.
     list: (spec) => spec.backends.map(({ name, pool }) => `${name}=${rbdLocation(spec.ceph.fsid, pool)}`),
   },
 });
 
 /**
- * Returns the container settings of a worker that is ready while `serviceCount` services send heartbeats. Cinder never
- * retries a driver that failed to initialize, so the startup probe restarts the container after five minutes.
+ * Returns the container settings for cinder-scheduler, cinder-volume or cinder-backup. The container is ready while
+ * `serviceCount` Cinder services in it send heartbeats. cinder-volume runs one service per backend.
+ *
+ * Cinder never retries a driver that failed to initialize, so the startup probe restarts the container after five
+ * minutes without these heartbeats.
  */
 function workerContainer(
   scope: RenderContext<CinderSpec>,
@@ -55,7 +59,7 @@ function workerContainer(
     mounts: [...mounts, ...sslWorkaround.mounts],
     startup: { ...probe, periodSeconds: 3, failureThreshold: 100 },
     readiness: { ...probe, ...infrequentReadiness },
-    // A service waits up to a minute for its running operations.
+    // On shutdown, a Cinder service waits up to a minute for its running operations to finish.
     gracePeriodSeconds: 90,
   };
 }
@@ -66,8 +70,8 @@ export const cinder = defineOpenStackService({
   description: 'Cinder deploys the OpenStack Block Storage service, which stores volumes and their backups in Ceph.',
   image: 'cinder-api',
   uid,
-  // Cinder's Keystone user needs the admin role. Without it, Glance does not return the RBD location of a private image,
-  // which Cinder needs to clone that image.
+  // Cinder's Keystone user needs the admin role. Without it, Glance does not return the RBD location of a private
+  // image, which Cinder needs to clone that image.
   catalog: { type: 'block-storage', roles: ['admin', 'service'], path: '/v3' },
   fields: cinderFields,
   crd: {
@@ -89,8 +93,8 @@ export const cinder = defineOpenStackService({
       scaling: 'replicated',
       container: workerContainer,
     },
-    // Only one cinder-volume Pod may run at a time. At startup, it resets the unfinished volume operations of its host
-    // name, which all Cinder Pods share.
+    // Only one cinder-volume Pod may run at a time. All Pods use the same Cinder host name, so a second Pod would reset
+    // the volume operations in progress of the first one when it starts.
     volume: {
       command: ['cinder-volume'],
       image: 'cinder-volume',
@@ -106,7 +110,8 @@ export const cinder = defineOpenStackService({
       image: 'cinder-backup',
       scaling: 'exclusive',
       isEnabled: ({ backup }) => backup !== undefined,
-      // cinder-backup reads the volumes as their own Ceph user, so it needs both keyrings.
+      // Mount both Ceph keyrings. cinder-backup reads volumes as the user in `spec.rbd`, and writes backups as the user
+      // in `spec.backup`.
       mountedFiles: ({ cr }) => ceph.mountedFiles(cr.spec),
       container: workerContainer,
     },

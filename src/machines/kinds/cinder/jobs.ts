@@ -44,15 +44,19 @@ function manageRecordsJob(options: {
   });
 }
 
-/** Returns the Job `-volume-types`. It never deletes a type, because volumes may still refer to it. */
+/**
+ * Returns the Job that creates a volume type for each backend. It never deletes a volume type, because volumes may
+ * still refer to it.
+ */
 export function volumeTypesJob(container: BaseContainer): ManagedResource<CinderSpec> {
   const names = ({ backends }: CinderSpec) => backends.map(({ name }) => name);
   return manageRecordsJob({ id: 'volume-types', verb: 'create-types', names, container });
 }
 
 /**
- * Returns the Job `-db-clean-up`, which runs after each change of the image or the set of services. It waits for the old
- * Pods of `workloads` to terminate, because a running service recreates its record.
+ * Returns the Job that runs the online data migrations and deletes the database records of removed Cinder services. It
+ * runs whenever the image or the set of services changes. It first waits for the old Pods of `workloads` to terminate,
+ * because a running service would recreate its record.
  */
 export function cleanUpJob(
   container: BaseContainer,

@@ -18,9 +18,13 @@ type Scope = RenderContext<ControlPlaneTlsSpec>;
 /** The replacement of the CA that signs the API certificates. */
 export interface ApiCARollover {
   readonly workflow: Workflow<ControlPlaneTlsSpec>;
-  /** Returns the CA bundles that the spec of a service must have in the current state. */
+  /** Returns the CA bundles to put in the spec of the service `id`, according to the workflow's current state. */
   readonly trustOf: (scope: Scope, id: string) => TrustBundles;
-  /** Returns the change that the current state rolls out, if the specs of the services do not show it. */
+  /**
+   * Returns the value for the `tls-change` annotation of the services: `remove-ca` in the state `RemovingOldCA`, and
+   * otherwise undefined. In that state the old CA is already gone from the specs, so only the annotation shows that the
+   * rollover is still running.
+   */
   readonly change: (scope: Scope) => TlsChange | undefined;
 }
 
@@ -64,7 +68,8 @@ export function defineApiCARollover(getApis: (scope: Scope) => LiveApis): ApiCAR
       const { activeCAs, newCAs } = observe(scope);
       const caBundle = mergePemBundles(
         activeCAs,
-        // Without a certificate status, the CAs in use are unknown, so none can be removed.
+        // Keep the service's current CAs until the state `RemovingOldCA`. Also keep them if no API reports its CA in
+        // its status, because the CAs in use are then unknown.
         state === 'RemovingOldCA' && activeCAs !== '' ? undefined : getTlsSpec(getApis(scope)[id]).tls?.caBundle,
         state === 'ReplacingCertificates' ? newCAs : undefined,
       );
@@ -88,7 +93,8 @@ function observeCAs(apis: readonly KubeObject[]) {
     activeCAs,
     newCAs,
     isReplaced: newCAs !== '' || isOldCAListed || isRollingOut(apis, 'remove-ca'),
-    // A new CA enters `caBundle` only after all services have rolled it out as `nextCABundle`.
+    // The new CA is trusted once all services are Ready with it in `nextCABundle`. A CA that is already in `caBundle`
+    // also counts, because the workflow moves it there only after that rollout.
     isNewCATrusted: bundles.every(
       ({ caBundle, nextCABundle }) =>
         contains(caBundle, newCAs) || (areReady && contains(mergePemBundles(caBundle, nextCABundle), newCAs)),

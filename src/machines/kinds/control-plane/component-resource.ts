@@ -28,11 +28,17 @@ export interface ControlPlaneComponent<Spec> {
   readonly annotations?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
   /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
   readonly deletionPolicy: (spec: Spec) => string | undefined;
-  /** Explains the delay, and names the object that causes it, while the control plane postpones a change to this component's spec. */
+  /**
+   * Returns why the control plane is postponing a change to this component's spec, such as a new release. Returns
+   * undefined if no change is postponed.
+   */
   readonly findHold?: (scope: RenderContext<Spec>) => ComponentHold | undefined;
 }
 
-/** The reason for a postponed change. `requeueAt` is needed if the end of the delay triggers no reconcile. */
+/**
+ * The reason why a change to a component is postponed. Set `requeueAt` if no watch event will signal the end of the
+ * wait.
+ */
 export type ComponentHold = Pick<Observation, 'message'> & Partial<Pick<Observation, 'involvedObject' | 'requeueAt'>>;
 
 /**
@@ -126,7 +132,10 @@ function withSpecDefaults(
   return isScaledExternally ? { ...cached.defaulted, replicas: live.replicas } : cached.defaulted;
 }
 
-/** The state of a component is no evidence, because an upgrade can start during the first deployment. */
+/**
+ * Returns true if the component has finished its first deployment. It reads the checkpoint (the record of completed
+ * work) instead of `status.state`, because a component can be `Upgrading` before its first deployment has finished.
+ */
 function hasBeenDeployed(component: KubeObject): boolean {
   const checkpoint = readStatusCheckpoint(component);
   return checkpoint !== undefined && isProvisioned(checkpoint, component);
@@ -145,7 +154,8 @@ function assessComponentHealth<Spec>(
   const { kind, metadata } = live;
   const dependency = { kind, name: metadata.name, object: live };
   const { conditions = [], cause } = readStoredStatus(live) ?? {};
-  // The control plane keeps its checkpoint only in its status. If the status is lost, the components show the progress.
+  // The control plane records which components have been Ready only in its own status, which can be lost. If that
+  // record is missing or the component is upgrading, use the component's own record of a finished deployment.
   const isRecovered = hasBeenDeployed(live) && (scope.statusCheckpoint === undefined || isUpgrading(live));
   const wasReady = scope.checkpoint.completed[id] === 'Ready' || isRecovered;
   const notReady = dependencyNotReady(dependency, !wasReady);

@@ -194,7 +194,10 @@ function needsRabbitMQ(spec: ControlPlaneSpec, services: readonly OpenStackServi
   });
 }
 
-/** Returns true if the service is enabled and follows the target release, because it sets neither `release` nor `image`. */
+/**
+ * Returns true if the service is enabled and uses the control plane's release. A service opts out by setting its own
+ * `release` or `image`.
+ */
 function followsTarget({ cr }: Scope, { service }: OpenStackServiceKind): boolean {
   const section = sectionOf(cr.spec, service.name);
   return section !== undefined && section.release === undefined && section.image === undefined;

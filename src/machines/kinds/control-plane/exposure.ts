@@ -57,8 +57,9 @@ export const endpointUpdatePending: EndpointNotReady = {
 };
 
 /**
- * The console proxy requires a browser's scheme to match the console URL. It reads X-Forwarded-Proto before Origin, and
- * rejects the value `wss`, which Traefik sets for a WebSocket.
+ * An HTTPRoute filter that removes the X-Forwarded-Proto header. Nova's console proxy compares that header with the
+ * scheme of the console URL, and rejects the value `wss` that Traefik sets for WebSockets. Without the header, the
+ * proxy checks the scheme in the Origin header instead.
  */
 const removeForwardedProtoFilter = {
   type: 'RequestHeaderModifier',

@@ -101,7 +101,7 @@ function copyCondition(live: KubeObject | undefined, conditionType: string): Con
   );
 }
 
-/** Returns the first False condition, or else the first Unknown one, or else the first one. */
+/** Returns the condition with the worst status (False, then Unknown, then True) as a list of at most one element. */
 function worstCondition(conditions: readonly ConditionInput[]): ConditionInput[] {
   return ['False', 'Unknown', 'True']
     .flatMap((worst) => conditions.filter(({ status }) => status === worst))

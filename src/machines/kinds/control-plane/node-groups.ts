@@ -62,7 +62,10 @@ export const nodeGroupValidationRules: readonly CelValidationRule[] = [
 
 type NodeGroups = z.output<typeof controlPlaneNodeGroupsField>;
 
-/** Returns the field `nodeGroups` for the component in the given section of the control plane spec, if it has one. */
+/**
+ * Translates the control plane's node groups to the `nodeGroups` field of one component. `section` names the component.
+ * The result is empty for all components except `ovnNetwork` and `nova`, and for a Nova with simulated hosts.
+ */
 export function nodeGroupSpecFields(groups: NodeGroups, section: string, sectionSpec: object): object {
   if (groups === undefined) return {};
   if (section === 'ovnNetwork') {

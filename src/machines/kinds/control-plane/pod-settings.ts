@@ -21,7 +21,10 @@ export const cloudPodSettingsFields = {
 
 export type PodSettings = z.output<z.ZodObject<typeof cloudPodSettingsFields>>;
 
-/** Returns a component's section of the control plane spec, completed with the settings of the whole cloud. */
+/**
+ * Adds the cloud-wide Pod settings to a component's section of the control plane spec. Labels and annotations are
+ * merged. If both set the same field or key, the component's value wins.
+ */
 export function withCloudPodSettings<Section extends PodSettings>(cloud: PodSettings, section: Section): Section {
   const { nodeSelector, tolerations } = cloud;
   const metadata = (['podLabels', 'podAnnotations', 'serviceLabels', 'serviceAnnotations'] as const)

@@ -93,7 +93,9 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
           checkpointPatch: { completed: { [id]: OPEN } },
         };
       const wasReady = scope.checkpoint.completed[id] === OPEN;
-      // The backend is unavailable while its API changes. If the API has a fault, its own custom resource reports that.
+      // An endpoint that stops being ready is a fault, unless the reason is `BackendUnavailable`. That reason only
+      // means that the API has not reopened its plain HTTP port yet. If the API itself fails, its own custom resource
+      // reports the fault.
       const isFault = wasReady && problem.reason !== 'BackendUnavailable';
       return {
         ...problem,

@@ -86,7 +86,10 @@ function issuerSpecOf({ issuerRef: issuer, caSecretName: secret }: IssuerSpec): 
   return issuer === undefined ? secretSpec : { issuerRef: issuer, ...secretSpec };
 }
 
-/** Returns true if the APIs are still rolling out the last spec of this change. */
+/**
+ * Returns true if a TLS change is still being rolled out: a service lists `change` in its `tls-change` annotation, and
+ * at least one service is not Ready at its current generation.
+ */
 export function isRollingOut(apis: readonly KubeObject[], change: TlsChange): boolean {
   return (
     apis.some(({ metadata }) => metadata.annotations?.[Annotation.tlsChange]?.split(',').includes(change)) &&

@@ -21,15 +21,24 @@ type Scope = RenderContext<ControlPlaneTlsSpec>;
 /** The migration of the APIs of a running control plane to or from TLS. */
 export interface TlsMigration {
   readonly workflow: Workflow<ControlPlaneTlsSpec>;
-  /** Returns the mode that the spec of a service must have in the current state. */
+  /** Returns the TLS mode to put in the spec of the service `id`, according to the workflow's current state. */
   readonly modeOf: (scope: Scope, id: string) => TlsMode;
-  /** Returns the change that the current state rolls out, if any. */
+  /**
+   * Returns the value for the `tls-change` annotation of the services, such as `enable`. Returns undefined in the
+   * states `Idle` and `Pending`.
+   */
   readonly change: (scope: Scope) => TlsChange | undefined;
-  /** Explains the delay while a terminating Pod of a service keeps the HTTP ports open. */
+  /**
+   * Returns a status message if the HTTP ports cannot close yet, because a terminating Pod of the service `id` may
+   * still call them. Otherwise returns undefined.
+   */
   readonly findHold: (scope: Scope, id: string) => ComponentHold | undefined;
 }
 
-/** A change to a Pod of a service does not trigger a reconcile of the control plane. */
+/**
+ * How often the control plane checks whether a service's terminating Pod has exited. It must poll, because changes to
+ * those Pods do not trigger its reconcile.
+ */
 const podPollIntervalMs = 2000;
 
 const modeSequence: readonly TlsMode[] = [undefined, ...tlsModes];
@@ -37,8 +46,9 @@ const rankOf = (mode: TlsMode): number => modeSequence.indexOf(mode);
 const currentMode = (api: KubeObject): TlsMode => getTlsSpec(api).tls?.mode;
 
 /**
- * The mode that each state gives to the APIs. In the other states, each API keeps its mode. With `callersFirst`, an API
- * changes only after its callers have changed and are Ready.
+ * Maps a workflow state to the TLS mode that it sets on the APIs (undefined means plain HTTP), and to the value of the
+ * `tls-change` annotation. In a state that is not listed, each API keeps its mode. With `callersFirst`, an API changes
+ * its mode only after the services that call it have changed and are Ready.
  */
 const stages: Readonly<Record<string, { mode: TlsMode; change: TlsChange; callersFirst?: true }>> = {
   OpeningTLSPorts: { mode: 'Optional', change: 'enable' },
@@ -52,10 +62,11 @@ const stages: Readonly<Record<string, { mode: TlsMode; change: TlsChange; caller
 };
 
 /**
- * Defines the workflow that enables or disables TLS without interrupting requests (ADRs 23 and 53). Its state is derived
- * from the modes in the specs of the services. A new control plane starts directly in the target mode.
+ * Defines the workflow that enables or disables TLS without interrupting requests (ADRs 23 and 53). Its state is
+ * derived from the TLS modes in the specs of the services. A new control plane starts directly in the target mode.
  *
- * @param needsPlainHttp Returns true if a client connects over plain HTTP regardless of the catalog.
+ * @param needsPlainHttp Returns true if a client, such as an Ingress, connects over plain HTTP regardless of the
+ * Keystone catalog. The HTTP ports then stay open.
  */
 export function defineTlsMigration(
   getApis: (scope: Scope) => LiveApis,
@@ -66,7 +77,8 @@ export function defineTlsMigration(
     return observeModes(Object.values(getApis(scope)), target);
   });
   const when = (holds: (modes: ReturnType<typeof observe>) => boolean) => (scope: Scope) => holds(observe(scope));
-  // A rollout is complete while its old Pods still finish their requests, for which they call other APIs over HTTP.
+  // Old Pods can outlive a completed rollout while they finish their requests, and they still call other APIs over
+  // HTTP. Wait for them to exit before the first HTTP port closes.
   const haveOldPodsExited = (scope: Scope): boolean =>
     observe(scope).isAnyHttpPortClosed || Object.values(getApis(scope)).every((api) => !findTerminatingPod(scope, api));
   const workflow = defineWorkflow({
@@ -154,7 +166,10 @@ export function defineTlsMigration(
   };
 }
 
-/** Returns a terminating Pod of a service. A Pod whose grace period has ended is skipped, because its node may be down. */
+/**
+ * Returns a terminating Pod of a service, if there is one. It ignores Pods whose grace period has ended, because their
+ * node may be down.
+ */
 function findTerminatingPod({ lookup, now }: Scope, api: KubeObject): KubeObject | undefined {
   return lookup.namespacePods().find((pod) => {
     const { labels = {}, deletionTimestamp = '' } = pod.metadata;

@@ -41,17 +41,17 @@ interface UpgradeInputs {
   readonly targetRelease: (scope: Scope) => string;
   /** Returns the custom resource of an enabled service. */
   readonly getService: (scope: Scope, kind: OpenStackServiceKind) => StoredResource | undefined;
-  /** Returns false if the service's section sets its own release or image. */
+  /** Returns true if the service uses the control plane's release, instead of setting its own `release` or `image`. */
   readonly followsTarget: (scope: Scope, kind: OpenStackServiceKind) => boolean;
 }
 
-/** The position of one service relative to the target release. */
+/** How far one service has progressed toward the target release. */
 interface ServiceProgress {
   readonly kind: string;
   readonly name: string;
   /** The release in the service's spec. */
   readonly release: string;
-  /** The release of the API's last completed rollout. */
+  /** The OpenStack release that the service's API Pods last rolled out completely. */
   readonly apiRelease: string;
   /** The state of the service's own `Upgrade` workflow. Undefined if it is idle. */
   readonly state: string | undefined;
@@ -61,7 +61,9 @@ interface ServiceProgress {
   readonly isAtTarget: boolean;
   /** True if the service refuses to return to the target release. */
   readonly rejectsRollback: boolean;
-  /** The change that the service has not started or not finished yet. */
+  /**
+   * Whether the service still has to start or finish an upgrade or a rollback. Undefined if it has nothing left to do.
+   */
   readonly pending: Direction | undefined;
 }
 
@@ -135,7 +137,8 @@ export function defineControlPlaneUpgrade(
       const others = [...new Set(known)].filter((release) => release !== target).toSorted();
       const release = [...others, target].join(' → ').slice(0, 40);
       const [from] = others;
-      // The workflow's state is not sufficient, because it returns to an earlier service that is no longer Ready.
+      // Check the releases as well as the workflow's state. The state alone is unreliable, because the workflow moves
+      // back to an already upgraded service if that service stops being Ready.
       const isUpgrading =
         (from !== undefined && from < target) || irreversibleStates.includes(scope.workflowState(workflow));
       const isPastPointOfNoReturn =
@@ -156,7 +159,10 @@ export function defineControlPlaneUpgrade(
   };
 }
 
-/** Explains the wait if `spec.backupBeforeUpgrade` is set and the latest backup is too old. */
+/**
+ * Returns the end of a status message if `spec.backupBeforeUpgrade` is set and no recent backup exists. Returns
+ * undefined if the upgrade does not have to wait for a backup.
+ */
 function describeMissingBackup(scope: Scope): string | undefined {
   const { maxAgeMinutes } = scope.cr.spec.backupBeforeUpgrade ?? {};
   if (maxAgeMinutes === undefined) return undefined;
@@ -202,7 +208,10 @@ function isChangingRelease({ release, apiRelease, state }: ServiceProgress): boo
   return apiRelease !== release || state !== undefined;
 }
 
-/** Reads from a service's status how far it has applied the release in its spec. `schema` is the schema's release. */
+/**
+ * Reads the upgrade progress from a service's status: the release of its API Pods, the release of its database schema,
+ * and the state of its `Upgrade` workflow.
+ */
 function readUpgradeStatus(live: StoredResource, { plan }: OpenStackServiceKind) {
   const checkpoint = readStatusCheckpoint(live);
   return {
@@ -213,10 +222,11 @@ function readUpgradeStatus(live: StoredResource, { plan }: OpenStackServiceKind)
 }
 
 /**
- * Returns true if the workflow may pass the service `kind`. `progress` must be in the order of `direction`.
+ * Returns true if the service `kind` has finished its upgrade or rollback, so that the workflow can move to the next
+ * service. `progress` must list the services in the order in which they change.
  *
- * A service that fails after its own change stops the next change from starting. It does not move the workflow back
- * while a later service is already changing.
+ * A finished service must also be Ready, unless the next service has already started its change. A failure therefore
+ * stops the next change from starting, but does not interrupt one that is running.
  */
 function hasFinished(progress: readonly ServiceProgress[], kind: string, direction: Direction): boolean {
   const service = progress.find((each) => each.kind === kind);

@@ -33,7 +33,10 @@ function glanceStatusCommand(release: string): readonly string[] {
 
 const syncDatabaseScript = asset(import.meta.url, 'scripts/sync_database.py');
 
-/** Extends the command `glance-manage … db_sync` to load the metadata definitions. Other commands stay unchanged. */
+/**
+ * Wraps `glance-manage … db_sync` in a script that also loads Glance's metadata definitions (metadefs). Returns any
+ * other command as it is.
+ */
 function withMetadataDefinitions(command: readonly string[]): readonly string[] {
   if (command.at(-1) !== 'db_sync') return command;
   return [kollaVenvBinary('python3'), '-c', syncDatabaseScript, ...command];

@@ -66,8 +66,9 @@ export const glanceCeph = defineCephClient<Spec>({
 });
 
 /**
- * Returns the allowed import methods. `web-download` is never allowed, because it would let users make Glance fetch any
- * URL from inside the cluster. An import stages the image on one Pod's disk, so it needs the volume and its single Pod.
+ * Returns the allowed image import methods. Without the file store, there are none: an import stages the image on a
+ * local disk, which works only with a single Pod and its persistent volume. `web-download` is never allowed, because it
+ * would let users make Glance fetch any URL from inside the cluster.
  */
 function importMethods(spec: Spec): string[] {
   if (!usesFileStore(spec)) return [];

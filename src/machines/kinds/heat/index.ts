@@ -22,10 +22,13 @@ const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 const stackDomain = { name: 'heat', admin: 'heat_admin', roles: ['heat_stack_user'] };
 const cfnPath = '/cfn';
 const pasteFile = 'combined-paste.ini';
-/** How long a terminating engine can finish its running resource operations. */
+/** The time that a terminating heat-engine Pod gets to finish its running stack operations. */
 const engineShutdownSeconds = 300;
 
-/** Serves both applications of the image's paste configuration on one port, so that they share one public hostname. */
+/**
+ * A Paste configuration that serves the Heat API at `/` and the CloudFormation API at `/cfn`. The two APIs therefore
+ * share one port and one public hostname.
+ */
 const pasteConfig = iniTemplate({
   'composite:heat-api': {
     use: 'egg:Paste#urlmap',
@@ -52,8 +55,9 @@ function heatSections(scope: RenderContext<BaseServiceSpec>): IniSections {
       stack_domain_admin: stackDomain.admin,
       stack_domain_admin_password: domainPassword,
     },
-    // A trustee cannot use an application credential or a project scope. The domain administrator is the trustee, so that
-    // the Pods do not need the password of the service user.
+    // The trustee is the Keystone user through which Heat acts for the owner of a stack. It cannot log in with an
+    // application credential or a project scope. Use the administrator of the stack domain, so that the Pods do not
+    // need the password of Heat's service user.
     trustee: {
       auth_type: 'password',
       auth_url: keystoneUrl,
@@ -61,10 +65,11 @@ function heatSections(scope: RenderContext<BaseServiceSpec>): IniSections {
       password: domainPassword,
       user_domain_name: stackDomain.name,
     },
-    // Heat appends /v3 to this endpoint, so it cannot use the URL from the catalog.
+    // Override the Keystone endpoint with a URL without a version. Heat appends /v3, which the URL in the catalog
+    // already has.
     ec2authtoken: { ...keystoneAuthOptions(scope, 'heat'), endpoint_override: keystoneUrl },
     clients: { endpoint_type: 'internalURL', ...(cafile && { ca_file: cafile }) },
-    // Heat builds the signal URLs for instances from this endpoint.
+    // Use Heat's public endpoint in the URLs to which instances send signals, such as for wait conditions.
     clients_heat: { endpoint_type: 'publicURL' },
     clients_keystone: { auth_uri: keystoneUrl },
     paste_deploy: { api_paste_config: pasteFile },

@@ -1,4 +1,7 @@
-/** Horizon, the web dashboard. It has no database and no catalog entry, so it does not use the service builder. */
+/**
+ * Horizon, the web dashboard. It does not use `defineOpenStackService`, because it has no database and no catalog
+ * entry.
+ */
 
 import type { V1PodSpec } from '@kubernetes/client-node';
 import * as z from 'zod';
@@ -54,7 +57,8 @@ const service: ServiceDescriptor = {
 };
 
 function configFiles(scope: Scope): FileTemplates {
-  // Users upload disk images through Horizon, which passes them to Glance after it has responded.
+  // Configure uWSGI for large transfers, because users upload disk images through Horizon. Horizon keeps sending an
+  // image to Glance after it has responded to the browser.
   const server = { module: `${wsgiModule}:application`, port, handlesLargeTransfers: true };
   return {
     'uwsgi.ini': renderUwsgiConfig(server, scope.cr.spec),
@@ -66,7 +70,10 @@ function configFiles(scope: Scope): FileTemplates {
   };
 }
 
-/** Returns a digest of everything that Horizon reads only at startup. */
+/**
+ * Returns a digest of Horizon's configuration files and session keys. A new digest restarts the Pods, because Horizon
+ * reads them only at startup.
+ */
 function startupDigest(scope: Scope): string {
   const name = managedResourceName(scope, secretKeysId);
   const { digests = {} } = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) ?? {};
@@ -81,7 +88,8 @@ function buildPodSpec(scope: Scope): V1PodSpec {
     hasDatabase: false,
     workers: { memoryMiB: 256 },
   });
-  // Horizon imports its settings from the first package named `local` on the Python path.
+  // These files form the Python package `local`. Horizon imports its settings from the first package with that name on
+  // the Python path.
   const settingsFiles = ['__init__.py', 'local_settings.py', 'preload.py', 'settings.json'];
   const shared = {
     image: imageFor(scope, service.image),
@@ -142,7 +150,7 @@ const kind = defineKind(
           ingressNetworkPolicy(),
           generatedSecret({
             id: secretKeysId,
-            // Keep the next, the current and the previous key, so that a rotation ends no session.
+            // Keep the next, the current and the previous cookie signing key, so that a key rotation signs out no user.
             keys: { '0': { generate: 'fernet', keep: 3 } },
             rotate: { target: secretKeysId },
           }),

@@ -25,12 +25,13 @@ export function renderSettings(scope: Scope): string {
     DEFAULT_SERVICE_REGIONS: { '*': getKeystoneRegion(scope) },
     OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT: true,
     OPENSTACK_CINDER_FEATURES: { enable_backup: cinder?.object?.spec?.backup !== undefined },
-    // Heat uses trusts, so it needs no password. Users of single sign-on have none.
+    // Do not prompt for the user's password when a stack is created. Heat uses Keystone trusts instead, and single
+    // sign-on users have no password.
     OPENSTACK_HEAT_STACK: { enable_user_pass: false },
     CONSOLE_TYPE: 'VNC',
     SESSION_ENGINE: 'django.contrib.sessions.backends.signed_cookies',
     SESSION_TIMEOUT: sessionIdleSeconds,
-    // The server checks only this limit for a signed cookie. It defaults to two weeks.
+    // Django rejects a signed session cookie only when it is older than this age, which defaults to two weeks.
     SESSION_COOKIE_AGE: sessionIdleSeconds,
     CACHES: { default: { BACKEND: 'django.core.cache.backends.locmem.LocMemCache' } },
     STATIC_ROOT: staticDirectory,
@@ -48,7 +49,8 @@ export function renderSettings(scope: Scope): string {
   return JSON.stringify({
     settings,
     keyDirectory,
-    // A session contains the service catalog. End all sessions before their URLs close.
+    // This suffix of the cookie signing keys changes when the APIs switch between HTTP and HTTPS. The change ends all
+    // sessions, because each one holds a copy of the service catalog with the old URLs.
     keySuffix: catalogCacheKey(spec),
     hasHeatPanels: spec.heatRef !== undefined && scope.dependency('orchestration').object !== undefined,
   });
@@ -57,7 +59,7 @@ export function renderSettings(scope: Scope): string {
 function proxySettings({ publicEndpoint }: HorizonSpec): object {
   const isHttps = publicEndpoint?.startsWith('https:') === true;
   return {
-    // Probes use the Pod's address, and a control plane can have several public hostnames.
+    // Accept any Host header, because probes use the Pod's IP address and Horizon can have several public hostnames.
     ALLOWED_HOSTS: ['*'],
     SECURE_PROXY_SSL_HEADER: ['HTTP_X_FORWARDED_PROTO', 'https'],
     // Without this, a sign-in fails behind a proxy that rewrites the Host header or omits X-Forwarded-Proto.
@@ -67,7 +69,10 @@ function proxySettings({ publicEndpoint }: HorizonSpec): object {
   };
 }
 
-/** Offers Keystone's OpenID Connect provider. The browser is redirected to Keystone, which must have a public URL. */
+/**
+ * Returns the settings that add Keystone's OpenID Connect provider to the sign-in page. They are empty if Keystone has
+ * no provider, or no public URL to redirect the browser to.
+ */
 function singleSignOnSettings(scope: Scope): object {
   const keystone: ResolvedDependency<{ readonly oidc?: OidcSpec; readonly publicEndpoint?: string }> =
     scope.dependency('identity');

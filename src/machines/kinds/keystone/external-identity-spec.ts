@@ -4,8 +4,9 @@ import * as z from 'zod';
 import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
 
 /**
- * The schema of a reference to a user-provided Secret. The keys are fixed and differ from those of the generated
- * Secrets, so that a spec cannot send one of the operator's passwords to an external server.
+ * The schema of a reference to a user-provided Secret. A spec can choose the Secret but not the data key, such as
+ * `bindPassword`. The operator's own Secrets use other data keys, so a spec cannot send one of their passwords to an
+ * external server.
  */
 export const secretRefField = z.strictObject({
   name: objectNameField('a Secret in this namespace').describe('Name of the Secret.'),
@@ -24,7 +25,10 @@ const domainPattern = /^[a-z0-9]+([._-][a-z0-9]+)*$/;
 const domainFormat = 'domain must be a lowercase name, such as corp or example.org';
 const reservedDomain = 'domain must not be default or federated, which Keystone reserves. Use a name such as corp';
 
-/** The name of a Keystone domain for external users. Keystone ignores the case, and the name is part of a file name. */
+/**
+ * The schema of the name of a Keystone domain for LDAP or OpenID Connect users. The name must be lowercase, because
+ * Keystone ignores case. It must also be valid in a file name, as in `keystone.<domain>.conf`.
+ */
 export const domainNameField = z
   .string()
   .max(64)
@@ -37,7 +41,7 @@ export const domainNameField = z
     ),
   );
 
-/** The fields of a mapping entry that describe the access that it grants. */
+/** The fields that specify which project and roles an entry of an LDAP or OpenID Connect `mapping` grants. */
 export const grantFields = {
   project: singleLineField('project', 64).describe(
     'Name of the project. The operator creates the project if it does not exist, and never deletes it.',

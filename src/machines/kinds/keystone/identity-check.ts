@@ -1,6 +1,7 @@
 /**
- * The Deployments that apply the mappings of LDAP and OpenID Connect, and that watch the external servers. Each has its
- * own condition and does not affect Ready, because local users and the other services do not need those servers.
+ * The `ldap-check` and `oidc-check` Deployments. Each one monitors its LDAP directories or OpenID Connect provider, and
+ * applies the `mapping` of the spec, which grants roles to external users. Each reports its own condition. Neither
+ * affects Ready, because local users and the other services work without the external servers.
  */
 
 import { asset } from '../../engine/asset.ts';
@@ -24,21 +25,24 @@ import { secretDigest } from '../../resources/secret.ts';
 import { deploymentResource } from '../../resources/workload.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 
-/** The causes by their number in `check_identity.py`. */
+/** Maps the tens digit of an exit code of `check_identity.py` to the cause of the failure. */
 const causes = { 1: 'unreachable', 2: 'rejected', 3: 'misconfigured', 4: 'mappingFailed' } as const;
 
 type Problem = Pick<Observation, 'reason' | 'message'>;
 
-/** Describes the check of one type of external identity source. */
+/** Defines the health check for one type of identity source: LDAP directories or an OpenID Connect provider. */
 export interface IdentityCheck<Spec> {
   readonly type: 'ldap' | 'oidc';
   readonly conditionType: string;
   readonly availableMessage: string;
-  /** Returns the settings of each source as a JSON object. The check does not run without sources. */
+  /** Returns the JSON settings of each directory or provider. If the list is empty, the check does not run. */
   readonly sources: (spec: Spec) => readonly SecretTemplate[];
-  /** The CA file of the sources. `render` returns no file if the spec has no CA. */
+  /**
+   * The CA file that verifies the servers: its key in the config Secret and its mount path. `render` returns no file if
+   * the spec has no CA.
+   */
   readonly caFile: { readonly key: string; readonly path: string; readonly render: (spec: Spec) => FileTemplates };
-  /** Describes a problem of the source at `index`. */
+  /** Returns the condition reason and message for a failure of the directory or provider at `index` in `sources`. */
   readonly describeProblem: (spec: Spec, cause: (typeof causes)[keyof typeof causes], index: number) => Problem;
 }
 
@@ -52,7 +56,7 @@ export function jsonWithSecret(settings: object, secret: SecretValueRef): Secret
   return [`${JSON.stringify(settings).slice(0, -1)},"secret":"`, secret, '"}'];
 }
 
-/** Returns the files, the Deployments and the conditions of the checks. */
+/** Returns the configuration files, the Deployments and the status conditions of the LDAP and OpenID Connect checks. */
 export function identityChecks<Spec extends CheckSpec>(checks: readonly IdentityCheck<Spec>[]) {
   const defined = checks.map(defineCheck);
   return {
@@ -60,8 +64,8 @@ export function identityChecks<Spec extends CheckSpec>(checks: readonly Identity
       Object.fromEntries(defined.flatMap(({ files }) => Object.entries(files(scope)))),
     conditions: (scope: RenderContext<Spec>) => defined.flatMap(({ condition }) => condition(scope) ?? []),
     /**
-     * Returns `bootstrap` and the checks. A check starts only when `bootstrap` and the API are up to date, because it
-     * logs in as the admin user and needs API Pods that have loaded the current settings.
+     * Returns the `bootstrap` Job, followed by the check Deployments. They wait for that Job, because they log in as
+     * the admin user. They also wait for the API rollout, because the API Pods must have loaded the current settings.
      */
     after: (deployed: readonly ManagedResource<Spec>[], bootstrap: ManagedResource<Spec>): ManagedResource<Spec>[] => {
       const awaited = [...deployed.filter(({ id }) => id === 'api'), bootstrap];
@@ -88,7 +92,7 @@ function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {
   const deployment = deploymentResource<Spec>({
     id,
     replicas: () => 1,
-    // Two Pods with different mappings would revert each other's changes.
+    // Stop the old Pod first. Two Pods with different role mappings would revert each other's changes in Keystone.
     strategy: 'Recreate',
     image: (scope) => imageFor(scope, 'keystone'),
     isAuxiliary: true,
@@ -111,12 +115,13 @@ function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {
         mounts: configFileMounts(scope, { [settingsPath]: settingsKey, ...(key in files(scope) && { [path]: key }) }),
         readiness: { exec: { command: ['test', '-e', '/tmp/passed'] }, periodSeconds: 5, timeoutSeconds: 5 },
         requests: minimalResourceRequests,
-        // The requests and limits in the spec are sized for the API.
+        // Ignore `spec.resources`, because those requests and limits are sized for the API.
         scheduling: { ...scope.cr.spec, resources: undefined },
       });
     },
   });
-  // The check is not part of the upgrade or of the checkpoint, because it must never delay them.
+  // Exclude the check from the upgrade and from the checkpoint, by dropping `desiredImage` and `checkpointPatch`. A
+  // check that fails because an external server is down must not delay an upgrade of Keystone.
   const { desiredImage: _, ...workload } = optionalWorkload(deployment, isEnabled);
   const observe = cachedPerContext((scope: RenderContext<Spec>): Observation => {
     const { checkpointPatch: __, ...observation } = workload.observe(scope);
@@ -129,7 +134,7 @@ function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {
   return { files, condition, resource: { ...workload, observe } };
 }
 
-/** Translates the state of the check's Deployment and the exit code of its Pod. */
+/** Derives the `LDAPAvailable` or `OIDCAvailable` condition from the check's Deployment and its Pod's exit code. */
 function assessCheck<Spec>(
   scope: RenderContext<Spec>,
   check: IdentityCheck<Spec>,
@@ -140,8 +145,8 @@ function assessCheck<Spec>(
   if (action !== undefined)
     return { ...unknown, message: 'The check starts when the Keystone API runs with the current settings' };
   if (health === 'ready') return { status: 'True', reason: 'Available', message: check.availableMessage };
-  // The script becomes unready only by exiting, so its last exit is the cause. `findPodFailure` would ignore that exit
-  // if a busy kubelet marks the Pod as unready late.
+  // Read the cause from the container's last exit code, because the script reports each new problem by exiting. Do not
+  // use `findPodFailure`, which would ignore that exit if a busy kubelet is slow to mark the Pod as unready.
   const pod = listComponentPods(scope, id).find((each) => each.status?.phase === 'Running' && !isPodTerminating(each));
   const { state, lastState } = pod?.status?.containerStatuses?.find(({ name }) => name === id) ?? {};
   const { exitCode = 0, message: log } = state?.terminated ?? lastState?.terminated ?? {};

@@ -135,7 +135,8 @@ export const keystone = defineOpenStackService({
     preload: loadPolicyScript + filterLogScript,
     mountedFiles: ({ cr }) => ({ ...ldapMountedFiles(cr.spec), ...oidcMountedFiles(cr.spec) }),
     container: (scope, base) => {
-      // The API calls no other OpenStack API. A mount of their CA bundle would restart it whenever that bundle changes.
+      // Do not mount the CA bundle of the OpenStack APIs. Keystone calls none of them, and its Pods would restart
+      // whenever the bundle changes.
       const mounts = withKeyMounts(scope, base).mounts.filter(({ path }) => path !== caFilePath('apis'));
       const api = { ...base, mounts };
       return withOidcProxy(scope, withLoginCheck(scope, api));

@@ -19,7 +19,9 @@ interface LdapSpec {
 const domainConfigDirectory = '/etc/keystone/domains';
 /** All domains share one CA file, because Keystone sets the CA file once for the whole process. */
 const caFile = { key: 'ldap-ca.pem', path: '/etc/keystone/ldap-ca.pem' };
-/** The limits are short. A request blocks one of the few API processes, which local users need too. */
+/**
+ * Keep the LDAP timeouts short. A waiting request blocks one of the few API processes, which also serve local users.
+ */
 const timeoutSeconds = { connect: 5, request: 10 };
 
 const loginCheckScript = asset(import.meta.url, 'scripts/check_login.py');
@@ -36,7 +38,7 @@ function bindPasswordRef(domain: LdapDomain, encoding: SecretValueRef['encoding'
   return { secret: domain.bindPasswordSecretRef.name, key: 'bindPassword', providedBy: 'user', encoding };
 }
 
-/** Declares the user-provided Secret that `field` names in each domain. */
+/** Declares one user-provided Secret for each LDAP domain. `field` is the field of the domain that names the Secret. */
 function secretPerDomain(
   id: string,
   field: 'bindPasswordSecretRef' | 'caSecretRef',
@@ -56,7 +58,7 @@ export const ldapSecrets = [
   secretPerDomain('ldap-ca', 'caSecretRef', 'ca.crt'),
 ];
 
-/** Returns the sections of `keystone.conf` that enable the domain files. */
+/** Returns the sections of `keystone.conf` that make Keystone load one configuration file per LDAP domain. */
 export function ldapConfigSections(spec: LdapSpec): IniSections {
   if (listDomains(spec).length === 0) return {};
   return { identity: { domain_specific_drivers_enabled: true, domain_config_dir: domainConfigDirectory } };
@@ -76,7 +78,7 @@ function caFiles(spec: LdapSpec): FileTemplates {
   return certificates.length === 0 ? {} : { [caFile.key]: certificates };
 }
 
-/** Maps the mount paths of `ldapFiles` to their keys. */
+/** Maps the mount path of each LDAP configuration file and of the CA file to its key in the `-config` Secret. */
 export function ldapMountedFiles(spec: LdapSpec): Record<string, string> {
   const domainFiles = listDomains(spec).map(configFileName);
   return {
@@ -103,10 +105,12 @@ function renderDomainConfig(domain: LdapDomain) {
       user: bindDN,
       password: [bindPasswordRef(domain, 'ini')],
       query_scope: 'sub',
-      // Active Directory returns at most 1,000 entries without paging, and adds referrals that need other credentials.
+      // Enable paging, because Active Directory otherwise returns at most 1,000 entries. Do not follow its referrals,
+      // which need other credentials.
       page_size: 500,
       chase_referrals: false,
-      // With paging, the pool keeps using broken connections for ten minutes after a restart of the directory.
+      // Disable connection pooling. With paging, the pool keeps using broken connections for ten minutes after the LDAP
+      // server restarts.
       use_pool: false,
       use_auth_pool: false,
       connection_timeout: timeoutSeconds.connect,
@@ -121,9 +125,9 @@ function renderDomainConfig(domain: LdapDomain) {
 }
 
 /**
- * Adds an init container that creates the domains and then logs in as a local user. Keystone loads the domain files at
- * the first login, and an error in one file fails every login while the probes pass. The init container fails instead,
- * so the rollout stops and the old Pods keep serving.
+ * Adds an init container that creates the LDAP domains and then logs in as a local user. Keystone loads the domain
+ * configuration files at the first login, and an error in one file breaks every login while the probes still pass. Such
+ * an error makes the init container fail, so the rollout stops and the old Pods keep serving.
  */
 export function withLoginCheck(
   scope: RenderContext<LdapSpec & PodScheduling>,
@@ -135,7 +139,8 @@ export function withLoginCheck(
     name: 'login-check',
     image: api.image,
     command: [kollaVenvBinary('python3'), '-Wignore', '-c', loginCheckScript, ...domains],
-    // The script does not read this variable. It restarts the Pods, because a restored database can lack the domains.
+    // The script does not read this variable. Its value changes after a database restore, which restarts the Pods, so
+    // that the script recreates any LDAP domain that the restored database lacks.
     env: { DATABASE_ID: getDatabaseInstanceID(scope) ?? '' },
     mounts: api.mounts,
     ...omitUndefined({ requests: api.requests }),
@@ -143,7 +148,7 @@ export function withLoginCheck(
   };
   return {
     ...api,
-    // Keystone has no option for the timeout of a request, but libldap reads this variable.
+    // Set the LDAP request timeout through libldap's environment variable, because Keystone has no option for it.
     env: { ...api.env, LDAPTIMEOUT: String(timeoutSeconds.request) },
     initContainers: [...(api.initContainers ?? []), loginCheck],
   };

@@ -29,7 +29,10 @@ const caFile = { key: 'oidc-ca.pem', path: '/etc/keystone/oidc-ca.pem' };
 const callbackPageFile = { key: 'sso-callback.html', path: '/etc/keystone/sso-callback.html' };
 
 const proxyAddress = '127.0.0.1:5080';
-/** The socket on which uWSGI accepts claims. It is not a TCP port, which a port forward or a mesh proxy could reach. */
+/**
+ * The Unix socket on which uWSGI accepts authenticated requests from Apache. It is not a TCP port, because a client
+ * could reach that through a port forward or a service mesh proxy and forge the claims.
+ */
 const claimsSocket = '/tmp/oidc.sock';
 const pidFile = '/tmp/oidc-proxy.pid';
 
@@ -100,8 +103,8 @@ export function oidcConfigSections({ oidc, dashboardEndpoint }: Spec): IniSectio
     federation: {
       trusted_dashboard: { each: dashboards.map((url) => `${url}/auth/websso/`) },
       sso_callback_template: callbackPageFile.path,
-      // Trusts, which Heat needs, and application credentials require stored group memberships. Keep them for as many
-      // minutes as a token is valid.
+      // Store the groups of a federated user for 1,440 minutes after a sign-in, which is the default token lifetime.
+      // Application credentials and Heat's trusts work only with stored group memberships.
       default_authorization_ttl: 1440,
     },
   };
@@ -123,7 +126,7 @@ function caFiles({ oidc }: Spec): FileTemplates {
   return secret === undefined ? {} : { [caFile.key]: [{ secret, key: 'ca.crt', providedBy: 'user', encoding: 'pem' }] };
 }
 
-/** Maps the mount paths of `oidcFiles` to their keys. */
+/** Maps the mount path of each file from `oidcFiles` to its key in the `-config` Secret. */
 export function oidcMountedFiles({ oidc }: Spec): Record<string, string> {
   const files = oidc === undefined ? [] : [proxyConfigFile, callbackPageFile, ...(oidc.caSecretRef ? [caFile] : [])];
   return Object.fromEntries(files.map(({ path, key }) => [path, key]));
@@ -139,7 +142,7 @@ function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTe
     encoding: 'apache',
   } as const;
   const lines: (string | SecretTemplate)[] = [
-    // Some distributions compile modules into the server. The start script sets MODULE_DIRECTORY.
+    // Load each Apache module unless the distribution has compiled it in. The start script sets MODULE_DIRECTORY.
     ...modules
       .split(' ')
       .flatMap((name) => [
@@ -157,14 +160,15 @@ function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTe
     'StartServers 1',
     'MaxRequestWorkers 25',
     'MinSpareThreads 1',
-    // The cookies and the bearer tokens of a user with many groups are large.
+    // Raise the header size limit, because a user with many groups has large cookies and bearer tokens.
     'LimitRequestFieldSize 32768',
     ...['Proto', 'Host', 'Port'].map((name) => `RequestHeader unset X-Forwarded-${name} early`),
     'OIDCCacheType file',
     'OIDCCacheDir /tmp',
     'OIDCHTTPTimeoutLong 10',
     ...(caSecretRef ? [`OIDCCABundlePath ${caFile.path}`] : []),
-    // Environment variables cannot be forged by a client, unlike headers. Keystone splits lists at semicolons.
+    // Pass the claims as environment variables, because a client could forge headers. Separate the values of a claim
+    // with semicolons, as Keystone expects.
     'OIDCPassClaimsAs environment',
     'OIDCClaimPrefix OIDC-',
     'OIDCClaimDelimiter ;',
@@ -177,7 +181,8 @@ function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTe
     'OIDCPKCEMethod S256',
     `OIDCCookiePath ${browserPathPrefix}`,
     'OIDCSessionType client-cookie',
-    // The session is needed only for the redirect after the callback. A longer one would outlast a sign-out.
+    // End Apache's session after 30 s. It is needed only for the redirect after the callback, and a longer session
+    // would remain valid after the user signs out.
     'OIDCSessionMaxDuration 30',
     `OIDCOAuthServerMetadataURL ${discoveryUrl(oidc)}`,
     `OIDCOAuthClientID ${clientID}`,
@@ -194,7 +199,8 @@ function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTe
     '</LocationMatch>',
     `<LocationMatch "^${bearerPath}$">`,
     'AuthType oauth20',
-    // Any one of these lines admits the request. They reject tokens that the provider issued for other applications.
+    // Accept a token only if at least one of these claims names Keystone's client ID. This rejects tokens that the
+    // provider issued for other applications.
     ...['aud', 'azp', 'client_id'].map((claim) => `Require claim ${claim}:${clientID}`),
     '</LocationMatch>',
   ];
@@ -206,23 +212,24 @@ export function withOidcProxy(scope: RenderContext<Spec>, api: ContainerOptions)
   if (scope.cr.spec.oidc === undefined) return api;
   const routing = [
     ['--socket', claimsSocket],
-    // A thread relays the request, so that no API process waits for the provider.
+    // Forward requests to Apache in an offload thread, so that no API process blocks on the OpenID Connect provider.
     ['--offload-threads', '1'],
-    // Keystone would treat REMOTE_USER, which holds the `sub` claim, as the name of a local user.
+    // Clear REMOTE_USER in requests from Apache. It holds the `sub` claim, which Keystone would treat as the name of a
+    // local user.
     ['--route-if', 'equal:${OIDC_PROXY};1 addvar:REMOTE_USER='],
     ['--route-if', 'equal:${OIDC_PROXY};1 last:'],
-    // The query string contains the authorization code.
+    // Do not log callback requests, because their query string contains the authorization code.
     ['--route', `^${redirectPath}$ donotlog:`],
     ['--route', `^(${browserPaths}|${bearerPath})$ http:${proxyAddress},${publicOrigin(scope).split('/')[2]}`],
   ];
   const proxy = {
     name: 'oidc-proxy',
-    // Kolla moved Apache from the keystone image to the httpd image.
+    // Since 2026.1, Kolla ships Apache in the httpd image instead of the keystone image.
     image: desiredRelease(scope) < '2026.1' ? api.image : auxiliaryImage(scope, 'keystone', 'httpd'),
     command: shellCommand(startProxyScript, proxyConfigFile.path, pidFile),
     mounts: api.mounts.filter(({ path }) => ['/tmp', proxyConfigFile.path, caFile.path].includes(path)),
     startup: { exec: { command: ['test', '-s', pidFile] }, periodSeconds: 1, timeoutSeconds: 5, failureThreshold: 120 },
-    // Keep running while the API still receives new connections.
+    // Delay the shutdown of Apache, because the terminating Pod still receives new connections for a few seconds.
     preStop: ['sleep', '8'],
     requests: minimalResourceRequests,
   };

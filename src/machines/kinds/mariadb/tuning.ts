@@ -10,11 +10,14 @@ import {
 import type { PodScheduling } from '../../resources/pod-spec.ts';
 import type { StorageSpec } from '../../resources/volume.ts';
 
-/** These options are parts of `wsrep_provider_options`. */
+/** The Galera options that must be set inside `wsrep_provider_options` instead of as separate server options. */
 const providerOptionKeys = ['gcache.size', 'gcs.fc_limit'];
 export const galeraOptionKeys = [...providerOptionKeys, 'wsrep_slave_threads', 'wsrep_retry_autocommit'];
 
-/** Options that log statements, such as `slow_query_log`, are omitted because statements can contain credentials. */
+/**
+ * The options that `spec.extraConfig` can set, grouped by value format. Options that log SQL statements, such as
+ * `slow_query_log`, are omitted because statements can contain credentials.
+ */
 export const mariadbOptionGroups: readonly ServerOptionGroup[] = [
   {
     keys: ['innodb_buffer_pool_size', 'innodb_log_file_size', 'innodb_log_buffer_size', 'gcache.size'],
@@ -68,14 +71,16 @@ const clamp = (value: number, min: number, max: number): number => Math.min(Math
 
 /** Returns the tuning options of the server and of the Galera provider. `extraConfig` overrides the derived values. */
 export function mariadbTuning(spec: TuningSpec): { readonly server: Options; readonly provider: Options } {
-  // Prefer the request, because a Pod that uses more than its request is among the first to be evicted.
+  // Derive the options from the memory request, or else from the limit. A Pod that uses more than its request is among
+  // the first to be evicted.
   const memory = toMebibytes(spec.resources?.requests?.['memory']) || toMebibytes(spec.resources?.limits?.['memory']);
   const entries = Object.entries({
-    // The cap equals `maxconn` of a Galera proxy.
+    // The upper bound of 4000 equals `maxconn` of the HAProxy in front of a Galera cluster.
     max_connections: clamp(memory / 4, 1000, 4000),
-    // The server, the Galera agent and a state transfer need about 512 MiB. The rest is shared with the connections.
+    // Reserve 512 MiB for the server, the Galera agent and a state transfer. The buffer pool gets half of the remaining
+    // memory, and the other half is left for client connections.
     innodb_buffer_pool_size: `${clamp((memory - 512) / 2, 128, 2 ** 20)}M`,
-    // The write-set cache is a memory-mapped file on the data volume.
+    // Limit Galera's write-set cache by both memory and volume size, because it is a memory-mapped file on the volume.
     'gcache.size': `${clamp(Math.min(memory / 8, toMebibytes(spec.storage.size) / 10), 128, 2048)}M`,
     ...serverOptions(spec),
   });

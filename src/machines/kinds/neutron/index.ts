@@ -113,8 +113,9 @@ export const neutron = defineOpenStackService({
     'periodic-workers': {
       command: ['neutron-periodic-workers'],
       connectsTo: [3306],
-      // The process closes its database connection after startup, and reconnects only for its next task. That took a
-      // minute with Neutron 2026.2, so the probe tolerates five minutes without a connection.
+      // The readiness probe tests for a database connection, but this process disconnects after startup until its next
+      // periodic task. That took a minute with Neutron 2026.2, so the probe tolerates five minutes without a
+      // connection.
       container: (_, { readiness }) => ({ readiness: { ...readiness, failureThreshold: 20 } }),
     },
     'ovn-maintenance-worker': {
@@ -208,9 +209,9 @@ function neutronSections(scope: RenderContext<Spec>): IniSections {
       core_plugin: 'ml2',
       ...networkDefaults(scope.cr.spec),
       state_path: '/tmp',
-      // Each API process handles the OVN events of its share of a hash ring. It caches the ring for 60 s, and events for
-      // a stopped process are lost during that time. Neutron does not cache the ring while a Pod has fewer processes than
-      // `api_workers` (neutron/common/ovn/hash_ring_manager.py). The option does not start any process under uWSGI.
+      // Set `api_workers` higher than the real number of processes, which stops Neutron from caching its hash ring
+      // (neutron/common/ovn/hash_ring_manager.py). The ring assigns each OVN event to one API process. A cached ring
+      // would lose the events of a stopped process for up to 60 s. Under uWSGI, this option starts no processes.
       api_workers: sizeApiWorkers(scope.cr.spec, apiWorkerProfile).count + 1,
       // Disable the RPC workers, because no Neutron agent uses RPC with the OVN driver.
       rpc_workers: 0,

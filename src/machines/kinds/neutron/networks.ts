@@ -45,7 +45,7 @@ export const networkFields = {
     .describe(
       'Physical networks on which administrators can create flat and VLAN networks. To connect nodes to them, set networkMappings in a node group. Defaults to one network named physnet1.',
     ),
-  // The minimum leaves 1280 bytes for tenant networks, which IPv6 requires.
+  // The minimum leaves tenant networks an MTU of at least 1280 bytes after the tunnel overhead, as IPv6 requires.
   tunnelMTU: mtuField(1358)
     .default(ethernetMtu)
     .describe(
@@ -82,7 +82,7 @@ export function networkDefaults({ providerNetworks, tunnelMTU, dnsDomain }: Netw
   return {
     service_plugins: 'ovn-router,trunk,qos,port_forwarding',
     dns_domain: `${dnsDomain}.`,
-    // This option is an upper bound for all networks. `ml2Options` sets the MTU of each one.
+    // Use the largest MTU, because this option caps all networks. `ml2Options` sets the MTU of each network.
     global_physnet_mtu: Math.max(tunnelMTU, ...providerNetworks.map(({ mtu = ethernetMtu }) => mtu)),
   };
 }
@@ -90,7 +90,8 @@ export function networkDefaults({ providerNetworks, tunnelMTU, dnsDomain }: Netw
 /** Returns the options for the section `[ml2]` of `ml2_conf.ini`. */
 export function ml2Options({ providerNetworks, tunnelMTU }: NetworksSpec): IniSections[string] {
   return {
-    // The OVN router plugin always advertises the DNS extensions. Without their driver, Neutron discards DNS names.
+    // Enable the DNS extension driver. The OVN router plugin always advertises the DNS API extensions, and Neutron
+    // discards DNS names if the driver is missing.
     extension_drivers: 'port_security,qos,dns_domain_keywords',
     path_mtu: tunnelMTU,
     physical_network_mtus: providerNetworks.map(({ name, mtu = ethernetMtu }) => `${name}:${mtu}`).join(','),
@@ -109,8 +110,9 @@ export function providerNetworkSections({ providerNetworks }: NetworksSpec): Ini
 }
 
 /**
- * Returns the option `[ovn] dns_servers`. For an IP version without an entry, Neutron would announce the resolver of its
- * own Pod, which instances cannot reach. The unspecified address makes it announce none.
+ * Returns the value of `[ovn] dns_servers`. If the spec has no IPv4 or no IPv6 server, adds `0.0.0.0` or `::`, which
+ * means "announce no resolver". Neutron would otherwise announce the resolver of its own Pod, which instances cannot
+ * reach.
  */
 export function dnsServersOption({ dnsServers = [] }: NetworksSpec): string {
   const ipv6 = dnsServers.filter((address) => address.includes(':'));

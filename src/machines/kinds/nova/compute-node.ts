@@ -20,8 +20,8 @@ import { novaCeph, type StorageSpec } from './storage.ts';
 export interface ComputeNodeSpec extends StorageSpec, VncConsoleSpec, ComputeGroupsSpec, PolicySpec {}
 
 /**
- * nova-compute evaluates only one policy rule, whose default refers to `context_is_admin`. Other overrides do not
- * restart it. Source: `nova/network/neutron.py`.
+ * Returns true if a policy override affects nova-compute. It evaluates only `network:attach_external_network`, whose
+ * default refers to `context_is_admin`, so other overrides need not restart it. Source: `nova/network/neutron.py`.
  */
 function computeReadsPolicy({ policyOverrides = {} }: PolicySpec): boolean {
   return ['network:attach_external_network', 'context_is_admin'].some((name) => name in policyOverrides);

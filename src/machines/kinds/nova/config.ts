@@ -79,9 +79,12 @@ function pinnedNeutronEndpoint<Spec extends NovaConfigSpec>(scope: RenderContext
 }
 
 /**
- * Returns the sections for Cinder, Cyborg and Manila. These services control which host devices an instance gets, so
- * Nova must ignore their catalog entries. A service that is not deployed gets an unreachable URL. The Cinder URL needs
- * an API version, which Nova parses. Its path explains the error that users see when they request a volume.
+ * Returns the `nova.conf` sections for Cinder, Cyborg and Manila. These services control which host devices an instance
+ * gets, so Nova uses fixed URLs instead of their catalog entries. A service that is not deployed gets an unreachable
+ * URL.
+ *
+ * The unreachable Cinder URL ends in `/v3`, because Nova parses the API version from it. It contains
+ * `cinder-is-not-deployed`, because users see the URL in the error when they request a volume.
  */
 function optionalServiceSections<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): IniSections {
   const unreachableUrl = 'http://127.0.0.1:9';
@@ -92,7 +95,10 @@ function optionalServiceSections<Spec extends NovaConfigSpec>(scope: RenderConte
   };
 }
 
-/** Returns the key of the `nova.conf` that a control service mounts. Without `component`, returns that of a Job. */
+/**
+ * Returns the key in the `-config` Secret that holds the `nova.conf` of a component, such as `scheduler`. If
+ * `component` is omitted, returns the key for Jobs.
+ */
 export function novaConfigKey(spec: NovaConfigSpec, component?: string): string {
   return componentConfigKey('nova.conf', spec.extraConfig, novaOptionReaders, component);
 }

@@ -1,9 +1,10 @@
 /**
- * Makes `kubectl drain` wait for the instances of a compute node (ADR 43).
+ * Makes `kubectl drain` wait until the instances have left a compute node (ADR 43).
  *
  * A drain ignores DaemonSet Pods, and Kubernetes does not record a refused eviction. Each compute node therefore runs
- * two idle Pods, of which a PodDisruptionBudget protects one. The eviction of the first Pod shows that a drain has
- * started. The eviction of the second Pod is refused until the operator removes the guard.
+ * two idle "guard" Pods, with a PodDisruptionBudget that requires one of them. The eviction of the first Pod signals to
+ * the operator that a drain has started. The budget refuses the second eviction until the node has no instances, and
+ * the operator deletes the Pods and the budget.
  */
 
 import type { V1PodSpec } from '@kubernetes/client-node';
@@ -42,14 +43,18 @@ function listGuardPods<Spec>(scope: RenderContext<Spec>, host: string): CachedPo
 }
 
 /**
- * Returns true if a cordoned node counts as being drained. Such a node gets no replacement for an evicted guard Pod. A
- * node that is down always counts, because the budget refuses even the first eviction while both Pods are unready.
+ * Returns true if a cordoned node has lost a guard Pod, which indicates a drain. An evicted Pod is not replaced while
+ * its node is cordoned. Also returns true if the node is down, because the PodDisruptionBudget refuses even the first
+ * eviction while both Pods are unready.
  */
 export function hasDrainStarted<Spec>(scope: RenderContext<Spec>, host: string): boolean {
   return listGuardPods(scope, host).filter((pod) => !isPodNodeDown(scope, pod)).length < guardReplicas;
 }
 
-/** Returns the hosts whose guard Pods are overdue, and the time at which those of another host will be overdue. */
+/**
+ * Returns the hosts whose guard Pods are still not both ready after `guardStartGraceMs`. `requeueAt` is the next time
+ * at which that period ends for another host, or undefined if there is no such host.
+ */
 export function findUnguardedHosts<Spec>(scope: RenderContext<Spec>, hosts: readonly string[]) {
   const deadlines = hosts.flatMap((host) => {
     const name = managedResourceName(scope, guardComponent(host));
@@ -66,7 +71,10 @@ export function findUnguardedHosts<Spec>(scope: RenderContext<Spec>, hosts: read
   };
 }
 
-/** Declares a Deployment and a PodDisruptionBudget for each of `guardedHosts`. They do not affect readiness. */
+/**
+ * Declares a Deployment of guard Pods and a PodDisruptionBudget for each of `guardedHosts`. They do not affect the
+ * Ready condition of Nova.
+ */
 export function drainGuards<Spec extends LibvirtSpec>(options: {
   readonly guardedHosts: (scope: RenderContext<Spec>) => readonly string[];
   readonly user: number;
@@ -105,7 +113,10 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
   ];
 }
 
-/** Keeps a guard out of the status and the checkpoint, whose sizes must not grow with the number of nodes. */
+/**
+ * Wraps a per-node object so that the operator reconciles it, but records nothing about it in Nova's status or
+ * checkpoint. Their size must not grow with the number of nodes.
+ */
 function withActionOnly<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
   return {
     ...resource,
@@ -123,7 +134,8 @@ function withActionOnly<Spec>(resource: ManagedResource<Spec>): ManagedResource<
 }
 
 function guardPodSpec(scope: RenderContext<LibvirtSpec>, host: string, user: number): V1PodSpec {
-  // Keep the Pods on an unreachable node. Their removal from a cordoned node would look like the start of a drain.
+  // Tolerate the taints of a failed node. If Kubernetes evicted the guard Pods from a cordoned node, the operator would
+  // mistake that for the start of a drain.
   const lostNode = ['unreachable', 'not-ready'].map((taint) => ({
     key: `node.kubernetes.io/${taint}`,
     operator: 'Exists',
@@ -132,7 +144,7 @@ function guardPodSpec(scope: RenderContext<LibvirtSpec>, host: string, user: num
   return {
     ...restrictedPodSpec(scope, {
       name: guardId,
-      // The node already has this image.
+      // Use the nova-compute image, because the node has already pulled it.
       image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
       user,
       command: ['sleep', 'infinity'],

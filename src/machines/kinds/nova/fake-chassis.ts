@@ -53,7 +53,10 @@ export function fakeChassisCertificateFiles<Spec>(scope: RenderContext<Spec>): F
   return network === undefined ? {} : ovnClientCertificateFiles(network);
 }
 
-/** Maps every provider network to a bridge that does not exist. Neutron binds a flat or VLAN port only with a mapping. */
+/**
+ * Returns OVN bridge mappings for all provider networks, such as `physnet1:br-physnet1`. The bridges do not exist, but
+ * Neutron binds a flat or VLAN port only on a chassis that has a mapping for its network.
+ */
 function fakeBridgeMappings<Spec>(scope: RenderContext<Spec>): string {
   const neutron: ResolvedDependency<Partial<NetworksSpec>> = scope.dependency('network');
   const { providerNetworks = [] } = neutron.object?.spec ?? {};
@@ -80,7 +83,7 @@ export function withFakeChassisSidecar<Spec>(
       BRIDGE_MAPPINGS: fakeBridgeMappings(scope),
     },
     startup: { ...isRegistered, periodSeconds: 2, failureThreshold: 300 },
-    // The file is never removed, so this probe can run seldom.
+    // Probe only once a minute. The marker file is never removed, so the result does not change after startup.
     readiness: { ...isRegistered, periodSeconds: 60 },
     mounts: certificatePaths.map(([at, file]) => ({ path: at, secret: managedResourceName(scope, 'config'), file })),
     requests: minimalResourceRequests,

@@ -1,4 +1,8 @@
-/** Keeps a nova-compute Pod unready until it has loaded its node and stored a heartbeat. See `run_compute.py`. */
+/**
+ * Starts nova-compute through the wrapper `run_compute.py`, so that its Pod becomes ready only when the host can build
+ * instances. The wrapper creates a file for the probe once nova-compute has loaded its compute node record from the
+ * database and has sent a service heartbeat.
+ */
 
 import { asset } from '../../engine/asset.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
@@ -9,14 +13,14 @@ const path = `/etc/nova/${key}`;
 const heartbeatFile = '/tmp/heartbeat';
 
 export const computeLauncher = {
-  /** The key of the script in the `-config` Secret. */
+  /** The key of `run_compute.py` in the `-config` Secret. */
   key,
-  /** The path at which the container must have the script. */
+  /** The path of `run_compute.py` in the container. */
   path,
   files: { [key]: [asset(import.meta.url, 'scripts/run_compute.py')] } satisfies FileTemplates,
-  /** The start of the command line. The nova-compute command follows it. */
+  /** The command that runs the wrapper. Append the nova-compute command line to it. */
   command: [kollaVenvBinary('python3'), path],
   env: { HEARTBEAT_FILE: heartbeatFile },
-  /** A command that succeeds when the host can build instances. */
+  /** The probe command. It succeeds once the host can build instances. */
   check: ['test', '-e', heartbeatFile],
 };

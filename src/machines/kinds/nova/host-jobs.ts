@@ -119,7 +119,10 @@ function readHostMappingState<Spec>(scope: RenderContext<Spec>): HostMappingStat
   };
 }
 
-/** Returns the hosts that are mapped to the cell and have not been deregistered. A Pod restart does not change them. */
+/**
+ * Returns the compute hosts that are mapped to the Nova cell and have not been deregistered. A host stays in the list
+ * while its Pod restarts.
+ */
 export function listRegisteredHosts<Spec>(scope: RenderContext<Spec>): string[] {
   const { mapped, deregistered } = readHostMappingState(scope);
   return mapped.filter((host) => !deregistered.includes(host));
@@ -268,7 +271,9 @@ function describeRetainedHosts<Spec>(
   return { message, events: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }] };
 }
 
-/** Parses a Job output in the format `jobOutputPatterns.hosts` into the cause for each host. */
+/**
+ * Parses a Job output of `HOST=CAUSE` pairs into a map from each host to the reason why the Job could not change it.
+ */
 export function parseRetainedHosts(jobOutput = ''): ReadonlyMap<string, string> {
   return new Map(
     splitHostList(jobOutput).flatMap((entry): [string, string][] => {

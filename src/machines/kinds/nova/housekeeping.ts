@@ -9,7 +9,8 @@ const deleteStaleServicesScript = asset(import.meta.url, 'scripts/delete_stale_s
 
 /** Returns the tasks that delete old service records, move deleted rows to the shadow tables and purge those tables. */
 export function novaHousekeepingTasks<Spec>(scope: RenderContext<Spec>, { before }: Retention): HousekeepingTask[] {
-  // The conductor and the scheduler have fixed host names. Each API Pod registers under its own name.
+  // List the host names whose service records must be kept. The conductor and the scheduler have fixed host names, and
+  // each API Pod registers under its Pod name.
   const currentHosts = [
     ...['conductor', 'scheduler'].map((id) => managedResourceName(scope, id)),
     ...['api', 'metadata'].flatMap((id) => listComponentPods(scope, id)).map(({ metadata }) => metadata.name),
@@ -24,8 +25,8 @@ export function novaHousekeepingTasks<Spec>(scope: RenderContext<Spec>, { before
       name: 'the deletion of stale service records',
       command: [kollaVenvBinary('python3'), '-c', deleteStaleServicesScript, novaConfigPath, ...currentHosts],
     },
-    // Exit code 1 means that rows were archived, but Python also exits with 1 after an uncaught exception. The flag
-    // `--purge` is not used, because it ignores `--before`.
+    // Exit code 1 means either that rows were archived or that Python crashed, so run the command again to find out.
+    // Purge in a separate task, because the flag `--purge` ignores `--before`.
     { ...manage('archive_deleted_rows', '--until-complete', ...selection), repeatCode: 1 },
     // Exit code 3 means that there was nothing to purge.
     { ...manage('purge', ...selection), successCodes: [0, 3] },

@@ -272,8 +272,9 @@ export const nova = defineServiceKind({
   stepDescriptions: { Deployed: 'The Nova APIs, the scheduler and the conductor are running and ready.' },
   steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { url, credentialRotation }) => ({
     ...earlierSteps,
-    // Node maintenance belongs to the first step, because that step waits for nothing. A drain can evict a member of
-    // the database or the broker, which then stays not Ready until the drain has finished.
+    // Put the node maintenance resources into the first step, which does not wait for MariaDB or RabbitMQ. A drain can
+    // evict one of their Pods, which keeps them not Ready until the drain ends. In a later step, the instances would
+    // not be migrated, and the drain would never end.
     SecretsReady: {
       ...earlierSteps.SecretsReady,
       resources: [
@@ -371,7 +372,7 @@ function computeStatus(scope: RenderContext<Spec>) {
   };
 }
 
-/** Returns true if the spec needs the Deployment of a control service. */
+/** Returns true if the spec needs the Deployment `id`. Only the noVNC proxy is optional. */
 function isDeployed(spec: Spec, id: string): boolean {
   return id !== 'novncproxy' || hasConsoleProxy(spec);
 }
@@ -418,7 +419,10 @@ function areAllComputesReady(scope: RenderContext<Spec>): boolean {
   return action === undefined && ready + unreachable.length === total;
 }
 
-/** Returns the mounts of a control service, or of a Job if `id` is omitted. Only the compute API evaluates policy. */
+/**
+ * Returns the mounts of the Deployment `id`, or of a Job if `id` is omitted. Only the compute API gets the policy file,
+ * because the other Deployments do not evaluate policy.
+ */
 function serviceMounts(scope: RenderContext<Spec>, id?: keyof typeof controlServiceImages): ContainerMount[] {
   return [
     ...configFileMounts(scope, { [novaConfigPath]: novaConfigKey(scope.cr.spec, id) }),
@@ -445,7 +449,8 @@ function novaManageContainer(
     user: novaUid,
     command: ['sh', `/etc/nova/${script}`],
     env,
-    // The deployment of a cloud waits longest for these Jobs. On a busy node, the request determines their CPU share.
+    // Raise the CPU request, which determines the Job's CPU share on a busy node. These Jobs are the longest wait when
+    // a new cloud is deployed.
     requests: { cpu: '200m' },
     mounts: [...serviceMounts(scope), ...[script, 'manage_batch.py'].map(mountScript)],
   };
@@ -506,11 +511,12 @@ function rpcServerContainer(
 }
 
 /**
- * Lets the conductor and the scheduler of Nova 2026.1 exit as soon as their RPC calls have finished. By default, they
- * then sleep for 160 s, until the kubelet kills them. Source: `Service.stop` in `nova/service.py`.
+ * Returns the environment that lets the conductor and the scheduler of Nova 2026.1 exit as soon as their RPC calls have
+ * finished. By default, they sleep for another 160 s, so the kubelet kills them. Source: `Service.stop` in
+ * `nova/service.py`.
  *
- * The setting is unsafe elsewhere. nova-compute builds instances in the background during that time. Nova 2026.2 does
- * not sleep, and would stop its thread pools before the calls have finished.
+ * Do not use it for nova-compute, which builds instances in the background during that sleep. Do not use it for Nova
+ * 2026.2, which does not sleep and would stop its thread pools before the calls have finished.
  */
 function shutdownEnv(scope: RenderContext<Spec>): Record<string, string> {
   return desiredRelease(scope) === '2026.1' ? { OS_DEFAULT__MANAGER_SHUTDOWN_TIMEOUT: '0' } : {};

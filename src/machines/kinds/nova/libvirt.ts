@@ -1,6 +1,6 @@
 /**
- * The Pod with libvirt and the migration endpoints of a compute node (ADR 43). Its template depends on no Nova option
- * and on no credential, so a configuration change or a rotation does not restart it.
+ * The Pod that runs libvirt and the SSH server for instance migration on each compute node (ADR 43). Its template
+ * contains no Nova option and no credential, so a configuration change or a credential rotation does not restart it.
  */
 
 import { asset } from '../../engine/asset.ts';
@@ -42,10 +42,13 @@ const sshPort = 8022;
 const credentialsMount: HostMount = { path: '/run/nova-migration' };
 const credentials = `${credentialsMount.path}/current`;
 
-/** The host directory that holds the compute node's UUID, the instance disks and the volumes that are mounted for instances. */
+/** The host directory that holds the compute node's UUID, the instance disks and the mounted volumes of instances. */
 const novaStatePath = '/var/lib/nova';
 
-/** Host directories that libvirt and nova-compute share. Instances outlive the Pods, so their state is stored on the node. */
+/**
+ * Host directories that libvirt and nova-compute share. Instances outlive the Pods, so their state is stored on the
+ * node.
+ */
 export const hypervisorMounts: readonly HostMount[] = [
   { path: '/dev' },
   { path: '/lib/modules', readOnly: true },
@@ -101,7 +104,8 @@ export function libvirtConfigSections(spec: StorageSpec): IniSections {
       virt_type: spec.virtType,
       live_migration_scheme: 'tls',
       live_migration_with_native_tls: true,
-      // The migration certificates name this address. Node names are often not resolvable.
+      // Receive migrations at the node's IP address, which the migration certificates list. Node names are often not
+      // resolvable.
       live_migration_inbound_addr: ['$my_ip'],
       // Slow down an instance that changes its memory faster than it is copied. It would otherwise block a drain.
       live_migration_permit_auto_converge: true,
@@ -136,7 +140,10 @@ const waitForHypervisorScript = asset(import.meta.url, 'scripts/wait_for_hypervi
 const startLibvirtScript = asset(import.meta.url, 'scripts/start_libvirt.sh');
 const migrationServerScript = asset(import.meta.url, 'scripts/migration_server.py');
 
-/** Returns the init containers of the nova-compute Pod. They claim the node and wait for libvirt and Open vSwitch. */
+/**
+ * Returns the init containers of the nova-compute Pod. The first marks the node as belonging to this Nova deployment.
+ * The second waits for libvirt and Open vSwitch.
+ */
 export function hypervisorInitContainers(scope: RenderContext<LibvirtSpec>): KollaInitContainer[] {
   const prepare = prepareNodeContainer(scope);
   const mounts = [...prepare.mounts, { path: '/run/libvirt' }, openVSwitchRunMount];
@@ -193,7 +200,10 @@ function migrationServerContainer(scope: RenderContext<LibvirtSpec>): KollaConta
   };
 }
 
-/** Other compute nodes connect with a client certificate. nova-compute connects through the Unix socket. */
+/**
+ * The content of `libvirtd.conf`. Other compute nodes connect over TLS with a client certificate. The local
+ * nova-compute connects through the Unix socket.
+ */
 const libvirtdConf = `listen_tls = 1
 listen_tcp = 0
 unix_sock_group = "nova"
@@ -202,7 +212,7 @@ auth_unix_rw = "none"
 log_outputs = "3:stderr"
 `;
 
-/** The VNC settings apply only to instances that have a console. */
+/** The content of `qemu.conf`. The VNC settings apply only to instances that have a console. */
 const qemuConf = `stdio_handler = "logd"
 user = "nova"
 group = "nova"
@@ -214,7 +224,7 @@ vnc_tls_x509_verify = 1
 vnc_tls_x509_cert_dir = "${qemuVncCertificateDirectory}"
 `;
 
-/** Without PAM, sshd would reject the nova user, whose password is locked. */
+/** The content of `sshd_config`. It enables PAM, because sshd otherwise rejects nova, whose password is locked. */
 const sshdConfig = `Port ${sshPort}
 HostKey ${credentials}/sshd/host_key
 AuthorizedKeysFile ${credentials}/ssh/authorized_keys

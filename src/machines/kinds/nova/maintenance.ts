@@ -1,4 +1,4 @@
-/** The NodeMaintenance workflow, which follows `kubectl cordon`, `drain` and `uncordon` of compute nodes (ADR 43). */
+/** The NodeMaintenance workflow, which reacts to `kubectl cordon`, `drain` and `uncordon` of compute nodes (ADR 43). */
 
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
@@ -27,7 +27,7 @@ const jobId = 'node-maintenance';
 /** The Python program of the maintenance Job. */
 export const nodeMaintenanceScript = withKeystoneClient(asset(import.meta.url, 'scripts/node_maintenance.py'));
 
-/** One watch covers all cordoned nodes, however many compute nodes there are. */
+/** Selects all cordoned Nodes, so that the operator needs only one watch for any number of compute nodes. */
 const cordonedNodes: ObjectQuery = { type: Builtin.Node, fieldSelector: 'spec.unschedulable=true' };
 
 function listComputeHosts(scope: Scope): readonly string[] {
@@ -37,7 +37,7 @@ function listComputeHosts(scope: Scope): readonly string[] {
 const readMaintenance = cachedPerContext((scope: Scope) => {
   const lastRun = scope.checkpoint.jobs[jobId];
   const disabled = splitHostList(lastRun?.['cordoned']);
-  // Until the Nodes have been read, assume that nothing has changed since the last Job.
+  // Until the Node watch has synced, assume that the cordoned nodes are the same as in the last maintenance Job.
   const nodes = scope.lookup.query(cordonedNodes)?.map(({ metadata }) => metadata.name) ?? disabled;
   const cordoned = listComputeHosts(scope).filter((host) => nodes.includes(host));
   const draining = cordoned.filter((host) => hasDrainStarted(scope, host));
@@ -51,7 +51,10 @@ const readMaintenance = cachedPerContext((scope: Scope) => {
     drained,
     reports,
     notDisabled: cordoned.filter((host) => !disabled.includes(host)),
-    /** True if a compute service may be disabled because of a cordon. An interrupted Job may have disabled any host. */
+    /**
+     * True if the maintenance Job may have left a nova-compute service disabled. A Job that started but did not report
+     * success may have disabled any host.
+     */
     mayHaveDisabled: disabled.length > 0 || (lastRun !== undefined && isJobRunInvalidated(lastRun)),
   };
 });
@@ -59,7 +62,10 @@ const readMaintenance = cachedPerContext((scope: Scope) => {
 const hostGuard = (hosts: readonly string[], state: string) =>
   hosts.length > 0 && { satisfied: true, message: `${formatNodeList(hosts)}: ${state}` };
 
-/** With several nodes in maintenance, the state shows the node that has made the least progress. */
+/**
+ * The workflow for cordoned and drained compute nodes. It has one state for all nodes. If several nodes are in
+ * maintenance, the state is that of the node with the least progress.
+ */
 export const nodeMaintenance = defineWorkflow({
   name: 'NodeMaintenance',
   description: 'Disables cordoned compute nodes, and moves their instances to other nodes during a drain.',
@@ -165,7 +171,10 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
   ];
 }
 
-/** The Job exits whenever it has progress to report. A new `round` runs it again until the draining hosts are empty. */
+/**
+ * Returns the inputs of the maintenance Job, which reruns whenever they change. The Job exits each time it has progress
+ * to report, so `round` increases after each run until the draining hosts have no instances.
+ */
 function jobInputs(scope: Scope) {
   const { lastRun, cordoned, draining } = readMaintenance(scope);
   const state = scope.workflowState(nodeMaintenance);
@@ -186,7 +195,8 @@ function observeJob<Spec extends LibvirtSpec>(scope: RenderContext<Spec>, job: M
   const live = getLiveJob(scope, jobId);
   if (observation.reason === 'OldRunActive' && live !== undefined && !hasSameHosts(scope, live.metadata.annotations))
     return { ...observation, ...deleteJobForRerun(live, 'a compute node was cordoned, drained or uncordoned') };
-  // Record the first run before it starts. An uncordon must undo its work, even if the run never reports success.
+  // Record the first maintenance Job in the checkpoint before creating it. The Job may disable a compute service and
+  // then fail. This record makes the operator enable that service again when the node is uncordoned.
   if (observation.action?.verb === 'create' && readMaintenance(scope).lastRun === undefined)
     return {
       ...observation,
@@ -201,8 +211,9 @@ function hasSameHosts(scope: Scope, annotations: Readonly<Record<string, string>
 }
 
 /**
- * Stores the latest report of each draining host, and reports what blocks the maintenance. The report of an uncordoned
- * host is dropped immediately, so that the next drain cannot mistake that host for an empty one.
+ * Saves the latest drain report of each host in the checkpoint. Sets `NodesDrainable` to False if the Job fails or an
+ * instance cannot move. The report of an uncordoned host is dropped immediately, so that the next drain does not rely
+ * on an outdated report of zero instances.
  */
 function withDrainReport(scope: Scope, observation: Observation): Observation {
   const { checkpointPatch, health, reason, message } = observation;
@@ -225,7 +236,10 @@ function withDrainReport(scope: Scope, observation: Observation): Observation {
   };
 }
 
-/** Reports the working, uncordoned hosts that a drain would not wait for. Any other problem takes precedence. */
+/**
+ * Sets `NodesDrainable` to False if a ready, uncordoned host lacks ready guard Pods, because `kubectl drain` may then
+ * not wait for its instances. A condition that `observation` already has takes precedence.
+ */
 function withGuardWarning(scope: Scope, observation: Observation): Observation {
   const { cordoned } = readMaintenance(scope);
   const ready = new Set(listReadyComputeHosts(scope));

@@ -19,10 +19,13 @@ export const libvirtId = 'libvirt';
 const sshKeysId = 'migration-keys';
 const isUnused = ({ virtType }: HypervisorSpec): boolean => virtType === 'fake';
 
-/** With its default settings, the kubelet updates a Secret volume within 90 seconds. */
+/** The time to wait for the Pods to see a changed Secret. By default, the kubelet updates a volume within 90 s. */
 const reloadDelayMs = 120_000;
 
-/** Returns the IP addresses of the compute nodes. libvirt and QEMU verify that a certificate names the destination. */
+/**
+ * Returns the IP addresses of the compute nodes, for the migration certificates. libvirt and QEMU verify that the
+ * certificate of a migration's destination lists its address.
+ */
 function listNodeAddresses(scope: RenderContext<HypervisorSpec>): string[] {
   const addresses = listComponentPods(scope, libvirtId).flatMap(({ status }) => status?.hostIP ?? []);
   return [...new Set(addresses)].sort().slice(0, maxCertificateAddresses);
@@ -30,7 +33,10 @@ function listNodeAddresses(scope: RenderContext<HypervisorSpec>): string[] {
 
 const shared = { usage: 'hypervisor', ipAddresses: listNodeAddresses, reloadDelayMs, isUnused } as const;
 
-/** libvirtd and QEMU have separate CAs, so that libvirtd rejects the certificate that an instance's process can read. */
+/**
+ * libvirtd and QEMU have separate CAs. A compromised QEMU process can read the QEMU certificate, but cannot use it to
+ * connect to libvirtd.
+ */
 const certificates = [
   certificateWithDedicatedCA<HypervisorSpec>({ ...shared, id: CertificateSecretID.libvirt, qualifier: 'Libvirt' }),
   certificateWithDedicatedCA<HypervisorSpec>({ ...shared, id: CertificateSecretID.qemu, qualifier: 'QEMU' }),

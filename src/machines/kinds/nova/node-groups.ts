@@ -78,7 +78,10 @@ function listBlockedHosts(scope: RenderContext<ComputeGroupsSpec>): string[] {
   return [...parseRetainedHosts(scope.checkpoint.jobOutputs[zonesJobId]).keys()];
 }
 
-/** Reports the hosts whose instances keep them in another zone. They still work, so Nova stays Ready. */
+/**
+ * Returns the condition `ZonesAssigned=False` if hosts cannot change their availability zone because they have
+ * instances. These hosts still work, so Nova stays Ready.
+ */
 function describeBlockedHosts(scope: RenderContext<ComputeGroupsSpec>): Pick<Observation, 'condition'> {
   const hosts = listBlockedHosts(scope);
   if (hosts.length === 0) return {};
@@ -99,7 +102,7 @@ export function availabilityZonesJob<Spec extends ComputeGroupsSpec>(options: {
     id: zonesJobId,
     after: options.after,
     inputs: (scope) => {
-      // A retry request reruns the Job only if the last run has left a host in the wrong zone.
+      // Pass a new value of the `retry` annotation, which reruns the Job, only if a host is still in the wrong zone.
       const retry =
         listBlockedHosts(scope).length > 0
           ? scope.cr.metadata.annotations?.[Annotation.retry]

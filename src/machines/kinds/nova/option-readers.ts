@@ -3,10 +3,17 @@ import { middlewareSections, type OptionReaders } from '../../openstack/componen
 /** The components of Nova that read the `nova.conf` with the database credentials. */
 export const novaControlComponents = ['api', 'metadata', 'conductor', 'scheduler', 'novncproxy'] as const;
 
-/** The API and the conductor use `nova/scheduler/utils.py` to build and retry scheduling requests. */
+/**
+ * The components that read scheduling options. They include the API and the conductor, which build and retry scheduling
+ * requests with `nova/scheduler/utils.py`.
+ */
 const schedulingComponents = ['api', 'conductor', 'scheduler'];
 
-/** The readers of Nova's options. Source: the uses of `CONF.<section>` in Nova 31 to 34. */
+/**
+ * Maps `nova.conf` sections and options to the components that read them, so that an `extraConfig` change restarts only
+ * those components. A key lists `section` or `section/option` names, separated by spaces. Source: the uses of
+ * `CONF.<section>` in Nova 31 to 34.
+ */
 export const novaOptionReaders: OptionReaders = {
   'filter_scheduler/pci_in_placement filter_scheduler/track_instance_changes': [...schedulingComponents, 'compute'],
   'filter_scheduler/enabled_filters scheduler/max_attempts scheduler/max_placement_results': schedulingComponents,

@@ -3,8 +3,9 @@ import type { RestrictedOptions } from '../../openstack/forbidden-options.ts';
 const multiValued = 'alias pci_alias reserved_huge_pages forward_bridge_interface';
 
 /**
- * The options that the `extraConfig` of a node group must not set, or that need special validation. A group can set
- * `device_spec`, because its options reach only privileged Pods, which the operator's administrator must have allowed.
+ * The options that the `extraConfig` of a node group must not set, or that need special validation. Unlike
+ * `spec.extraConfig`, a group may set `device_spec` for PCI passthrough. Its options reach only the privileged
+ * nova-compute Pods, which run only if the administrator of the operator has allowed privileged Pods.
  */
 export const nodeGroupRestrictedOptions: RestrictedOptions = {
   credential: 'host_password metadata_proxy_shared_secret',

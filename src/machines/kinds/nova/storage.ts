@@ -63,7 +63,10 @@ export const novaCeph = defineCephClient<StorageSpec>({
   },
 });
 
-/** The UUID of the libvirt secret for instance disks. The definition of each instance refers to it. */
+/**
+ * The UUID of the libvirt secret that holds the Ceph key for instance disks. It must never change, because the libvirt
+ * domain XML of each instance refers to it.
+ */
 const diskSecretUuid = '0c3f7a52-6d1e-4b8a-9f24-5e7b1d90c6a3';
 
 /** Returns the options for the section `[libvirt]` that store instance disks in Ceph. */
@@ -76,7 +79,7 @@ export function rbdDiskOptions({ rbd }: StorageSpec): IniSections[string] {
     rbd_user: rbd.user,
     rbd_secret_uuid: diskSecretUuid,
     disk_cachemodes: 'network=writeback',
-    // Return the blocks that a guest has freed to the pool.
+    // Pass the guest's discard (TRIM) requests to Ceph, so that freed blocks return to the pool.
     hw_disk_discard: 'unmap',
   };
 }
@@ -86,7 +89,7 @@ export function cinderSection(scope: RenderContext<StorageSpec>): IniSections[st
   if (scope.cr.spec.cinderRef === undefined) return undefined;
   return {
     ...keystoneAuthOptions(scope, 'nova'),
-    // Cinder answers an attachment request only after an RPC call, which can take 60 s.
+    // Use a long timeout, because Cinder answers an attachment request only after an RPC call of up to 60 s.
     ...apiCallTimeoutOptions(scope, 70),
     os_region_name: getKeystoneRegion(scope),
     catalog_info: 'block-storage::internalURL',
@@ -96,7 +99,10 @@ export function cinderSection(scope: RenderContext<StorageSpec>): IniSections[st
 
 export const libvirtSecretsId = 'libvirt-secrets';
 
-/** Returns the Cinder resource, and the FSID and the key that it uses. Undefined if Nova has no Cinder. */
+/**
+ * Returns the Cinder resource, the FSID of its Ceph cluster and a reference to its Ceph key. Returns undefined if
+ * `spec.cinderRef` is not set or that resource does not exist.
+ */
 function findVolumeAccess(scope: RenderContext<StorageSpec>) {
   if (scope.cr.spec.cinderRef === undefined) return undefined;
   const { object: cinder }: ResolvedDependency<VolumeAccessSpec> = scope.dependency('volumes');
@@ -105,8 +111,9 @@ function findVolumeAccess(scope: RenderContext<StorageSpec>) {
 }
 
 /**
- * Returns the Ceph key of each libvirt secret, as the file `<UUID>.key`. The UUID for volumes is the FSID. That key is
- * omitted until it has passed Cinder's check, so a problem of Cinder does not block Nova. libvirt keeps the previous key.
+ * Returns one file `<UUID>.key` with the Ceph key for each libvirt secret. The secret for Cinder volumes uses the Ceph
+ * FSID as its UUID. Its file is omitted until Cinder's Ceph check has accepted the key, so that a wrong Cinder key does
+ * not block Nova. In the meantime, libvirt keeps the key that it already has.
  */
 function libvirtSecretFiles(scope: RenderContext<StorageSpec>): FileTemplates {
   const { rbd } = scope.cr.spec;
@@ -121,7 +128,10 @@ function libvirtSecretFiles(scope: RenderContext<StorageSpec>): FileTemplates {
 const keysSecret = configSecret<StorageSpec>({ id: libvirtSecretsId, files: libvirtSecretFiles });
 const checkedKeysSecret = novaCeph.holdUntilChecked(keysSecret);
 
-/** Only an update waits for the Ceph check, because the check starts after all Secrets exist. */
+/**
+ * Delays an update of the Secret with the Ceph keys until the Ceph check has passed. The Secret is created without that
+ * delay, because the check starts only after all Secrets exist.
+ */
 function observeKeysSecret(scope: RenderContext<StorageSpec>): Observation {
   const observation = keysSecret.observe(scope);
   return observation.action?.verb === 'apply' ? checkedKeysSecret.observe(scope) : observation;

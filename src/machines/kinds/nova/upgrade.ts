@@ -76,7 +76,8 @@ export function novaUpgradeOrder<Spec extends ImageSpec>(
         job: { id: versionsJobId, isOutdated: isUpgrading },
       },
       {
-        // With `upgrade_levels.compute=auto`, each process caches the RPC version of the oldest compute service.
+        // Restart the control services after the compute services are upgraded. With `upgrade_levels.compute=auto`,
+        // each process keeps using the RPC version of the oldest compute service until it restarts.
         state: 'UnpinningRPC',
         description: 'The control services restart, so that they stop using the RPC version of the old release.',
         completeWhen: 'control services restarted',

@@ -184,7 +184,8 @@ const upgrade = withUpgradeWorkflow<Spec, never>(
         workloads: workloadGroups.slice(0, 2).flatMap(({ workloads }) => workloads),
       },
     ].map(rollbackStage),
-    // ovn-controller needs Open vSwitch and the databases to become ready.
+    // Let Open vSwitch, and a database that is down, get their new image out of order. ovn-controller cannot become
+    // ready without them, so waiting for it could block the upgrade or rollback forever.
     skipsWait: (id, { available }) =>
       id === 'ovs' || ((id === northboundDb.id || id === southboundDb.id) && available === false),
   },

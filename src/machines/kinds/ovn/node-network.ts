@@ -33,7 +33,8 @@ const networkMappingSchema = z.strictObject({
   providerNetwork: providerNetworkNameField.describe(
     'Name of the provider network, as listed in providerNetworks of Neutron.',
   ),
-  // The prefix rules out the names of node interfaces, such as cni0. The second rule covers OVN, the operator and Docker.
+  // The required prefix `br-` prevents a clash with node interfaces such as cni0. The second rule rejects the bridge
+  // names that OVN, the operator and Docker use.
   bridge: patternStringField(15, bridgePattern, bridgeMessage)
     .meta(
       celValidations(
@@ -75,7 +76,10 @@ export const nodeNetworkFields = {
     ),
 };
 
-/** Returns the CEL rule for a group in which `isGateway`, a CEL expression, is true. */
+/**
+ * Returns the CEL rule that requires `networkMappings` in a gateway node group. `isGateway` is a CEL expression that is
+ * true for such a group.
+ */
 export const gatewayNeedsMappingRule = (isGateway: string) => ({
   rule: `!(${isGateway}) || has(self.networkMappings) && size(self.networkMappings) > 0`,
   message: 'networkMappings must not be empty in a group of gateway nodes, because a gateway needs an external network',
@@ -108,7 +112,7 @@ export const ovnControllerId = 'controller';
 
 const sidecarName = 'node-network';
 const configureScript = asset(import.meta.url, 'scripts/configure_node_network.sh');
-/** The exit code with which the script rejects the settings (`EX_CONFIG` in sysexits.h). */
+/** The exit code of `configure_node_network.sh` for invalid network settings (`EX_CONFIG` in sysexits.h). */
 const rejectedExitCode = 78;
 
 /**
@@ -135,7 +139,7 @@ export function nodeNetworkSidecar(
       CMS_OPTIONS: cmsOptions.join(','),
       READY_FILE: readyFile,
     },
-    // The script changes the state and the addresses of the node's interfaces.
+    // The container is privileged, because the script changes the link state and addresses of the node's interfaces.
     privileged: true,
     startup: {
       exec: { command: ['test', '-e', readyFile] },
@@ -152,7 +156,10 @@ function rejectionOf({ status }: CachedPod): string | undefined {
   return ready !== true && exit?.exitCode === rejectedExitCode ? exit.message?.trim() : undefined;
 }
 
-/** Returns the nodes that have rejected their network settings. If `group` is given, only its nodes count. */
+/**
+ * Returns the nodes that could not apply their network settings, or undefined if there are none. If `group` is given,
+ * only the nodes of that node group are checked.
+ */
 export function findMisconfiguredNodes<Spec>(scope: RenderContext<Spec>, group?: string): UnusableNodes | undefined {
   const pods = listComponentPods(scope, ovnControllerId)
     .filter((pod) => rejectionOf(pod) !== undefined && !isPodTerminating(pod) && !isPodNodeDown(scope, pod))
@@ -165,7 +172,10 @@ export function findMisconfiguredNodes<Spec>(scope: RenderContext<Spec>, group?:
   return { nodes, reason: 'NodeNetworkInvalid', message };
 }
 
-/** Makes the ovn-controller DaemonSet of a group report rejected network settings instead of a crashing container. */
+/**
+ * Wraps the ovn-controller DaemonSet of a node group. If a node cannot apply its network settings, the status reports
+ * the cause instead of a generic container crash.
+ */
 export function withNodeNetworkDiagnosis<Spec>(resource: ManagedResource<Spec>, group: string): ManagedResource<Spec> {
   return {
     ...resource,
@@ -180,12 +190,13 @@ export function withNodeNetworkDiagnosis<Spec>(resource: ManagedResource<Spec>, 
 }
 
 /**
- * A standby gateway takes over only while it has a BFD session with a third node. OVN monitors only other gateways and the
- * nodes with an instance behind the router. Source: `ha_chassis_group_is_active` in OVN's `controller/ha-chassis.c`.
+ * The number of gateway nodes that reliable failover needs. A standby gateway takes over from a failed one only while
+ * it has a BFD session with a third node. OVN opens such sessions only to other gateways and to nodes with an instance
+ * behind the router. Source: `ha_chassis_group_is_active` in OVN's `controller/ha-chassis.c`.
  */
 const minGatewaysForFailover = 3;
 
-/** Returns the condition `GatewayAvailable`. There is none until a node runs ovn-controller. */
+/** Returns the `GatewayAvailable` condition, or an empty list if no ovn-controller Pod exists. */
 export function gatewayConditions(scope: RenderContext<NodeNetworkSpec>): ConditionInput[] {
   const pods = listComponentPods(scope, ovnControllerId);
   if (pods.length === 0) return [];

@@ -23,14 +23,18 @@ export const ovnTuningFields = {
 
 export type OvnTuningSpec = z.output<z.ZodObject<typeof ovnTuningFields>> & { readonly enableRaftClustering: boolean };
 
-/** Returns the election timer in milliseconds. With OVN's default of 1 s, a busy leader loses its leadership. */
+/**
+ * Returns the Raft election timer in milliseconds. It defaults to 5 s, because a busy leader loses its leadership with
+ * OVN's own default of 1 s.
+ */
 export function electionTimerMs({ electionTimerSeconds = 5 }: OvnTuningSpec): string {
   return String(electionTimerSeconds * 1000);
 }
 
 /**
- * Returns the probe interval in milliseconds. The default is lower for a cluster, because the interval also determines
- * when a standby ovn-northd gets the lock of a lost one, and when ovn-controller leaves a lost member.
+ * Returns the inactivity probe interval in milliseconds. The default is lower with Raft clustering, because the
+ * interval also determines failover time: how soon a standby ovn-northd takes over, and how soon ovn-controller
+ * switches from a failed database member to another one.
  */
 export function inactivityProbeMs({ inactivityProbeSeconds, enableRaftClustering }: OvnTuningSpec): string {
   return String((inactivityProbeSeconds ?? (enableRaftClustering ? 10 : 60)) * 1000);

@@ -35,9 +35,9 @@ export const rabbitmqOptionGroups: readonly ServerOptionGroup[] = [
 ];
 
 /**
- * Returns the tuning lines of `rabbitmq.conf`. RabbitMQ blocks publishers at the memory watermark. A broker with a memory
- * limit gets an absolute watermark. A relative one can refer to the node's memory, so the container could be OOM-killed
- * before reaching it.
+ * Returns the tuning lines of `rabbitmq.conf`. If the container has a memory limit, the watermark at which RabbitMQ
+ * blocks publishers is an absolute 60% of that limit. A relative watermark can refer to the node's memory, so the
+ * container could be OOM-killed before reaching it.
  */
 export function rabbitmqTuningLines(spec: ServerOptionsSpec & Pick<PodScheduling, 'resources'>): string[] {
   const limit = parseQuantity(spec.resources?.limits?.['memory']) ?? 0;

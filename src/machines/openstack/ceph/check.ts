@@ -1,4 +1,7 @@
-/** The Deployment that repeatedly checks a service's access to Ceph, and the interpretation of its failures. */
+/**
+ * Declares the Deployment that repeatedly checks a service's access to Ceph, and turns its exit codes into status
+ * messages.
+ */
 
 import { asset } from '../../engine/asset.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
@@ -15,7 +18,10 @@ interface CheckTarget {
   readonly pool: string;
 }
 
-/** The input of the check. The exit code can identify at most ten targets and ten monitors. */
+/**
+ * The input of the Ceph check. `targets` and `monitors` can have at most ten entries each, because the last digit of
+ * the check's exit code is the index of the entry that failed.
+ */
 export interface CheckSettings {
   readonly fsid: string;
   readonly monitors: readonly string[];
@@ -26,7 +32,7 @@ interface CheckOptions<Spec> {
   readonly image: (scope: RenderContext<Spec>) => string;
   readonly uid: number;
   readonly settings: (spec: Spec) => CheckSettings;
-  /** Returns a digest of the settings and the keys. */
+  /** Returns a digest of `settings` and the Ceph keys. A change of the digest restarts the check Pod. */
   readonly digest: (scope: RenderContext<Spec>) => string;
   /** Maps each mount path to a key of the `-config` Secret. */
   readonly mountedFiles: (spec: Spec) => Readonly<Record<string, string>>;
@@ -59,7 +65,7 @@ export function cephCheckDeployment<Spec extends PodScheduling>(options: CheckOp
         mounts: [...files, { path: '/tmp', empty: true }],
         readiness: { exec: { command: ['test', '-e', '/tmp/passed'] }, periodSeconds: 5, timeoutSeconds: 5 },
         requests: minimalResourceRequests,
-        // The requests and limits in the spec are sized for the service.
+        // Ignore `spec.resources`, which is sized for the service's own Pods and not for this small check.
         scheduling: { ...scope.cr.spec, resources: undefined },
       });
     },
@@ -76,7 +82,10 @@ export function cephCheckDeployment<Spec extends PodScheduling>(options: CheckOp
 
 type Problem = Pick<Observation, 'reason' | 'message'>;
 
-/** The causes by their number in `check_ceph.py`. `monitor` is meaningful only for an unresolvable name. */
+/**
+ * Maps each failure cause of `check_ceph.py` to a status reason and message. The key is the tens digit of the exit
+ * code. Only cause 2, a monitor name that does not resolve, uses `monitor`.
+ */
 const causes: Readonly<Record<number, (subject: CheckSettings & CheckTarget & { monitor: string }) => Problem>> = {
   1: ({ monitors }) => ({
     reason: 'CephUnreachable',
@@ -112,10 +121,13 @@ const causes: Readonly<Record<number, (subject: CheckSettings & CheckTarget & { 
   }),
 };
 
-/** The problems that can end without user action, for example when a Ceph daemon has restarted. */
+/** The status reasons of failures that can clear without user action, for example after a Ceph daemon restarts. */
 const transientReasons = ['CephUnreachable', 'CephPoolUnavailable'];
 
-/** Translates the exit code of a failing check Pod. Returns undefined if the Pod has no failure or another failure. */
+/**
+ * Translates the exit code of a failing check Pod into a status reason and message. Returns undefined if no Pod is
+ * failing, or if the exit code is not listed in `causes`.
+ */
 function diagnoseCheck<Spec>(scope: RenderContext<Spec>, settings: CheckSettings): Partial<Observation> | undefined {
   const pods = listComponentPods(scope, cephCheckId);
   const failure = findPodFailure(pods) ?? findRecentlyCrashedPod(pods, scope.now);

@@ -22,7 +22,10 @@ interface CephUser {
 }
 
 interface CephClientOptions<Spec> {
-  /** Maps each spec field that configures a Ceph user to a function that reads it. Undefined means unused. */
+  /**
+   * Maps the name of each spec field that configures a Ceph user, such as `rbd`, to a function that returns that user.
+   * The function returns undefined if the spec does not use the user.
+   */
   readonly users: Readonly<Record<string, (spec: Spec) => CephUser | undefined>>;
   /** An image of the service that has Ceph's Python bindings, and the UID to run it with. */
   readonly image: (scope: RenderContext<Spec>) => string;
@@ -30,39 +33,51 @@ interface CephClientOptions<Spec> {
   readonly locations: StorageLocations<Spec>;
 }
 
-/** The objects and files that connect a service to Ceph. All of them are unneeded while `spec.ceph` is not set. */
+/** The objects and files that connect a service to Ceph. The service uses them only if `spec.ceph` is set. */
 export interface CephClient<Spec> {
-  /** The user-provided Secrets with the keys. */
+  /** The user-provided Secrets that hold the keys of the Ceph users. */
   readonly secrets: readonly ManagedResource<Spec>[];
-  /** The Deployment that repeats the check. */
+  /** The Deployment that repeatedly checks whether each Ceph user can write to its pools. */
   readonly check: ManagedResource<Spec>;
   /** Returns `ceph.conf` and the keyrings, for the `-config` Secret. */
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
-  /** Maps the mount paths of `ceph.conf` and the keyrings to their keys. `fields` selects users, and defaults to all. */
+  /**
+   * Maps the mount paths of `ceph.conf` and the keyrings to their keys in the `-config` Secret. Pass spec field names
+   * in `fields`, such as `['rbd']`, to include only the keyrings of those Ceph users.
+   */
   readonly mountedFiles: (spec: Spec, fields?: readonly string[]) => Readonly<Record<string, string>>;
-  /** Keeps the configuration unchanged while the spec would orphan data. */
+  /**
+   * Returns an error that blocks configuration updates if the spec drops a storage location, such as a pool, that can
+   * still hold data. Returns undefined if it drops none, or if a user has confirmed the change.
+   */
   readonly configBlocker: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
   /**
-   * Delays the creation and updates of an object until the check has passed once with the current settings and keys. A
-   * later Ceph outage does not delay updates.
+   * Wraps `resource` so that it is not created or updated until the Ceph check has passed once with the current Ceph
+   * settings and keys. A later Ceph outage does not delay updates.
    */
   readonly holdUntilChecked: <S extends Spec>(resource: ManagedResource<S>) => ManagedResource<S>;
 }
 
 export const cephConfigPath = '/etc/ceph/ceph.conf';
 
-/** The limit for each Ceph request of Glance and Cinder, in seconds. Without it, a full pool blocks them indefinitely. */
+/** The timeout of each Ceph request from Glance and Cinder. Without a timeout, a write to a full pool hangs forever. */
 export const radosTimeoutSeconds = 30;
 
-/** Returns the reference to the key of a Ceph user. Rook and Ceph CSI use the same Secret key. */
+/** Returns a reference to a Ceph user's key in its Secret. The entry is named `userKey`, as in Rook and Ceph CSI. */
 export function cephKeyRef({ secretName }: Pick<CephUser, 'secretName'>): SecretValueRef {
   return { secret: secretName, key: 'userKey', providedBy: 'user', encoding: 'cephx' };
 }
 
-/** Returns the checkpoint entry for the digest of the last accepted key of the user in the spec field `field`. */
+/**
+ * Returns the name of an entry in `checkpoint.digests`. The entry holds the digest of the last Ceph key that passed the
+ * check. `field` is the spec field that configures the Ceph user, such as `rbd`.
+ */
 const acceptedKeyEntry = (field: string): string => `${cephCheckId}/${field}`;
 
-/** Returns true if the check of `service` has passed with the current value of `key` for the user in `field`. */
+/**
+ * Returns true if the current value of `key` has passed the Ceph check of `service`, such as a Cinder resource. `field`
+ * is the spec field of `service` that configures the Ceph user.
+ */
 export function isKeyAccepted<Spec>(
   scope: RenderContext<Spec>,
   service: KubeObject,
@@ -95,7 +110,7 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
     return scope.digest(JSON.stringify([settings(scope.cr.spec), keys]));
   });
   const mountedFiles: CephClient<Spec>['mountedFiles'] = (spec, fields) => {
-    // os-brick reads a keyring only from this path.
+    // Mount each keyring at Ceph's default path, because os-brick does not read it from any other path.
     const keyrings = listUsers(spec)
       .filter(({ field }) => fields?.includes(field) !== false)
       .map(({ user, keyring }) => [`/etc/ceph/ceph.client.${user}.keyring`, keyring]);
@@ -165,10 +180,10 @@ function renderCephConfig({ fsid, monitors }: NonNullable<CephSpec['ceph']>): st
     '[global]',
     `fsid = ${fsid}`,
     `mon_host = ${monitors.join(',')}`,
-    // By default, a client waits five minutes for a monitor.
+    // Shorten the wait for an unreachable monitor, which is five minutes by default.
     `client_mount_timeout = ${radosTimeoutSeconds}`,
-    // With the first clone format, Glance cannot delete an image that has clones. Ceph selects that format unless an
-    // administrator has raised the cluster's minimum client version.
+    // Force clone format 2, because with format 1 Glance cannot delete an image that has clones. Ceph defaults to
+    // format 1 unless an administrator has raised the cluster's minimum client version.
     'rbd_default_clone_format = 2',
     '',
   ].join('\n');

@@ -58,7 +58,7 @@ export function cephUserFields(defaultUser: string) {
   };
 }
 
-/** The rule of a service for which Ceph is optional. */
+/** Requires `spec.ceph` and `spec.rbd` to be set together. Use it for a service that can also run without Ceph. */
 export const cephWithRbdRule: CelValidationRule = {
   rule: 'has(self.ceph) == has(self.rbd)',
   message: 'ceph and rbd must be set together. ceph identifies the cluster, and rbd selects the pool and the user',

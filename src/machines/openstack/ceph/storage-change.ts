@@ -7,11 +7,11 @@ import type { UndeterminedState } from '../../resources/applied-resource.ts';
 
 /** Describes where a service stores the data of its users. */
 export interface StorageLocations<Spec> {
-  /** The data in messages, such as `images`. */
+  /** The noun that status messages use for the stored data, such as `images`. */
   readonly contents: string;
-  /** Returns an identifier without spaces for each location that the spec uses. */
+  /** Returns the IDs of the storage locations in the spec, such as `rbd://<fsid>/<pool>`. An ID must have no spaces. */
   readonly list: (spec: Spec) => readonly string[];
-  /** The location of a service that has never used Ceph. */
+  /** The storage location to assume for a deployed service that has none recorded, such as `pvc` for Glance. */
   readonly initial?: string;
 }
 
@@ -27,18 +27,21 @@ function readRecorded<Spec>({ checkpoint }: RenderContext<Spec>, { initial }: St
 }
 
 /**
- * Returns the storage locations, such as Ceph pools, that can hold data but are no longer in the spec. The list is empty
- * if a user has confirmed the change with the `accept-storage-change` annotation.
+ * Returns the storage locations, such as Ceph pools, that can hold data but are no longer in the spec. The list is
+ * empty if a user has confirmed the change with the `accept-storage-change` annotation.
  */
 function findUnconfirmed<Spec>(scope: RenderContext<Spec>, locations: StorageLocations<Spec>): string[] {
-  // The value is the generation, so that an annotation that stays on the resource cannot confirm a later change.
+  // The annotation must equal `metadata.generation`, so that a leftover annotation cannot confirm a later change.
   const { annotations = {}, generation } = scope.cr.metadata;
   if (annotations[Annotation.acceptStorageChange] === String(generation)) return [];
   const desired = locations.list(scope.cr.spec);
   return readRecorded(scope, locations).filter((location) => !desired.includes(location));
 }
 
-/** Returns the reason why the configuration must stay unchanged, or undefined if no data would be orphaned. */
+/**
+ * Returns an error that blocks configuration updates if the spec drops a storage location that can still hold data.
+ * Returns undefined if it drops none, or if a user has confirmed the change.
+ */
 export function checkStorageChange<Spec>(
   scope: RenderContext<Spec>,
   locations: StorageLocations<Spec>,
@@ -54,8 +57,9 @@ export function checkStorageChange<Spec>(
 }
 
 /**
- * Returns the update to the recorded locations. A new location is added only once `isUsable` is true, so correcting a
- * wrong pool name or FSID needs no confirmation.
+ * Returns a checkpoint patch that records the storage locations in use. A new location is recorded only once `isUsable`
+ * is true. A mistyped pool name or FSID is therefore not recorded, and a user can correct it without confirming a
+ * storage change.
  */
 export function recordStorageLocations<Spec>(
   scope: RenderContext<Spec>,

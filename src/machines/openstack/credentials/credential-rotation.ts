@@ -18,7 +18,7 @@ export interface CredentialRotation<Spec> {
    * updated until these Jobs have succeeded.
    */
   readonly withGrantJobs: (resources: readonly ManagedResource<Spec>[]) => readonly ManagedResource<Spec>[];
-  /** The `-revoke` Jobs. Declare them in the last provisioning step that has a workload with the credentials. */
+  /** The Jobs that revoke old credentials. Add them to the last reconcile step whose workloads use the credentials. */
   readonly revokeJobs: readonly ManagedResource<Spec>[];
 }
 
@@ -47,8 +47,9 @@ export function defineCredentialRotation<Spec>(
     const requested = credentials.filter((_, index) => writesSecret(secrets[index]?.observe(scope)));
     const [pendingGrant, pendingRevoke] = [findIncomplete(scope, grants), findIncomplete(scope, revokes)];
     const blocker = findBlocker(scope, requested);
-    // A blocked request does not interrupt the grant of the current credential, because the workloads must keep waiting
-    // for that grant. If a Secret is missing, there is no current credential.
+    // Defer a blocked rotation request while the grant Job of the current credential is unfinished. The workflow then
+    // stays in `Granting`, where workloads wait for that Job. A missing Secret has no current credential to grant, so
+    // it defers nothing.
     const isDeferred =
       blocker !== undefined && pendingGrant !== undefined && findIncomplete(scope, secrets) === undefined;
     const isRequested = requested.length > 0 && !isDeferred;
@@ -98,7 +99,8 @@ export function defineCredentialRotation<Spec>(
     },
   });
 
-  // Every new Pod uses the latest value of the Secret, so the value changes only when the grant Job can activate it.
+  // Write a new credential to the Secret only in `GeneratingCredential`, when the grant Job is able to make it valid.
+  // Every new Pod reads the latest value of the Secret, and could not authenticate with an invalid credential.
   const gateSecret = (secret: ManagedResource<Spec>): ManagedResource<Spec> => ({
     ...secret,
     observe: (scope) => {
@@ -132,7 +134,7 @@ export function defineCredentialRotation<Spec>(
   };
 }
 
-/** Lets the guards and the provisioning step share one observation of a resource. */
+/** Caches the result of `resource.observe`, because both the workflow guards and the reconcile step call it. */
 function observedOnce<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
   return { ...resource, observe: cachedPerContext(resource.observe) };
 }
@@ -141,7 +143,7 @@ function writesSecret(observation: Observation | undefined): boolean {
   return observation?.action?.verb === 'generate' || observation?.action?.verb === 'rotate';
 }
 
-/** Returns why new values of the `requested` credentials could not be granted now, or undefined if they could. */
+/** Returns the problem that prevents rotating the `requested` credentials, such as an unready dependency, if any. */
 function findBlocker<Spec>(scope: RenderContext<Spec>, requested: readonly RotatableCredential<Spec>[]) {
   if (requested.length === 0) return undefined;
   const dependencies = ['database', 'cache', 'identity', 'messaging'].filter(scope.hasDependency).map(scope.dependency);

@@ -11,8 +11,8 @@ import { mayCredentialExist, observeRemovedCredentialSecret, credentialRemovalIn
 
 /**
  * A credential that a service uses to authenticate to Keystone or RabbitMQ. A rotation causes no downtime, because the
- * old and the new credential are both valid until all Pods are replaced (ADR 25). `defineCredentialRotation` declares
- * its stages.
+ * old and the new credential are both valid until all Pods are replaced (ADR 25). See `defineCredentialRotation` for
+ * the stages of a rotation.
  */
 export interface RotatableCredential<Spec> {
   /** The name suffix of the Secret. It is also the rotation target in the `openstack.k8s.io/rotate` annotation. */

@@ -18,11 +18,11 @@ import type { ResourceTabContext } from './tab.ts';
 export interface MachineDetailsView {
   /** The ID of the state or the edge to describe. */
   readonly subject: string;
-  /** True if the user selected the subject. Otherwise, it is the part of the diagram that explains the status. */
+  /** True if the user selected `subject`. If false, `subject` was chosen automatically. */
   readonly isSelected: boolean;
   readonly overlay: DiagramOverlay;
   readonly moment: MachineMoment;
-  /** The replayed transition. Undefined for the live state. */
+  /** The past transition that the user is viewing. Undefined if the page shows the current state. */
   readonly frame: ReplayFrame | undefined;
   /** Returns the URL that selects a state or an edge, or that clears the selection. */
   readonly link: (id: string | undefined) => string;
@@ -36,9 +36,9 @@ interface Details {
   /** The status message of the state, if it has one. */
   readonly message?: Html | undefined;
   readonly facts: readonly Fact[];
-  /** The edges whose guards are listed. */
+  /** The edges whose guards the details panel lists. */
   readonly edges: readonly GraphEdge[];
-  /** The state whose objects are listed. */
+  /** The ID of the state whose Kubernetes objects the details panel lists. */
   readonly step: string;
   /** True if the resource is in this state or waits for this transition. */
   readonly isCurrent: boolean;
@@ -46,7 +46,7 @@ interface Details {
 
 const maxListedObjects = 8;
 
-/** Renders the panel that describes one state or transition: its timing, its guards and its objects. */
+/** Renders the details panel for one state or transition, with its timing, guards and Kubernetes objects. */
 export function renderMachineDetails(tab: ResourceTabContext, view: MachineDetailsView): Html {
   const { nodes, edges } = tab.geometry;
   const edge = edges.find(({ id }) => id === view.subject);
@@ -87,7 +87,8 @@ function describeState(tab: ResourceTabContext, view: MachineDetailsView, node: 
   const visits = listStateVisits(tab.cr, view.moment.frames);
   const own = visits.filter(({ state }) => state === node.id);
   const isStep = tab.kind.stepNames.includes(node.id);
-  // The work of a provisioning step happens in the state before it.
+  // A provisioning state is named after the last completed step. The duration of a step is therefore the time that the
+  // resource spent in the preceding state.
   const chain = ['Pending', ...tab.kind.stepNames];
   const work = visits.findLast(
     ({ state, next }) => state === chain[chain.indexOf(node.id) - 1] && (next ?? node.id) === node.id,
@@ -108,7 +109,7 @@ function describeState(tab: ResourceTabContext, view: MachineDetailsView, node: 
   };
 }
 
-/** Returns the edges whose guards explain a state. */
+/** Returns the edges whose guards the details panel lists for the state `id`. */
 function listRelevantEdges(
   { kind, geometry: { edges } }: ResourceTabContext,
   { overlay, moment }: MachineDetailsView,
@@ -117,7 +118,8 @@ function listRelevantEdges(
   const isForward = ({ direction }: GraphEdge): number => Number(direction === 'forward');
   const outgoing = edges.filter(({ from }) => from === id);
   if (!kind.stepNames.includes(id)) return outgoing.toSorted((a, b) => isForward(b) - isForward(a));
-  // The guard of a completed step stays true if the step fails later. The resource then waits for its recovery.
+  // If a completed step has failed later, list the guard that blocks the return to Ready. The step's own guard is still
+  // true, so it would not explain the failure.
   if (moment.state === 'Degraded' && moment.unhealthySteps.includes(id))
     return edges.filter((edge) => edge.to === 'Ready' && overlay.edges?.[edge.id]?.mark === 'blocked');
   return [...edges.filter(({ to }) => to === id), ...outgoing].filter(isForward);
@@ -157,14 +159,20 @@ function describeEdge(tab: ResourceTabContext, view: MachineDetailsView, edge: G
   };
 }
 
-/** A workflow state describes its own work. A provisioning state describes the result of the work before it. */
+/**
+ * Describes the work that must finish before an edge is taken. For a forward edge that leaves a step of a workflow,
+ * this is the description of the source state. For all other edges, it is the description of the target state.
+ */
 function describeWork(tab: ResourceTabContext, { from, to, direction }: GraphEdge): string {
   const [source, target] = [from, to].map((id) => tab.geometry.nodes.find((node) => node.id === id));
   const node = source?.category === 'planned' && direction === 'forward' ? source : target;
   return node === undefined ? '' : describeNode(tab, node);
 }
 
-/** The description of a provisioning step states its result, which is not a fact while the step is incomplete or fails. */
+/**
+ * Returns the description of a state. For Ready and the provisioning steps, the description states a result that may
+ * not have been reached yet, so it gets the prefix `Goal:`.
+ */
 function describeNode({ kind }: ResourceTabContext, { id, description }: GraphNode): string {
   return id === 'Ready' || kind.stepNames.includes(id) ? `Goal: ${description}` : description;
 }
@@ -197,7 +205,10 @@ function renderVisitDuration(tab: ResourceTabContext, { frame }: MachineDetailsV
     : html`since ${renderTimestamp(start)}`;
 }
 
-/** Returns undefined if the edge has no single guard, or if the spec is invalid. */
+/**
+ * Evaluates the guard of an edge. Returns undefined if the edge has no single named guard, or if the resource could not
+ * be evaluated.
+ */
 function evaluateEdgeGuard({ kind, evaluation }: ResourceTabContext, { label }: GraphEdge): GuardResult | undefined {
   return typeof evaluation === 'string' || !getGuards(kind).has(label)
     ? undefined
@@ -234,7 +245,10 @@ function renderGuards(
       </div>`;
 }
 
-/** Lists the objects of a provisioning step, with unhealthy objects first. Any other current state lists only unhealthy objects. */
+/**
+ * Renders the Kubernetes objects of a provisioning step, unhealthy objects first. For a current state that is not a
+ * provisioning step, it renders the resource's unhealthy objects instead.
+ */
 function renderObjects(tab: ResourceTabContext, { step, isCurrent }: Details): Html | '' {
   const { kind, children, context } = tab;
   const ids = kind.managedResources.map(({ id }) => id).sort((a, b) => b.length - a.length);

@@ -15,15 +15,15 @@ import type { IconName } from '../icon-shapes.ts';
 /** Returns the URL of the current view with some query parameters changed. An undefined value removes a parameter. */
 type LinkBuilder = (changes: Readonly<Partial<Record<'at' | 'select' | 'show', string | undefined>>>) => string;
 
-/** A live page animates the transitions that are at most this old. */
+/** When the page shows the current state, it animates the transitions of the last 5 seconds. */
 const pulseWindowMs = 5_000;
 
 /**
- * Renders the state diagram of a resource. The query determines the whole view:
+ * Renders the state diagram of a resource. These query parameters determine the view:
  *
- * - `at`: a frame key or an RFC 3339 time. The diagram shows the recorded state at that time.
+ * - `at`: a `ReplayFrame` key or an RFC 3339 time. The diagram shows the recorded state at that time.
  * - `select`: the ID of the state or the transition that the details panel describes.
- * - `show`: a comma-separated list of lanes to show completely.
+ * - `show`: a comma-separated list of the regions to show with all their states.
  *
  * @throws A 400 `HttpProblemError` if `at` is not a time.
  */
@@ -39,7 +39,8 @@ export function renderMachineTab(tab: ResourceTabContext): Html {
   const subject = selected ?? (frame && findEdge(geometry, frame)?.id) ?? overlay.focus ?? moment.state;
   const expanded = show?.split(',') ?? [];
   const visible = selectVisibleNodes(geometry, [moment.state, ...moment.workflowStates], subject, expanded, skipped);
-  // Without the prefix, a highlighted label such as `all healthy` reads as a fact.
+  // Prefix the label of a blocked edge with `until`. Otherwise, a label such as `all healthy` would suggest that the
+  // guard is already true.
   const edges = visible.edges.map((edge) =>
     overlay.edges?.[edge.id]?.mark === 'blocked' && edge.text !== '' ? { ...edge, text: `until ${edge.text}` } : edge,
   );
@@ -67,7 +68,10 @@ export function renderMachineTab(tab: ResourceTabContext): Html {
     ${renderMachineDetails(tab, { subject, overlay, moment, frame, isSelected: selected !== undefined, link: (id) => link({ select: id }) })}`;
 }
 
-/** Returns the moment that `at` selects. `requested` is -1 if the history starts later, and the first frame is used. */
+/**
+ * Returns the state of the resource at the time `at`, or its current state if `at` is undefined. If the history starts
+ * after `at`, it returns the state after the first recorded transition and sets `requested` to -1.
+ */
 function selectMoment(now: MachineMoment, at: string | undefined) {
   const requested = at === undefined ? undefined : requireFrameIndex(now.frames, at);
   if (requested === undefined || now.frames.length === 0) return { requested, moment: now };
@@ -75,7 +79,10 @@ function selectMoment(now: MachineMoment, at: string | undefined) {
   return { requested, index, moment: pastMoment(now, index), frame: now.frames[index] };
 }
 
-/** Returns the states of active workflows that have no work. A replay keeps the states that had work for an earlier spec. */
+/**
+ * Returns the states of active workflows that have nothing to do for the current spec. When the page shows a past
+ * state, it excludes the states in which the resource spent time, because the spec may have been different then.
+ */
 function listSkippedStates(
   { evaluation, geometry, cr }: ResourceTabContext,
   now: MachineMoment,
@@ -96,7 +103,10 @@ function requireFrameIndex(frames: readonly ReplayFrame[], at: string): number {
   return index;
 }
 
-/** Transitions of the same reconcile have the same time. They are animated one after another. */
+/**
+ * Returns the edge animations for a list of transitions. Transitions of one region in the same reconcile have the same
+ * timestamp, so they get increasing delays and play one after another.
+ */
 function listPulses(
   geometry: DiagramLayout,
   frames: readonly ReplayFrame[],
@@ -108,7 +118,7 @@ function listPulses(
   });
 }
 
-/** Renders one chip for each lane that the user can expand. */
+/** Renders a toggle link for each region of the diagram that the user can expand or collapse. */
 function renderLaneToggles(
   { expandable }: VisibleNodes,
   { workflowStates }: MachineMoment,
@@ -133,7 +143,10 @@ function renderLaneToggles(
   </div>`;
 }
 
-/** Renders the slider. It has one position for each frame, and a last position for the live state. */
+/**
+ * Renders the replay buttons and slider. The slider has a position for each recorded transition, and a last position
+ * for the current state.
+ */
 function renderReplayControls(frames: readonly ReplayFrame[], index: number | undefined, link: LinkBuilder): Html {
   if (frames.length === 0) return html`<div class="replay note">No transitions recorded yet</div>`;
   const position = index ?? frames.length;

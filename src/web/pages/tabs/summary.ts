@@ -38,7 +38,7 @@ export function renderSummaryTab(tab: ResourceTabContext): Html {
     </details>`;
 }
 
-/** Renders the steps. The step that blocks the resource has the same color as the resource. */
+/** Renders the table of provisioning steps. The step that blocks the resource shows the resource's health color. */
 function renderSteps({ context, authorizer, cr, summary, diagnosis: { steps } }: ResourceTabContext): Html {
   if (steps.length === 0) return renderEmptyState('list', 'No steps', 'The operator cannot evaluate the current spec.');
   const current = selectBlockingStep(cr, steps);

@@ -13,7 +13,7 @@ export interface ResourceTabContext extends ReturnType<typeof requireVisibleReso
   /** The state machine's evaluation of the resource, or an error message if the spec is invalid or a read failed. */
   readonly evaluation: ResourceEvaluation | string;
   readonly diagnosis: ResourceDiagnosis;
-  /** The owned objects that the user may list, and the names of the hidden kinds. */
+  /** `shown` has the owned objects that the user may list. `hidden` names the kinds that the user may not list. */
   readonly children: Awaited<ReturnType<typeof listVisibleChildren>>;
   readonly query: PageQuery;
   /** The path of this tab, without a query string. */

@@ -5,7 +5,10 @@ import { renderOutagesSection, renderTransitionHistory } from '../history.ts';
 import { renderWaterfallCard } from '../waterfall.ts';
 import type { ResourceTabContext } from './tab.ts';
 
-/** Renders the waterfall chart, the outages and the transitions of a resource. The query parameter `run` selects a run. */
+/**
+ * Renders the waterfall chart, the outages and the transitions of a resource. The query parameter `run` selects which
+ * deployment, update or workflow the chart shows.
+ */
 export function renderTimelineTab(tab: ResourceTabContext): Html {
   const { context, authorizer, kind, geometry, cr, summary, children, query, href } = tab;
   const members = children.shown.flatMap((child) => {

@@ -35,7 +35,8 @@ export function renderTopologyTab({
     return html`<div class="card">
       ${renderEmptyState('network', 'No services to show', 'The control plane has not created any services yet, or you do not have permission to list them.')}
     </div>`;
-  // A service that does not exist yet has no spec, so its edges come from the definition of its kind.
+  // A service that does not exist yet has no spec to read dependencies from. Use the dependencies that its kind
+  // declares instead.
   const plannedEdges = nodes
     .filter((node) => node.summary === undefined)
     .flatMap((node) => {
