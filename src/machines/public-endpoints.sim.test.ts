@@ -91,6 +91,7 @@ describe('Public endpoints through a Gateway', () => {
     await applyExposure({ domains, gateway });
     await waitFor(() => endpointsCondition()?.reason === 'RouteNotAccepted');
     await cloud.clock.advance(60_000);
+    expect(cr()?.status?.['state']).toBe('Progressing');
     expect(publicEndpoints()).toEqual(services.map((name) => `https://${name}.one.example.org`));
     expect(specOf(cloud.get(HTTPRoute, 'c-nova'))['hostnames']).toEqual(domains.map((domain) => `nova.${domain}`));
     await setRouteAcceptance('True');

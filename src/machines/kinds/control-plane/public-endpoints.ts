@@ -93,10 +93,12 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
           checkpointPatch: { completed: { [id]: OPEN } },
         };
       const wasReady = scope.checkpoint.completed[id] === OPEN;
-      // An endpoint that stops being ready is a fault, unless the reason is `BackendUnavailable`. That reason only
-      // means that the API has not reopened its plain HTTP port yet. If the API itself fails, its own custom resource
-      // reports the fault.
-      const isFault = wasReady && problem.reason !== 'BackendUnavailable';
+      // The backend is unavailable while the API opens the port that the route needs. If the API itself fails, its own
+      // custom resource reports the fault.
+      const isBackendChanging = problem.reason === 'BackendUnavailable';
+      // A Gateway controller needs time to accept an updated route, and serves the previous version until then.
+      const isRouteChanging = problem === endpointUpdatePending && live.metadata.deletionTimestamp === undefined;
+      const isFault = wasReady && !isBackendChanging && !isRouteChanging;
       return {
         ...problem,
         health: 'progressing',
