@@ -336,23 +336,8 @@ describe('kubectl openstack', () => {
     await runCliCommand('resume', 'memcached/memcached');
     await cliTestCluster.clock.advanceUntil(() => getState('Memcached') === 'Ready', 60_000);
     await runCliCommand('retry', 'keystone/keystone');
-    expect(cliTestCluster.cr('Keystone', 'keystone')?.metadata.annotations?.[Annotation.retry]).toBeUndefined();
+    expect(cliTestCluster.cr('Keystone', 'keystone')?.metadata.annotations?.[Annotation.retry]).toMatch(/^\d{4}-/);
     expectOutputSnapshot();
-    const restoreBehavior = cliTestCluster.world.overridePodBehavior(
-      ({ metadata }) => metadata.labels?.['app.kubernetes.io/instance'] === 'keystone',
-      {
-        neverReady: true,
-      },
-    );
-    await cliTestCluster.apply('Keystone', 'keystone', {
-      extraConfig: [{ file: 'keystone.conf', section: 'DEFAULT', key: 'debug', value: 'true' }],
-    });
-    await cliTestCluster.clock.advanceUntil(() => !isReady(cliTestCluster.cr('Keystone', 'keystone')), 60_000);
-    restoreBehavior();
-    await runCliCommand('retry', 'keystone/keystone');
-    expect(cliTestCluster.cr('Keystone', 'keystone')?.metadata.annotations?.['openstack.k8s.io/retry']).toMatch(
-      /^\d{4}-/,
-    );
   });
 
   it('rotate requests the given credential, and lists the credentials if none is given', async () => {

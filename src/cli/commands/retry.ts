@@ -12,7 +12,7 @@ export const retryCommand: CommandDefinition = {
   examples: { 'Retry a failed Nova Job after you fix the cause': 'retry -n openstack nova/cloud-nova' },
   async run(context) {
     const { entry } = await loadResource(context, 'text');
-    const { kind, namespace, name, ready, paused } = entry.summary;
+    const { kind, namespace, name, paused } = entry.summary;
     const resourceName = resourceDisplayName(entry);
     if (paused) {
       const resumeCommand = `kubectl openstack resume -n ${namespace} ${kind.toLowerCase()}/${name}`;
@@ -20,10 +20,7 @@ export const retryCommand: CommandDefinition = {
         `${resourceName} is paused, so its Jobs cannot be retried. To resume it, run: ${resumeCommand}`,
       );
     }
-    if (ready === 'True') {
-      context.cli.print(`${resourceName} is Ready, so it has no failed Jobs to retry.\n`);
-      return ExitCode.success;
-    }
+    // Annotate a Ready resource too, because some failed Jobs do not affect readiness, such as a zone change.
     await annotateResource(context, entry, { [Annotation.retry]: new Date(context.cli.clock.now()).toISOString() });
     context.cli.print(`Requested a retry of ${resourceName}.\n`);
     return ExitCode.success;
