@@ -105,12 +105,14 @@ describe('the web server', () => {
     expect(mounts).toBe(1);
   });
 
-  it('responds with 500 and reports the cause if the routes cannot be mounted', async () => {
+  it('responds with 500 and reports the cause until the routes can be mounted', async () => {
     const [cause, errors] = [new Error('missing file'), [] as unknown[]];
     const onError = (error: unknown): void => void errors.push(error);
-    server = await startWebServer({ clock: systemClock, port: 0, mount: () => Promise.reject(cause), onError });
+    const mount = () => (errors.length === 0 ? Promise.reject(cause) : undefined);
+    server = await startWebServer({ clock: systemClock, port: 0, mount, onError });
     expect(await read('/')).toMatchObject({ status: 500, text: 'Internal Server Error\n' });
     expect(errors).toEqual([cause]);
+    expect((await read('/')).status).toBe(404);
   });
 });
 

@@ -38,7 +38,11 @@ const metricsCacheMs = 1_000;
 export function startWebServer(options: ListenOptions & { readonly mount: MountRoutes }): Promise<HttpServer> {
   let app: Promise<RequestListener> | undefined;
   return serve(options, async (request, response) => {
-    app ??= createApp(options.mount);
+    // Discard a failed attempt, so that the next request tries again.
+    app ??= createApp(options.mount).catch((error: unknown) => {
+      app = undefined;
+      throw error;
+    });
     (await app)(request, response);
   });
 }
