@@ -197,6 +197,8 @@ export const operatorMutations: readonly Mutation[] = [
         after: ';',
         replacement: '.slice(0, 1)',
       },
+      // Remove their upgrade stages too, because a stage with an unknown workload fails when the module loads.
+      { before: "= [{ name: 'OVS', $$$ }, $$$]", after: ';', replacement: '.slice(2)' },
     ],
   },
   {

@@ -181,8 +181,8 @@ export function withNodeNetworkDiagnosis<Spec>(resource: ManagedResource<Spec>, 
     ...resource,
     observe: (scope) => {
       const observation = resource.observe(scope);
-      const isSettled = observation.health === 'progressing' && observation.action === undefined;
-      const problem = isSettled ? findMisconfiguredNodes(scope, group) : undefined;
+      const isWaitingForPods = observation.health === 'progressing' && observation.action === undefined;
+      const problem = isWaitingForPods ? findMisconfiguredNodes(scope, group) : undefined;
       if (problem === undefined) return observation;
       return { ...observation, reason: problem.reason, message: problem.message, warning: true, stalled: true };
     },
