@@ -85,8 +85,8 @@ export function getBlockingObject({ kind, name, cause, ready }: ResourceSummary)
 }
 
 /**
- * Returns the step that keeps a resource from being Ready, or undefined if it is not in `stepNames`. The operator
- * copies the reason and message of that step to the Ready condition, so this function looks for the matching condition.
+ * Returns the step in `stepNames` that keeps a resource from being Ready, or undefined if there is none. Each step has
+ * its own condition. The blocking step is the one whose condition has the same reason and message as `Ready`.
  * The result is not always the first unhealthy step, because a failing step takes precedence over one that is being
  * updated.
  */

@@ -214,7 +214,7 @@ function explainWaitingPod<Spec>(
   if (waiting === undefined && !observation.message.includes("didn't match pod anti-affinity")) return observation;
   const overlapAt = waiting?.overlapAt ?? Infinity;
   if (overlapAt <= scope.now) return { ...observation, ...findNodeGroupOverlap(scope, component), stalled: true };
-  // Keep the scheduler's message once the wait has lasted so long that it is reported as stalled.
+  // A Pod that has been Pending for long is reported as stalled. Keep the message of kube-scheduler in that case.
   if (observation.stalled === true) return observation;
   return {
     ...observation,

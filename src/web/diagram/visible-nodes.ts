@@ -13,12 +13,13 @@ export interface VisibleNodes {
 
 /**
  * Selects the states and edges to draw. By default, these are the provisioning states and, for each active workflow,
- * the states before and after its current state.
+ * all states on the paths that lead to or from its current state.
  *
  * @param current The current state of each region.
  * @param subject The ID of a state or an edge that must be visible.
  * @param expanded The IDs of the lanes (boxes of states) to show completely.
- * @param skipped The workflow states that have nothing to do. They are hidden if all later states are skipped too.
+ * @param skipped The workflow states that have nothing to do. A path is hidden from the point at which only
+ * such states remain.
  */
 export function selectVisibleNodes(
   graph: StateMachineGraph,

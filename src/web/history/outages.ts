@@ -33,8 +33,8 @@ export function findRootOutage(
     const gapTo = ({ outage }: ResourceOutage): number => gapBetween(outage, root.outage);
     const [next] = findCauseOutages(root)
       .filter((cause) => !seen.has(cause.outage) && gapTo(cause) <= detectionLagMs)
-      // Reverse the list, so that the latest outage wins if several are equally close in time. An outage records only
-      // its most recent cause.
+      // If several candidates have the same time gap to `root`, select the latest one. The cause that is stored for
+      // `root` is the last one that the operator observed.
       .reverse()
       .sort((a, b) => gapTo(a) - gapTo(b));
     if (next === undefined) return root;

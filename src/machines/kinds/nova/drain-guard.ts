@@ -52,8 +52,10 @@ export function hasDrainStarted<Spec>(scope: RenderContext<Spec>, host: string):
 }
 
 /**
- * Returns the hosts whose guard Pods are still not both ready after `guardStartGraceMs`. `requeueAt` is the next time
- * at which that period ends for another host, or undefined if there is no such host.
+ * Finds the hosts that have too few ready guard Pods to block a drain.
+ *
+ * @returns `unguarded` lists the hosts that have been in this state for at least `guardStartGraceMs`. `requeueAt` is
+ * the time at which the next host reaches that limit, or undefined if no other host is in this state.
  */
 export function findUnguardedHosts<Spec>(scope: RenderContext<Spec>, hosts: readonly string[]) {
   const deadlines = hosts.flatMap((host) => {

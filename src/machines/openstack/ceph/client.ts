@@ -42,8 +42,8 @@ export interface CephClient<Spec> {
   /** Returns `ceph.conf` and the keyrings, for the `-config` Secret. */
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
   /**
-   * Maps the mount paths of `ceph.conf` and the keyrings to their keys in the `-config` Secret. Pass spec field names
-   * in `fields`, such as `['rbd']`, to include only the keyrings of those Ceph users.
+   * Maps the mount paths of `ceph.conf` and the keyrings to their keys in the `-config` Secret. Each Ceph user of the
+   * service has its own spec field and keyring. `fields`, such as `['rbd']`, selects users. Defaults to all users.
    */
   readonly mountedFiles: (spec: Spec, fields?: readonly string[]) => Readonly<Record<string, string>>;
   /**
