@@ -376,6 +376,7 @@ function withOperatingStates(rows: readonly TransitionTableRow[], steps: readonl
         { expectedState: 'Degraded', doneUpTo: last, isUnhealthy: true },
         { expectedState: 'Progressing', doneUpTo: '', isProvisioned: true, isPlanned: true },
         { expectedState: 'Degraded', doneUpTo: '', isProvisioned: true },
+        { expectedState: 'Pending', doneUpTo: '' },
       ] as const
     ).map((row) => ({ ...row, storedState, transitionCount: row.expectedState === storedState ? 0 : 1 }));
   return [

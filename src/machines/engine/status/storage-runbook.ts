@@ -54,7 +54,7 @@ export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
   StorageChangeUnconfirmed: {
     requiresUserAction: true,
     description:
-      'The spec no longer uses a storage location that can hold images, volumes or instance disks. The operator does not update the Pods of the service until you revert the spec or confirm the change. Move the data before you confirm. The condition message shows the value for the annotation.',
+      'The spec no longer uses a storage location that can hold images, volumes or instance disks. The operator does not update the Pods of the service until you revert the spec or confirm the change. Move the data before you confirm. To confirm, set the annotation `openstack.k8s.io/accept-storage-change` to the value in the condition message.',
     commands: [
       editSpecCommand,
       'kubectl -n $NS annotate $RESOURCE --overwrite openstack.k8s.io/accept-storage-change=GENERATION',
