@@ -1,5 +1,6 @@
 import { Builtin } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
+import { getPath } from './invariant-context.ts';
 import { recreationDiffIds } from './may-differ.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
@@ -19,10 +20,17 @@ async function bringUp(ctx: ScenarioContext): Promise<void> {
 }
 
 async function rotatePassword(ctx: ScenarioContext, nonce: string): Promise<void> {
+  const findJob = () => ctx.find(Builtin.Job, 'keystone-db-create');
+  const previousJobUid = findJob()?.metadata.uid;
   await ctx.patch('Keystone', 'keystone', rotationPatch(nonce));
   await ctx.waitFor(`the password is rotated for ${nonce}`, () => {
     const secret = ctx.find(Builtin.Secret, 'keystone-db-password');
     return secret?.metadata.annotations?.[Annotation.rotatedFor] === `db-password=${nonce}`;
+  });
+  // Keystone can still report Ready from before the rotation, if a fault delays the operator.
+  await ctx.waitFor(`the database accepts the password for ${nonce}`, () => {
+    const job = findJob();
+    return job?.metadata.uid !== previousJobUid && getPath(job, 'status', 'succeeded') === 1;
   });
   await ctx.advanceTime(60_000);
   await ctx.waitForReady(keystone);
