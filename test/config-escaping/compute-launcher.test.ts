@@ -26,7 +26,7 @@ it.each([
   const directory = mkdtempSync(join(tmpdir(), 'launcher-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const env = { HEARTBEAT_FILE: join(directory, 'heartbeat'), STATE: JSON.stringify(row) };
-  const program = fakeNova + Object.values(computeLauncher.files).join('');
+  const program = fakeNova + Object.values(computeLauncher.files).flat().join('');
   const result = await runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', program, 'nova-compute'], '', env);
   expect(result).toMatchObject({ code: 0, stderr: '' });
   expect(existsSync(env.HEARTBEAT_FILE)).toBe(row.isReady);

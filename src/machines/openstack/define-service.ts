@@ -33,7 +33,13 @@ import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } fr
 import { commonOsloSections, databaseConfigSection } from './oslo-config.ts';
 import { policyMounts, withPolicyDigest } from './policy.ts';
 import type { RollbackSupport } from './releases.ts';
-import { configFileMounts, kollaVenvBinary, tcpConnectedProbes, withRelaxedPythonGc } from './service-container.ts';
+import {
+  configFileMounts,
+  kollaVenvBinary,
+  requeueAfterStopScript,
+  tcpConnectedProbes,
+  withRelaxedPythonGc,
+} from './service-container.ts';
 import { contractStages } from './service-upgrade.ts';
 import type { WorkloadGroup } from './upgrade-workflow.ts';
 import { uwsgiConfigFiles, uwsgiContainerOptions } from './uwsgi.ts';
@@ -383,7 +389,10 @@ function workerResources(options: Options, files: (scope: Scope) => FileTemplate
         const probes = connectsTo && tcpConnectedProbes(...connectsTo);
         const defaults = { ...base, image: image(scope), requests: { memory: '256Mi' }, ...probes };
         const container = { ...defaults, ...worker.container?.(scope, defaults) };
-        return buildPodSpec(scope, { ...container, command: withRelaxedPythonGc(container.command) });
+        return buildPodSpec(scope, {
+          ...container,
+          command: withRelaxedPythonGc(container.command, requeueAfterStopScript),
+        });
       },
     });
     return [

@@ -18,12 +18,17 @@ export const relaxedGcScript = asset(import.meta.url, 'scripts/relaxed_gc.py');
  * Wraps the command of an OpenStack program, such as `nova-manage`, so that Python's garbage collector runs less often.
  * OpenStack programs are recognized by the hyphen in their name. Other commands, such as `sh`, `python3` and `uwsgi`,
  * are returned unchanged.
+ *
+ * @param prelude Python source that runs before the program.
  */
-export function withRelaxedPythonGc(command: readonly string[]): readonly string[] {
+export function withRelaxedPythonGc(command: readonly string[], prelude = ''): readonly string[] {
   const [executable = ''] = command;
   if (!/-[a-z]+$/.test(executable)) return command;
-  return [kollaVenvBinary('python3'), '-c', relaxedGcScript, ...command];
+  return [kollaVenvBinary('python3'), '-c', prelude + relaxedGcScript, ...command];
 }
+
+/** Python source that keeps an RPC server from losing requests while it shuts down. */
+export const requeueAfterStopScript = `${asset(import.meta.url, 'scripts/requeue_after_stop.py')}\n`;
 
 /**
  * Returns mounts for the configuration files, the trusted CA certificates and a writable /tmp. Each file gets its own

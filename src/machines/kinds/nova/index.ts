@@ -18,6 +18,7 @@ import {
   configFileMounts,
   kollaVenvBinary,
   relaxedGcScript,
+  requeueAfterStopScript,
   tcpConnectedProbes,
   withRelaxedPythonGc,
 } from '../../openstack/service-container.ts';
@@ -484,7 +485,7 @@ function controlServiceDeployment(
         user: novaUid,
         scheduling: scope.cr.spec,
         ...container,
-        command: withRelaxedPythonGc(container.command),
+        command: withRelaxedPythonGc(container.command, requeueAfterStopScript),
         env: { ...container.env, ...rpcPinEnv(scope) },
       });
     },

@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { requeueAfterStopScript } from '../../src/machines/openstack/service-container.ts';
+import { pythonPathForRelease } from './package-options.ts';
+import { runSubprocess } from './subprocess.ts';
+
+/** Delivers one request to a running listener of oslo.messaging and one to a stopped listener. */
+const deliverRequests = `
+import threading
+from unittest import mock
+from oslo_messaging._drivers import amqpdriver
+
+class Request(dict):
+    def acknowledge(self):
+        print("acknowledged", self["method"])
+
+listener = amqpdriver.RpcAMQPListener(mock.Mock(prefetch_size=1), mock.Mock())
+listener(Request(method="before-stop", _unique_id="1"))
+print("handled", listener.poll()[0].message["method"])
+threading.Thread(target=listener.poll).start()
+listener.stop()
+listener(Request(method="after-stop", _unique_id="2"))
+listener.cleanup()
+`;
+
+const releases = Object.keys(supportedReleases);
+
+it.each([releases[0] ?? '', releases.at(-1) ?? ''])(
+  'an RPC server of %s acknowledges only the requests that it handles',
+  async (release) => {
+    const run = async (patch: string) =>
+      (await runSubprocess([pythonPathForRelease(release), '-c', patch + deliverRequests])).stdout;
+    const handled = 'acknowledged before-stop\nhandled before-stop\n';
+    expect(await run(requeueAfterStopScript)).toBe(handled);
+    // Remove the patch when no supported release needs it.
+    expect(await run('')).toBe(`${handled}acknowledged after-stop\n`);
+  },
+);
