@@ -3,7 +3,7 @@ import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 import { componentKindNames, deployControlPlane } from './control-plane-workloads.ts';
 import { isPodServing } from './invariants/members.ts';
 import { fieldDiffIds } from './may-differ.ts';
-import { maxObservationDelayMs } from './invariant-context.ts';
+import { getPath, maxObservationDelayMs } from './invariant-context.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 import { buildLifecycleWorkloads, newerImage, type KindFixture } from './service-workloads.ts';
 
@@ -148,6 +148,23 @@ function workloadsFor(cluster: ClusterFixture): SimulationWorkload[] {
         () => !isPodServing(pod(1)) || !isPodServing(pod(2)) || isRaceOver(),
       );
       delayed.deliver();
+    }),
+    defineWorkload('scale-down whose first updates are late', specForSize(3), async (ctx) => {
+      const members = `${statefulSet}-members`;
+      const notYetDelayed = new Set<string | undefined>([statefulSet, members]);
+      const delayed = ctx.operator.delayRequests(
+        (request) => request.verb === 'apply' && notYetDelayed.delete(request.name),
+      );
+      const live = () => ctx.find(Builtin.StatefulSet, statefulSet);
+      const readSize = () => JSON.stringify([live()?.metadata.generation, ctx.find(Builtin.Secret, members)?.['data']]);
+      await patchSpec(ctx, specForSize(1));
+      await ctx.waitFor('one member is left', () => getPath(live(), 'spec', 'replicas') === 1);
+      await ctx.waitForReady(self);
+      await ctx.advanceTime(maxObservationDelayMs);
+      const size = readSize();
+      delayed.deliver();
+      await ctx.advanceTime(5_000);
+      ctx.check('the late updates did not resize the cluster', readSize() === size);
     }),
   ];
 }

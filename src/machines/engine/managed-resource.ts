@@ -269,6 +269,8 @@ export type Action =
       readonly type: ResourceType;
       readonly object: KubeObject;
       readonly uid: string;
+      /** If set, the update fails with a conflict unless the object still has this version. */
+      readonly resourceVersion?: string | undefined;
       readonly files?: FileTemplates;
       readonly secretDigests?: SecretValueDigests;
       readonly cause?: UpdateCause;

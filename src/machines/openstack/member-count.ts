@@ -1,5 +1,6 @@
 import type { RenderContext } from '../engine/render-context.ts';
 import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
+import { withOptimisticLock } from '../resources/optimistic-lock.ts';
 import { optionalResource, type DisabledReason } from '../resources/optional-resource.ts';
 import { formatMemberCount } from '../resources/cluster-members.ts';
 import { planMembership, type QuorumCluster } from '../resources/membership.ts';
@@ -20,13 +21,15 @@ export function memberCountSecret<Spec>(options: {
 }): ManagedResource<Spec> {
   const { id, statefulSet, whenStandalone, files } = options;
   return optionalResource(
-    configSecret<Spec>({
-      id,
-      files: (scope) => ({
-        count: [formatMemberCount(planMembership(scope, statefulSet).memberCount())],
-        ...files?.(scope),
+    withOptimisticLock(
+      configSecret<Spec>({
+        id,
+        files: (scope) => ({
+          count: [formatMemberCount(planMembership(scope, statefulSet).memberCount())],
+          ...files?.(scope),
+        }),
       }),
-    }),
+    ),
     (scope) => (statefulSet.isClustered(scope.cr.spec) ? undefined : whenStandalone),
   );
 }

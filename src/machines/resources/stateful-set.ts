@@ -6,6 +6,7 @@ import { selectorLabels } from '../engine/ownership.ts';
 import { type RenderContext, type CachedPod } from '../engine/render-context.ts';
 import { addJobOutputsToObservation, withWriteAheadOutputs } from './checkpoint-outputs.ts';
 import { buildDeleteAction } from './delete-action.ts';
+import { withOptimisticLock } from './optimistic-lock.ts';
 import { persistentVolumeClaimSpec, findMissingClaim, type StorageSpec } from './volume.ts';
 import { findPodWithUnusableCertificate } from './pod-certificates.ts';
 import {
@@ -53,6 +54,7 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
       ...(isQuorumCluster(scope) ? { podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } } : {}),
     }),
   );
+  const locked = withOptimisticLock(resource);
   return {
     ...resource,
     observe: (scope) => {
@@ -65,7 +67,7 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
         options.id,
         resource.name(scope),
         { from: liveReplicas({ live }), to: claims },
-        resource.observe(scope),
+        (plan === undefined ? resource : locked).observe(scope),
       );
       const observation =
         plan === undefined ? afterClaims : withQuorumCheck(withRecordedSize(afterClaims, options.id, plan), live, pods);
