@@ -355,6 +355,11 @@ function recordSecretValues(secretValues: Map<string, string>, secret: KubeObjec
   // such a Secret can lose its owner reference.
   const isRendered = ownerReferences.length > 0 || name.endsWith('-config');
   if (isRendered || (parseOwnerAnnotation(secret) === undefined && !isDigestKey)) return;
-  for (const [key, value] of Object.entries((secret['data'] ?? {}) as Record<string, string>))
-    secretValues.set(Buffer.from(value, 'base64').toString('latin1'), `${name}/${key}`);
+  for (const [key, value] of Object.entries((secret['data'] ?? {}) as Record<string, string>)) {
+    const text = Buffer.from(value, 'base64').toString('latin1');
+    // Several Secrets can hold the same value, such as a CA certificate. Name it after the first Secret in alphabetical
+    // order, so that the name does not depend on the order of the writes.
+    const [otherSecret = name] = secretValues.get(text)?.split('/') ?? [];
+    if (name <= otherSecret) secretValues.set(text, `${name}/${key}`);
+  }
 }
