@@ -52,6 +52,12 @@ export async function reconcile(
     const actions = planActions(context, kind, evaluation).filter(
       ({ dedupeKey }) => dedupeKey === undefined || !state.executedKeys.has(dedupeKey),
     );
+    // A kind without a checkpoint Secret persists its checkpoint only in the status. End the reconcile with a status
+    // update, so that the write-ahead entries are stored before their actions run.
+    if (evaluation.writeAhead.length > 0 && kind.plan.checkpointSecret === undefined) {
+      const result = await updateStatus(state, evaluation);
+      return result.result === 'done' ? { result: 'requeue' } : result;
+    }
     const hasPassesLeft = pass < maxPasses;
     // Run another pass if an action or workflow needs this pass's new checkpoint entries (records of progress). A save
     // action normally triggers that pass. Without a Secret there is no save action, and the entries stay in memory.
