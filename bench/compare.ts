@@ -8,6 +8,8 @@
  * start of the operator and of the kubectl plugin).
  */
 import { execFileSync } from 'node:child_process';
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { checkOutOperatorVersion } from '../test/operator-upgrade/version.ts';
@@ -102,9 +104,12 @@ const versions = positionals.map((rev) => {
   const commit = execFileSync('git', ['rev-parse', `${rev}^{commit}`], { encoding: 'utf8' }).trim();
   return { rev, ...checkOutOperatorVersion(commit, rev), samples: new Map<string, number[]>() };
 });
+const logFolder = mkdtempSync(join(tmpdir(), 'bench-compare-'));
+console.log(`the full output of each run is saved in ${logFolder}`);
 for (let round = 1; round <= Number(values.rounds); round++) {
   for (const { rev, folder, samples } of versions) {
     const output = execFileSync(process.execPath, benchmark.args(folder), { encoding: 'utf8', maxBuffer: 2 ** 26 });
+    writeFileSync(join(logFolder, `${encodeURIComponent(rev)}-${round}.log`), output);
     for (const [metric, pattern] of Object.entries(metrics)) {
       const value = Number(pattern.exec(output)?.[1]);
       if (Number.isNaN(value)) throw new Error(`${rev} did not print '${metric}':\n${output}`);
