@@ -333,6 +333,8 @@ const countedKinds: readonly string[] = [
 /** Counts creations and deletions by object name. Pod names are random, so Pods are counted by their Job. */
 function countEvent(counts: Map<string, number>, type: string, object: KubeObject, isUserWrite: boolean): void {
   if (type === 'MODIFIED' || isUserWrite) return;
+  // A cleanup Job that has not been started has no effect. After its start, its Pods and its deletion are counted.
+  if (object.kind === 'Job' && getPath(object, 'spec', 'parallelism') === 0) return;
   const verb = type === 'ADDED' ? 'created' : 'deleted';
   const owner = object.metadata.ownerReferences?.find((reference) => reference.controller === true);
   const subject =

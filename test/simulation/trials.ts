@@ -164,12 +164,7 @@ async function violationsOf(
   const { always = [], afterLateWrite = [] } = workload.mayDiffer ?? {};
   const hasLateWrite = report.faults.some(({ fault }) => lateWriteFaults.has(fault));
   const allowed = [...always, ...extra, ...(hasLateWrite ? afterLateWrite : [])];
-  const isAllowed = (id: string): boolean =>
-    allowed.some((entry) => id === entry || id.startsWith(`${entry}.`)) ||
-    // Allows extra creations and deletions of the db-drop Job after a delayed write. A delayed create request can
-    // recreate the Job after its owner is gone. The garbage collector deletes it, and dropping a database twice is
-    // harmless.
-    (hasLateWrite && /^(created|deleted) .*-db-drop$/.test(id));
+  const isAllowed = (id: string): boolean => allowed.some((entry) => id === entry || id.startsWith(`${entry}.`));
   const unexpected = findRunDifferences(await baselineOf(workload), report).filter(({ id }) => !isAllowed(id));
   return [
     ...report.violations,

@@ -65,8 +65,11 @@ export interface CachedPod extends KubeObject {
   >;
 }
 
-/** A Job as the cache stores it. It has no spec. */
-export interface CachedJob extends KubeObject, Pick<Job, 'status'> {}
+/** A Job as the cache stores it. */
+export interface CachedJob extends KubeObject, Pick<Job, 'status'> {
+  /** The cache keeps the spec only to show that `parallelism` is 0. */
+  readonly spec?: { readonly parallelism?: number };
+}
 
 /**
  * The cached form of an object of type `T`. For all types, `cacheTransform` removes the managed fields and most

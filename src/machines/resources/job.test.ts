@@ -5,6 +5,7 @@ import {
   type JobFixtureSpec,
   jobRenderContext,
   observeSyncJob,
+  syncJob,
   syncJobInputs,
   buildLiveSyncJob,
   toIsoTimestamp,
@@ -64,6 +65,27 @@ describe('a Job that has never run', () => {
       container: () => ({}) as never,
     });
     expect(resource.observe(jobRenderContext())).toEqual({ ...blocked, health: 'blocked', completed: false });
+  });
+});
+
+describe('a cleanup Job', () => {
+  const observeDuringDeletion = (objects: KubeObject[]): Observation => {
+    const scope = jobRenderContext({ objects });
+    const cr = { ...scope.cr, metadata: { ...scope.cr.metadata, deletionTimestamp: toIsoTimestamp(now) } };
+    return syncJob.observe({ ...scope, cr });
+  };
+
+  it('is created without permission to run a Pod, so that a late create request has no effect', () => {
+    expect(observeDuringDeletion([]).action).toMatchObject({ verb: 'create', object: { spec: { parallelism: 0 } } });
+  });
+
+  it('is started by a patch that applies only to the observed Job', () => {
+    const live = { ...buildLiveSyncJob('new'), spec: { parallelism: 0 } };
+    expect(observeDuringDeletion([live]).action).toMatchObject({
+      verb: 'patch',
+      patch: { metadata: { uid: live.metadata.uid }, spec: { parallelism: 1 } },
+    });
+    expect(observeDuringDeletion([buildLiveSyncJob('new')]).action).toBeUndefined();
   });
 });
 

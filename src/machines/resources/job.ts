@@ -211,6 +211,7 @@ const liveJobChecks: readonly JobCheck[] = [
   checkMissingOutput,
   checkSucceeded,
   checkFailed,
+  checkUnstartedCleanup,
 ];
 
 /**
@@ -345,6 +346,28 @@ function checkFailed<Spec>({ scope, involvedObject, pods }: JobState<Spec>, live
   const failure =
     conditionOf(live, 'Failed') ?? (exit && (exit.finishedAt ? { lastTransitionTime: exit.finishedAt } : {}));
   return failure && observeFailedJob(scope, live, failure, pods, involvedObject);
+}
+
+/**
+ * Starts a cleanup Job, which the operator creates with `parallelism: 0`. The API server can execute a timed-out create
+ * request after the custom resource is gone. Such a Job is never started, so it cannot drop the database of a new custom
+ * resource with the same name.
+ */
+function checkUnstartedCleanup<Spec>(
+  { scope, involvedObject }: JobState<Spec>,
+  live: CachedJob,
+): Observation | undefined {
+  if (!isCleanup(scope) || live.spec?.parallelism !== 0) return undefined;
+  const patch = { metadata: { uid: live.metadata.uid }, spec: { parallelism: 1 } };
+  return {
+    ...waitingObservation(involvedObject, `The operator is starting Job/${involvedObject.name}`, 'NotRun'),
+    action: { verb: 'patch', type: Builtin.Job, ref: refOf(live), patch, why: 'starting this cleanup Job' },
+  };
+}
+
+/** Returns true if the custom resource is being deleted. The operator then runs only cleanup Jobs. */
+function isCleanup<Spec>({ cr }: RenderContext<Spec>): boolean {
+  return cr.metadata.deletionTimestamp !== undefined;
 }
 
 /** Explains what an unfinished Job is doing, or why it makes no progress. */
@@ -487,7 +510,7 @@ function buildJobManifest<Spec>(
     spec: {
       backoffLimit: 0,
       completions: 1,
-      parallelism: 1,
+      parallelism: isCleanup(scope) ? 0 : 1,
       podReplacementPolicy: 'Failed',
       ...(protection === undefined ? { activeDeadlineSeconds: scope.settings.jobDeadlineSeconds } : {}),
       template: {

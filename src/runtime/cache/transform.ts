@@ -21,6 +21,7 @@ import {
   type CachedSecret,
   type OversizedObject,
   type CachedPod,
+  type CachedJob,
 } from '../../machines/engine/render-context.ts';
 import { isPem } from '../../machines/engine/secret-template.ts';
 import {
@@ -45,14 +46,16 @@ export function cacheTransform(digest: KeyedDigestFn): (type: ResourceType) => (
       case qualifiedResourceName(Builtin.Pod):
         return trimPod;
       case qualifiedResourceName(Builtin.Job):
-        return (job) => {
-          const { spec: _, ...rest } = trimMetadata(job);
-          return limitObjectSize(rest);
-        };
+        return trimJob;
       default:
         return (object) => limitObjectSize(trimMetadata(object));
     }
   };
+}
+
+function trimJob(job: KubeObject): KubeObject {
+  const { spec, ...rest } = trimMetadata(job) as CachedJob;
+  return limitObjectSize(spec?.parallelism === 0 ? { ...rest, spec: { parallelism: 0 } } : rest);
 }
 
 /**
