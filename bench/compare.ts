@@ -80,6 +80,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
       's until Keystone is Ready': /^the cloud .*?IdentityReady ([\d.]+)/m,
       's until all is Ready': /is Ready after ([\d.]+) s/,
       ...(values.measure.includes('idle') && {
+        'idle: millicores without a cloud': /^idle CPU without a control plane: (\d+)/m,
         'idle: millicores of the host': /^idle CPU of the host: (\d+)/m,
         'idle: resident MiB': /^idle memory: (\d+)/m,
       }),

@@ -51,6 +51,9 @@ startNode([values.release]);
 try {
   await installOperator(values.checkout);
   await createRestrictedNamespace(controlPlaneNamespace);
+  // This wait is also needed without the measurement. A kubelet that started less than a probe period ago delays the
+  // first probe of a container by a random time.
+  console.log(`idle CPU without a control plane: ${await measureHostMillicores()} millicores`);
   await measureDeployment();
   for (const [name, measure] of Object.entries(measurements)) if (requested.includes(name)) await measure();
 } finally {
@@ -76,14 +79,18 @@ function readHostCpuSeconds(): number {
 }
 
 /**
- * Measures the CPU usage of the whole host, because the container runtime and the kubelet do most of the work of a
- * probe. The result therefore includes Kubernetes and the operator.
+ * Measures the CPU usage of the whole host for a minute, because the container runtime and the kubelet do most of the
+ * work of a probe. The result therefore includes Kubernetes and the operator.
  */
-async function measureIdleUsage(): Promise<void> {
-  await pause(20_000);
+async function measureHostMillicores(): Promise<number> {
   const before = readHostCpuSeconds();
   await pause(60_000);
-  console.log(`idle CPU of the host: ${(((readHostCpuSeconds() - before) / 60) * 1000).toFixed(0)} millicores`);
+  return Math.round(((readHostCpuSeconds() - before) / 60) * 1000);
+}
+
+async function measureIdleUsage(): Promise<void> {
+  await pause(20_000);
+  console.log(`idle CPU of the host: ${await measureHostMillicores()} millicores`);
   const containers = await getContainerMemoryUsage(controlPlaneNamespace);
   for (const { container, requestMiB, usedMiB } of containers)
     console.log(`${container}: ${usedMiB} MiB resident, ${requestMiB} MiB requested`);
