@@ -36,7 +36,7 @@ import type { RollbackSupport } from './releases.ts';
 import {
   configFileMounts,
   kollaVenvBinary,
-  requeueAfterStopScript,
+  rpcPatchesScript,
   tcpConnectedProbes,
   withRelaxedPythonGc,
 } from './service-container.ts';
@@ -391,7 +391,7 @@ function workerResources(options: Options, files: (scope: Scope) => FileTemplate
         const container = { ...defaults, ...worker.container?.(scope, defaults) };
         return buildPodSpec(scope, {
           ...container,
-          command: withRelaxedPythonGc(container.command, requeueAfterStopScript),
+          command: withRelaxedPythonGc(container.command, rpcPatchesScript),
         });
       },
     });

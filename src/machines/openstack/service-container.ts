@@ -27,8 +27,8 @@ export function withRelaxedPythonGc(command: readonly string[], prelude = ''): r
   return [kollaVenvBinary('python3'), '-c', prelude + relaxedGcScript, ...command];
 }
 
-/** Python source that keeps an RPC server from losing requests while it shuts down. */
-export const requeueAfterStopScript = `${asset(import.meta.url, 'scripts/requeue_after_stop.py')}\n`;
+/** Python source that speeds up RPC calls, and keeps an RPC server from losing requests while it shuts down. */
+export const rpcPatchesScript = `${asset(import.meta.url, 'scripts/rpc_patches.py')}\n`;
 
 /**
  * Returns mounts for the configuration files, the trusted CA certificates and a writable /tmp. Each file gets its own

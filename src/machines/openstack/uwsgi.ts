@@ -14,12 +14,12 @@ import {
   readinessPath,
   type ReadinessOptions,
 } from './database-readiness.ts';
-import { kollaVenvBinary, relaxedGcScript } from './service-container.ts';
+import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from './service-container.ts';
 
-const gcModule = 'relaxed_gc.py';
+const startupModule = 'startup.py';
 
 /** The Python module that uWSGI imports before the application, as a file for the `-config` Secret. */
-export const uwsgiStartupFiles: FileTemplates = { [gcModule]: [relaxedGcScript] };
+export const uwsgiStartupFiles: FileTemplates = { [startupModule]: [rpcPatchesScript, relaxedGcScript] };
 
 interface UwsgiServerOptions extends ReadinessOptions {
   readonly module: string;
@@ -101,7 +101,7 @@ export function uwsgiContainerOptions<Spec>(
       '--processes',
       String(workers.count),
       '--import',
-      `${directory}/${gcModule}`,
+      `${directory}/${startupModule}`,
       ...exitWhileLoadingArguments,
       ...(isEventlet ? eventletArguments : []),
       ...(hasDatabase ? [...readinessAppArguments, ...readinessRoute] : []),
@@ -112,7 +112,7 @@ export function uwsgiContainerOptions<Spec>(
     ...probes,
     ...(hasDatabase && databaseReadinessProbe(probes)),
     mounts: [
-      ...[name, gcModule, ...(hasDatabase ? ['ready.py', 'ready.json'] : [])].map(file),
+      ...[name, startupModule, ...(hasDatabase ? ['ready.py', 'ready.json'] : [])].map(file),
       ...(tlsSpec.tls === undefined
         ? []
         : [{ path: apiCertificateDirectory, secret: apiCertificateSecretName(scope) }]),

@@ -5,7 +5,7 @@ import {
   type JobFixtureSpec,
   jobRenderContext,
   observeSyncJob,
-  syncJob,
+  syncJobFixture,
   syncJobInputs,
   buildLiveSyncJob,
   toIsoTimestamp,
@@ -72,7 +72,7 @@ describe('a cleanup Job', () => {
   const observeDuringDeletion = (objects: KubeObject[]): Observation => {
     const scope = jobRenderContext({ objects });
     const cr = { ...scope.cr, metadata: { ...scope.cr.metadata, deletionTimestamp: toIsoTimestamp(now) } };
-    return syncJob.observe({ ...scope, cr });
+    return syncJobFixture.observe({ ...scope, cr });
   };
 
   it('is created without permission to run a Pod, so that a late create request has no effect', () => {

@@ -18,7 +18,7 @@ import {
   configFileMounts,
   kollaVenvBinary,
   relaxedGcScript,
-  requeueAfterStopScript,
+  rpcPatchesScript,
   tcpConnectedProbes,
   withRelaxedPythonGc,
 } from '../../openstack/service-container.ts';
@@ -144,7 +144,9 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
       { path: '/var/lib/nova', volume: 'data' },
       ...computePolicyMounts(scope),
     ];
-    const server = rpcServerContainer(scope, 'compute', mounts, computeLauncher.env);
+    // The fake driver builds an instance within a few seconds.
+    const env = { ...computeLauncher.env, ...shutdownEnv(scope, 5) };
+    const server = rpcServerContainer(scope, 'compute', mounts, env);
     const pod = restrictedPodSpec(scope, {
       ...baseContainer,
       ...server,
@@ -485,7 +487,7 @@ function controlServiceDeployment(
         user: novaUid,
         scheduling: scope.cr.spec,
         ...container,
-        command: withRelaxedPythonGc(container.command, requeueAfterStopScript),
+        command: withRelaxedPythonGc(container.command, rpcPatchesScript),
         env: { ...container.env, ...rpcPinEnv(scope) },
       });
     },
@@ -512,22 +514,21 @@ function rpcServerContainer(
 }
 
 /**
- * Returns the environment that lets the conductor and the scheduler of Nova 2026.1 exit as soon as their RPC calls have
- * finished. By default, they sleep for another 160 s, so the kubelet kills them. Source: `Service.stop` in
- * `nova/service.py`.
+ * Returns the environment that lets a service of Nova 2026.1 exit `sleepSeconds` after its RPC calls have finished. By
+ * default, it sleeps for 160 s, so the kubelet kills it. Source: `Service.stop` in `nova/service.py`.
  *
- * Do not use it for nova-compute, which builds instances in the background during that sleep. Do not use it for Nova
- * 2026.2, which does not sleep and would stop its thread pools before the calls have finished.
+ * Do not use it for nova-compute with libvirt, which finishes builds and migrations during that sleep. Do not use it
+ * for Nova 2026.2, which does not sleep and would stop its thread pools before the calls have finished.
  */
-function shutdownEnv(scope: RenderContext<Spec>): Record<string, string> {
-  return desiredRelease(scope) === '2026.1' ? { OS_DEFAULT__MANAGER_SHUTDOWN_TIMEOUT: '0' } : {};
+function shutdownEnv(scope: RenderContext<Spec>, sleepSeconds: number): Record<string, string> {
+  return desiredRelease(scope) === '2026.1' ? { OS_DEFAULT__MANAGER_SHUTDOWN_TIMEOUT: String(sleepSeconds) } : {};
 }
 
 function rpcServerDeployment(id: 'conductor' | 'scheduler'): ManagedResource<Spec> {
   return controlServiceDeployment(id, (scope) => {
     // Use a fixed host name instead of the Pod name. Pod names change, so each rollout would leave a dead entry in
     // Nova's service list.
-    const env = { OS_DEFAULT__HOST: managedResourceName(scope, id), ...shutdownEnv(scope) };
+    const env = { OS_DEFAULT__HOST: managedResourceName(scope, id), ...shutdownEnv(scope, 0) };
     return { ...rpcServerContainer(scope, id, serviceMounts(scope, id), env), requests: { memory: '256Mi' } };
   });
 }

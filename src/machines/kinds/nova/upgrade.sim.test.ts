@@ -90,14 +90,14 @@ describe('A Nova upgrade', () => {
     expect(afterComputes.slice(-2)).toEqual(['create online-migrations', 'ready online-migrations']);
   });
 
-  it('skips the sleep at shutdown only for the conductor and the scheduler of 2026.1', async () => {
+  it('shortens the sleep at shutdown only for the conductor, the scheduler and the fake computes of 2026.1', async () => {
     const withoutSleep = () =>
       [Builtin.Deployment, Builtin.StatefulSet]
         .flatMap((type) => cloud.world.api.store.list(type, namespace))
         .filter((workload) => JSON.stringify(workload['spec']).includes('MANAGER_SHUTDOWN_TIMEOUT'))
         .map(({ metadata }) => metadata.name);
     await recordUpgrade('2026.1');
-    expect(withoutSleep().toSorted()).toEqual(['c-nova-conductor', 'c-nova-scheduler']);
+    expect(withoutSleep().toSorted()).toEqual(['c-nova-compute', 'c-nova-conductor', 'c-nova-scheduler']);
     await recordUpgrade('2026.2');
     expect(withoutSleep()).toEqual([]);
   });
