@@ -117,7 +117,7 @@ function stringFieldPaths(schema: Schema, path: readonly string[] = []): string[
   );
 }
 
-/** Deep-merges two specs. `overrides` takes precedence. */
+/** Deep-merges two specs. `overrides` takes precedence, and replaces arrays. */
 export function mergeSpecs(base: object, overrides: object): Spec {
   const next: Record<string, unknown> = { ...base };
   for (const [name, value] of Object.entries(overrides)) {
@@ -127,7 +127,7 @@ export function mergeSpecs(base: object, overrides: object): Spec {
 }
 
 function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function nested(path: readonly string[], value: unknown): Spec {
