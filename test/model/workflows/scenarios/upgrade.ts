@@ -41,7 +41,9 @@ const alwaysActive = (firstState: string) => ({
 /** Adds a request for a release that cannot be reached directly. */
 function serviceScenario(kind: string): WorkflowScenario {
   const scenario = upgradeAndRollback(kind);
-  const skipRelease = inSequence(setRelease(kind, '2026.2'), setRelease(kind, newRelease));
+  // After the upgrade to `newRelease`, the first request is accepted, and some kinds cannot roll it back. The last
+  // request lets every kind converge.
+  const skipRelease = inSequence(setRelease(kind, '2026.2'), setRelease(kind, newRelease), setRelease(kind, '2026.2'));
   return {
     ...scenario,
     actions: { ...scenario.actions, 'skip a release': skipRelease },
