@@ -149,6 +149,24 @@ function workloadsFor(cluster: ClusterFixture): SimulationWorkload[] {
       );
       delayed.deliver();
     }),
+    defineWorkload('scale-up with a restart while the StatefulSet is recreated', {}, async (ctx) => {
+      const live = () => ctx.find(Builtin.StatefulSet, statefulSet);
+      const isDeleted = () => live() === undefined || live()?.metadata.deletionTimestamp !== undefined;
+      // Block the member count, and every write after the deletion. These requests are never delivered.
+      let isBlocking = true;
+      ctx.operator.delayRequests(
+        ({ verb, name, type }) =>
+          isBlocking &&
+          type !== Builtin.Lease &&
+          ['create', 'apply', 'replace'].includes(verb) &&
+          (name === `${statefulSet}-members` || isDeleted()),
+      );
+      await patchSpec(ctx, specForSize(3));
+      await ctx.advanceTime(maxObservationDelayMs);
+      ctx.operator.stop();
+      isBlocking = false;
+      ctx.operator.start();
+    }),
     defineWorkload('scale-down whose first updates are late', specForSize(3), async (ctx) => {
       const members = `${statefulSet}-members`;
       const notYetDelayed = new Set<string | undefined>([statefulSet, members]);

@@ -321,6 +321,7 @@ export type Action =
        */
       readonly resourceVersion?: string | undefined;
       readonly propagation: 'Foreground' | 'Background' | 'Orphan';
+      readonly writeAhead?: CheckpointPatch;
       readonly why: string;
     }
   | {

@@ -197,9 +197,14 @@ export function usesOnDeleteStrategy(live: StatefulSet): boolean {
 
 /**
  * Returns the rollout status of a cluster. The operator scales the StatefulSet gradually, so the rollout counts as
- * complete only at the final size `desired`.
+ * complete only at the final size `desired`. `publishedCount` is the cluster size that the Pods have been given.
  */
-export function clusterRolloutStatus(live: StatefulSet, pods: readonly CachedPod[], desired: number): RolloutStatus {
+export function clusterRolloutStatus(
+  live: StatefulSet,
+  pods: readonly CachedPod[],
+  desired: number,
+  publishedCount = Infinity,
+): RolloutStatus {
   // With `OnDelete`, `currentRevision` never catches up with `updateRevision`, so the Pod labels are compared instead.
   const hasOutdatedPods = outdatedPods(live, pods).length > 0;
   const state = statefulSetRolloutStatus(live, hasOutdatedPods);
@@ -207,8 +212,11 @@ export function clusterRolloutStatus(live: StatefulSet, pods: readonly CachedPod
   const isScaling = specReplicas(live) !== desired;
   const isMinority = readyReplicas > 0 && !hasQuorum(live, pods);
   const message = isMinority ? `${state.message}, which is not a quorum` : state.message;
+  const remaining = pods.filter((pod) => ordinalOf(pod) < publishedCount && isServing(pod));
+  const isMemberLeaving = Math.max(desired, publishedCount) < specReplicas(live) && remaining.length === publishedCount;
   return {
     ...state,
+    ...(isMemberLeaving && { isMemberLeaving }),
     complete: state.complete && !isScaling,
     rolling: !isGenerationObserved(live) || isScaling || replicas > desired || hasOutdatedPods || pods.some(isJoining),
     message: isScaling ? `${message}; scaling to ${desired}` : message,

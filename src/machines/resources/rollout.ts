@@ -18,6 +18,8 @@ export interface RolloutStatus {
         readonly message: string;
         /** When admission started to reject new Pods, in milliseconds since the epoch. */ readonly deniedAt?: number;
       };
+  /** True if the only unready Pods are cluster members that are leaving during a scale-down. */
+  readonly isMemberLeaving?: true;
 }
 
 /** Returns the image of the first container in the Pod template of a workload. */

@@ -41,9 +41,14 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
   const resource = workloadResource(
     options,
     Builtin.StatefulSet,
-    (live, pods, { cr }) =>
+    (live, pods, scope) =>
       usesOnDeleteStrategy(live)
-        ? clusterRolloutStatus(live, pods, options.replicas(cr.spec))
+        ? clusterRolloutStatus(
+            live,
+            pods,
+            options.replicas(scope.cr.spec),
+            membershipOf(scope)?.cluster.publishedCount(),
+          )
         : statefulSetRolloutStatus(live),
     (scope) => ({
       replicas: membershipOf(scope)?.replicas ?? options.replicas(scope.cr.spec),
@@ -69,8 +74,11 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
         { from: liveReplicas({ live }), to: claims },
         (plan === undefined ? resource : locked).observe(scope),
       );
-      const observation =
-        plan === undefined ? afterClaims : withQuorumCheck(withRecordedSize(afterClaims, options.id, plan), live, pods);
+      const recreation =
+        live && recreateForImmutableFields(live, options.storage(scope.cr.spec).size, isQuorumCluster(scope));
+      // A recreation records the size itself. It would not wait for an entry that the observation has already added.
+      const sized = plan === undefined || recreation ? afterClaims : withRecordedSize(afterClaims, options.id, plan);
+      const observation = plan === undefined ? sized : withQuorumCheck(sized, live, pods);
       if (
         live === undefined ||
         observation.health === 'absent' ||
@@ -79,7 +87,7 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
       )
         return observation;
       const action =
-        recreateForImmutableFields(live, options.storage(scope.cr.spec).size, isQuorumCluster(scope)) ??
+        (recreation && afterSavingSize(recreation, options.id, plan)) ??
         replaceUnusableCertificate(live, pods, scope.now) ??
         replaceOutdatedPod(live, pods, plan?.replace);
       return action === undefined ? observation : { ...observation, action };
@@ -100,6 +108,16 @@ function withRecordedSize(
   const entry = { [sizeCheckpointKey(id)]: String(next || currentClusterSize(cluster)) };
   const isCurrent = next === replicas || (replicas === 0 && cluster.recorded === undefined);
   return isCurrent ? addJobOutputsToObservation(observation, entry) : withWriteAheadOutputs(observation, entry);
+}
+
+/**
+ * Makes the deletion of a StatefulSet wait until the cluster size is saved. The operator would otherwise derive the size
+ * from the PVCs, which may already include those of members that have not joined yet.
+ */
+function afterSavingSize(deletion: Action, id: string, plan: MembershipPlan | undefined): Action {
+  const size = plan === undefined ? 0 : currentClusterSize(plan.cluster);
+  if (size === 0 || deletion.verb !== 'delete') return deletion;
+  return { ...deletion, writeAhead: { jobOutputs: { [sizeCheckpointKey(id)]: String(size) } } };
 }
 
 /** Returns the number of PVCs that a cluster needs now. During a scale-down, this exceeds the replicas in the spec. */

@@ -274,7 +274,10 @@ function assessWorkloadHealth<Spec, T extends Workload>(
   const isCompletionStale =
     completedImage !== undefined && !isSameImage(completedImage, workloadImage(live)) && !isDesiredUnchanged;
   const isCompleted = completedImage === image && !isCompletionStale;
-  const isChanging = !isCompleted || isRolloutRequested(scope, options.id, live, rollout.rolling, pods);
+  const isChanging =
+    !isCompleted ||
+    rollout.isMemberLeaving === true ||
+    isRolloutRequested(scope, options.id, live, rollout.rolling, pods);
   const isLost = !isChanging && !rollout.rolling && isDegradedByPodDeletion(pods, specReplicas(live));
   const { detail, ...problem } = diagnoseRollout(scope, type, live, { ...rollout, pods }, isCompleted);
   return {
