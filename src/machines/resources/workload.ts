@@ -274,10 +274,7 @@ function assessWorkloadHealth<Spec, T extends Workload>(
   const isCompletionStale =
     completedImage !== undefined && !isSameImage(completedImage, workloadImage(live)) && !isDesiredUnchanged;
   const isCompleted = completedImage === image && !isCompletionStale;
-  const isChanging =
-    !isCompleted ||
-    rollout.isMemberLeaving === true ||
-    isRolloutRequested(scope, options.id, live, rollout.rolling, pods);
+  const isChanging = !isCompleted || isRolloutRequested(scope, options.id, live, rollout, pods);
   const isLost = !isChanging && !rollout.rolling && isDegradedByPodDeletion(pods, specReplicas(live));
   const { detail, ...problem } = diagnoseRollout(scope, type, live, { ...rollout, pods }, isCompleted);
   return {
@@ -305,9 +302,10 @@ function isRolloutRequested<Spec>(
   { checkpoint }: RenderContext<Spec>,
   id: string,
   live: WithPodTemplate & KubeObject,
-  isRolling: boolean,
+  { rolling: isRolling, isMemberLeaving }: RolloutStatus,
   pods: readonly CachedPod[],
 ): boolean {
+  if (isMemberLeaving) return true;
   const rolledOut = checkpoint.digests[rolloutKey(id)];
   if (rolledOut === undefined) return isRolling;
   if (!isSameInputValue(rolledOut, appliedDigest(live))) return true;

@@ -14,7 +14,7 @@ function outageInput(at: number, down: number | undefined, overrides: Partial<Ou
   const isDown = down !== undefined;
   return {
     isDegraded: isDown,
-    wasReady: true,
+    readySince: time(0),
     since: time(isDown ? at - down : 0),
     now: start + at * 1000,
     blocker: isDown
@@ -48,7 +48,7 @@ describe('an outage', () => {
     expect(updateOutages([], outageInput(100, 0, { blocker }))).toHaveLength(1);
   });
 
-  const rollout = { isDegraded: false, isProgressing: true, wasReady: false };
+  const rollout = { isDegraded: false, isProgressing: true, readySince: undefined };
 
   it('is not recorded during a planned change', () => {
     expect(updateOutages([], outageInput(900, 800, rollout))).toEqual([]);
@@ -111,6 +111,11 @@ describe('an outage', () => {
     expect(
       updateOutages([{ ...finished, endTime: time(500) }], outageInput(900, undefined, { availability })),
     ).toHaveLength(1);
+  });
+
+  it('is not reported for a Pod whose first readiness the operator observes late', () => {
+    const availability = { available: true, reason: 'Serving', message: 'm', involvedObject, since: start + 5000 };
+    expect(updateOutages([], outageInput(10, undefined, { availability, readySince: time(7) }))).toEqual([]);
   });
 
   it('replaces the oldest entry when twenty are recorded', () => {

@@ -7,8 +7,8 @@ import { truncateMessage } from './truncate.ts';
 export interface OutageInput {
   readonly isDegraded: boolean;
   readonly isProgressing?: boolean;
-  /** True if the resource was Ready in the previous reconcile. */
-  readonly wasReady: boolean;
+  /** If the resource was Ready in the previous reconcile, the time at which it became Ready (RFC 3339). */
+  readonly readySince: string | undefined;
   /** The time at which the machine entered its current state (RFC 3339). */
   readonly since: string;
   readonly now: number;
@@ -59,7 +59,7 @@ export function updateOutages(recorded: readonly Outage[], input: OutageInput): 
       availability.since !== undefined && availability.since > from ? Math.min(availability.since, now) : now;
     return [...finished, { ...ongoing, endTime: formatTime(until) }];
   }
-  if (!isDegraded) return input.wasReady ? withUnobservedOutage(recorded, input) : recorded;
+  if (!isDegraded) return withUnobservedOutage(recorded, input);
   const recordAt = outageRecordingTime(recorded, input);
   return recordAt === undefined || recordAt > now ? recorded : startOutage(recorded, input);
 }
@@ -109,7 +109,7 @@ function updateOngoing(ongoing: Outage, input: OutageInput): Outage {
  */
 function withUnobservedOutage(
   recorded: readonly Outage[],
-  { availability, previousAvailableSince, now }: OutageInput,
+  { availability, previousAvailableSince, readySince, now }: OutageInput,
 ): readonly Outage[] {
   if (
     previousAvailableSince === undefined ||
@@ -118,6 +118,8 @@ function withUnobservedOutage(
   )
     return recorded;
   const { since, interruptedAt, involvedObject } = availability;
+  // A Pod that became ready before the resource did is no sign of an outage. The operator only observed it late.
+  if (readySince === undefined || since <= Date.parse(readySince)) return recorded;
   if (involvedObject === undefined || since > now) return recorded;
   const from = interruptedAt !== undefined && interruptedAt >= previousAvailableSince ? interruptedAt : undefined;
   if (from !== undefined && since - from < minOutageMs) return recorded;

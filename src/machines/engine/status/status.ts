@@ -226,7 +226,7 @@ function buildOutageInput(
   return {
     isDegraded: decision.state === 'Degraded' && blocker?.isBeingAdded !== true,
     isProgressing: decision.state === 'Progressing',
-    wasReady: previous?.state === 'Ready',
+    readySince: previous?.state === 'Ready' ? previous.machine.since : undefined,
     since,
     now,
     blocker,
