@@ -62,7 +62,9 @@ describe.each(additionalTestedReleases)('A new control plane with OpenStack %s',
     expect(await runVerifyCommand(namespace)).toEqual(expectedVerifyResults);
     const listCommands =
       'openstack server list --all -f value; openstack image list -f value; openstack flavor list --all -f value';
-    expect(await runScript(`${listCommands}; openstack network list -f value; echo nothing`)).toEqual(['nothing']);
+    const output = await runScript(`${listCommands}; openstack network list -f value; echo nothing`);
+    // The Zaqar client of 2025.1, which Heat requires, registers two commands that do not exist.
+    expect(output.filter((line) => !/^Could not load .*'zaqarclient\./.test(line))).toEqual(['nothing']);
   });
 
   it('is deleted with its namespace', async () => {
