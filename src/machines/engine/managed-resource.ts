@@ -269,7 +269,7 @@ export type Action =
       readonly type: ResourceType;
       readonly object: KubeObject;
       readonly uid: string;
-      /** If set, the update fails with a conflict unless the object still has this version. */
+      /** If set, the API server rejects the update when the object has a different `metadata.resourceVersion`. */
       readonly resourceVersion?: string | undefined;
       readonly files?: FileTemplates;
       readonly secretDigests?: SecretValueDigests;
@@ -321,6 +321,7 @@ export type Action =
        */
       readonly resourceVersion?: string | undefined;
       readonly propagation: 'Foreground' | 'Background' | 'Orphan';
+      /** Values that the operator must save before it deletes the object. */
       readonly writeAhead?: CheckpointPatch;
       readonly why: string;
     }

@@ -67,7 +67,7 @@ export interface CachedPod extends KubeObject {
 
 /** A Job as the cache stores it. */
 export interface CachedJob extends KubeObject, Pick<Job, 'status'> {
-  /** The cache keeps the spec only to show that `parallelism` is 0. */
+  /** Present only if `parallelism` is 0, as in a cleanup Job that the operator has not started yet. */
   readonly spec?: { readonly parallelism?: number };
 }
 

@@ -197,7 +197,10 @@ export function usesOnDeleteStrategy(live: StatefulSet): boolean {
 
 /**
  * Returns the rollout status of a cluster. The operator scales the StatefulSet gradually, so the rollout counts as
- * complete only at the final size `desired`. `publishedCount` is the cluster size that the Pods have been given.
+ * complete only when the StatefulSet has `desired` replicas.
+ *
+ * @param publishedCount The member count in the `-members` Secret, which the Pods read. During a scale-down, the operator
+ *   lowers this count first, and the surplus Pod then leaves the cluster.
  */
 export function clusterRolloutStatus(
   live: StatefulSet,

@@ -4,7 +4,8 @@ import type { ManagedResource } from '../engine/managed-resource.ts';
  * Makes each update of the object conditional on the `resourceVersion` that the operator observed.
  *
  * The API server can execute an update after the operator has timed out and sent a newer one. For most objects, the
- * next reconcile corrects that. Use this function if the outdated value does harm first, as the size of a cluster does.
+ * next reconcile corrects that. Use this function if even a briefly outdated value causes damage. For example, an
+ * outdated replica count can remove a database member.
  */
 export function withOptimisticLock<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
   return {

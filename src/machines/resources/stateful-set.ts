@@ -76,7 +76,8 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
       );
       const recreation =
         live && recreateForImmutableFields(live, options.storage(scope.cr.spec).size, isQuorumCluster(scope));
-      // A recreation records the size itself. It would not wait for an entry that the observation has already added.
+      // Before a recreation, only `afterSavingSize` may record the cluster size. If `withRecordedSize` recorded it too,
+      // the operator would treat the size as saved and delete the StatefulSet too early.
       const sized = plan === undefined || recreation ? afterClaims : withRecordedSize(afterClaims, options.id, plan);
       const observation = plan === undefined ? sized : withQuorumCheck(sized, live, pods);
       if (

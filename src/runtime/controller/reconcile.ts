@@ -52,8 +52,9 @@ export async function reconcile(
     const actions = planActions(context, kind, evaluation).filter(
       ({ dedupeKey }) => dedupeKey === undefined || !state.executedKeys.has(dedupeKey),
     );
-    // A kind without a checkpoint Secret persists its checkpoint only in the status. End the reconcile with a status
-    // update, so that the write-ahead entries are stored before their actions run.
+    // Some actions may run only after the operator has saved a value, such as the new size of a cluster. `writeAhead`
+    // lists these values. Kinds such as OVNNetwork have no Secret for saved values, and use their status instead. For
+    // those kinds, write the status now and run the actions in the next reconcile.
     if (evaluation.writeAhead.length > 0 && kind.plan.checkpointSecret === undefined) {
       const result = await updateStatus(state, evaluation);
       return result.result === 'done' ? { result: 'requeue' } : result;

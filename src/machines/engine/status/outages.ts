@@ -118,7 +118,7 @@ function withUnobservedOutage(
   )
     return recorded;
   const { since, interruptedAt, involvedObject } = availability;
-  // A Pod that became ready before the resource did is no sign of an outage. The operator only observed it late.
+  // If the Pod became ready before the custom resource became Ready, there was no outage. The Pod event was only delayed.
   if (readySince === undefined || since <= Date.parse(readySince)) return recorded;
   if (involvedObject === undefined || since > now) return recorded;
   const from = interruptedAt !== undefined && interruptedAt >= previousAvailableSince ? interruptedAt : undefined;

@@ -514,11 +514,12 @@ function rpcServerContainer(
 }
 
 /**
- * Returns the environment that lets a service of Nova 2026.1 exit `sleepSeconds` after its RPC calls have finished. By
- * default, it sleeps for 160 s, so the kubelet kills it. Source: `Service.stop` in `nova/service.py`.
+ * Returns the environment variable that sets how long a Nova 2026.1 service waits after SIGTERM. The default wait is
+ * 160 s, which exceeds the Pod's termination grace period. Source: `Service.stop` in `nova/service.py`.
  *
- * Do not use it for nova-compute with libvirt, which finishes builds and migrations during that sleep. Do not use it
- * for Nova 2026.2, which does not sleep and would stop its thread pools before the calls have finished.
+ * Other releases get no variable. In Nova 2026.2, the same option limits the time for running RPC calls, so a low value
+ * would abort them. Do not use this function for nova-compute with libvirt, which needs the wait to finish instance
+ * builds and migrations.
  */
 function shutdownEnv(scope: RenderContext<Spec>, sleepSeconds: number): Record<string, string> {
   return desiredRelease(scope) === '2026.1' ? { OS_DEFAULT__MANAGER_SHUTDOWN_TIMEOUT: String(sleepSeconds) } : {};
