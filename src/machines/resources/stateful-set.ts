@@ -74,12 +74,8 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
         { from: liveReplicas({ live }), to: claims },
         (plan === undefined ? resource : locked).observe(scope),
       );
-      const recreation =
-        live && recreateForImmutableFields(live, options.storage(scope.cr.spec).size, isQuorumCluster(scope));
-      // Before a recreation, only `afterSavingSize` may record the cluster size. If `withRecordedSize` recorded it too,
-      // the operator would treat the size as saved and delete the StatefulSet too early.
-      const sized = plan === undefined || recreation ? afterClaims : withRecordedSize(afterClaims, options.id, plan);
-      const observation = plan === undefined ? sized : withQuorumCheck(sized, live, pods);
+      const observation =
+        plan === undefined ? afterClaims : withQuorumCheck(withRecordedSize(afterClaims, options.id, plan), live, pods);
       if (
         live === undefined ||
         observation.health === 'absent' ||
@@ -87,6 +83,7 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
         observation.health === 'blocked'
       )
         return observation;
+      const recreation = recreateForImmutableFields(live, options.storage(scope.cr.spec).size, isQuorumCluster(scope));
       const action =
         (recreation && afterSavingSize(recreation, options.id, plan)) ??
         replaceUnusableCertificate(live, pods, scope.now) ??

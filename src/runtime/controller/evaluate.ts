@@ -77,22 +77,17 @@ export async function evaluateResource(
   const decision = nextState(kind, state.machineState, observed.machineInput);
   state.appendTransitions(buildTransitionRecords(kind, decision, observed, state.trigger, context.clock.now()));
   state.machineState = { version: kind.plan.version, value: decision.value };
-  const writeAhead = pendingWriteAhead(observed, decision);
-  observed = { ...observed, checkpoint: applyCheckpointPatches(observed.checkpoint, ...writeAhead) };
+  const entries = writeAheadEntries(observed, decision);
+  // Compare with the stored checkpoint. The copy in memory can already contain an entry that has not been saved.
+  const writeAhead = entries.filter((patch) => !containsPatch(snapshot.readStoredCheckpoint(), patch));
+  observed = { ...observed, checkpoint: applyCheckpointPatches(observed.checkpoint, ...entries) };
   state.progress = { checkpoint: observed.checkpoint, attempts: observed.attempts };
   return { cr, parsed, snapshot, observed, decision, writeAhead };
 }
 
-/**
- * Returns the write-ahead entries of the pending actions. These entries must be in the checkpoint (the operator's
- * persisted record of progress) before the actions run.
- */
-function pendingWriteAhead(
-  { actions, checkpoint }: ObservedState,
-  decision: MachineDecision,
-): readonly CheckpointPatch[] {
+/** Returns the write-ahead entries of the pending actions, including those that are already saved. */
+function writeAheadEntries({ actions }: ObservedState, decision: MachineDecision): readonly CheckpointPatch[] {
   return decision.effects
     .flatMap(({ resource = '' }) => actions.get(resource) ?? [])
-    .flatMap((action) => ('writeAhead' in action ? [action.writeAhead] : []))
-    .filter((patch) => !containsPatch(checkpoint, patch));
+    .flatMap((action) => ('writeAhead' in action ? [action.writeAhead] : []));
 }

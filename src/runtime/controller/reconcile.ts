@@ -52,27 +52,23 @@ export async function reconcile(
     const actions = planActions(context, kind, evaluation).filter(
       ({ dedupeKey }) => dedupeKey === undefined || !state.executedKeys.has(dedupeKey),
     );
-    // Some actions may run only after the operator has saved a value, such as the new size of a cluster. `writeAhead`
-    // lists these values. Kinds such as OVNNetwork have no Secret for saved values, and use their status instead. For
-    // those kinds, write the status now and run the actions in the next reconcile.
-    if (evaluation.writeAhead.length > 0 && kind.plan.checkpointSecret === undefined) {
-      const result = await updateStatus(state, evaluation);
-      return result.result === 'done' ? { result: 'requeue' } : result;
-    }
-    const hasPassesLeft = pass < maxPasses;
-    // Run another pass if an action or workflow needs this pass's new checkpoint entries (records of progress). A save
-    // action normally triggers that pass. Without a Secret there is no save action, and the entries stay in memory.
-    const needsNewCheckpoint = evaluation.writeAhead.length > 0 || evaluation.observed.hasWorkflowProgress === true;
-    if (needsNewCheckpoint && actions.length === 0 && hasPassesLeft) continue;
+    // Some actions may run only after the operator has saved a value, such as the new size of a cluster. A resource
+    // without a checkpoint Secret saves these values in its status, and runs the actions in the next reconcile.
+    const mustSaveInStatus =
+      evaluation.writeAhead.length > 0 && !actions.some(({ invocation }) => invocation.verb === 'saveCheckpoint');
     const hasPendingWork = actions.length > 0 && state.lastError === undefined;
-    if (hasPendingWork && hasPassesLeft) {
-      const earlyResult = await executeActions(state, evaluation, actions);
-      if (earlyResult !== undefined) return earlyResult;
-      // Evaluate again even after an error, so that the status reports partial progress.
-      continue;
+    if (!mustSaveInStatus && pass < maxPasses) {
+      if (hasPendingWork) {
+        const earlyResult = await executeActions(state, evaluation, actions);
+        if (earlyResult !== undefined) return earlyResult;
+        // Evaluate again even after an error, so that the status reports partial progress.
+        continue;
+      }
+      // A workflow can advance without an action. Its next state is evaluated in another pass.
+      if (actions.length === 0 && evaluation.observed.hasWorkflowProgress === true) continue;
     }
     const result = await updateStatus(state, evaluation);
-    return hasPendingWork && result.result === 'done' ? { result: 'requeue' } : result;
+    return (mustSaveInStatus || hasPendingWork) && result.result === 'done' ? { result: 'requeue' } : result;
   }
 }
 

@@ -108,6 +108,11 @@ export function readCheckpointSource(
   };
 }
 
+/** A cluster snapshot together with the checkpoint as it is stored, without the progress of this reconcile. */
+export interface ReconcileSnapshot extends ClusterSnapshot, Pick<CheckpointSource, 'durable'> {
+  readonly readStoredCheckpoint: () => Checkpoint;
+}
+
 /**
  * Builds the cluster snapshot for one custom resource. The resource's state is computed from this snapshot. The
  * function performs no writes.
@@ -122,7 +127,7 @@ export async function buildClusterSnapshot(
   progress: ReconcileProgress | undefined,
   termination: TerminationState,
   signal: AbortSignal,
-): Promise<ClusterSnapshot & Pick<CheckpointSource, 'durable'>> {
+): Promise<ReconcileSnapshot> {
   const { caches, clock, config, effectContext, kinds } = context;
   const namespace = cr.metadata.namespace ?? '';
   const stored = readStoredStatus(cr)?.machine;
@@ -182,13 +187,14 @@ export async function buildClusterSnapshot(
       return type === undefined ? undefined : caches.get(type, { namespace, name });
     },
   };
+  const readStoredCheckpoint = (): Checkpoint =>
+    readCheckpoint(durable, { ...stored?.checkpoint, completed: trustedCompletedImages(kind, cr, inputs) });
   return {
     ...inputs,
     ...termination,
     durable: checkpointSource.durable,
-    checkpoint:
-      progress?.checkpoint ??
-      readCheckpoint(durable, { ...stored?.checkpoint, completed: trustedCompletedImages(kind, cr, inputs) }),
+    readStoredCheckpoint,
+    checkpoint: progress?.checkpoint ?? readStoredCheckpoint(),
     // Find a resource that refers to this one. That is needed only during deletion, which waits until no such resource
     // remains.
     referrer: cr.metadata.deletionTimestamp === undefined ? undefined : findReferrer(caches, kinds, kind, cr),
