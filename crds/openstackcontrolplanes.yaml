@@ -1664,10 +1664,6 @@ spec:
                       message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                     - rule: (!has(self.northboundDBReplicas) || self.northboundDBReplicas in [0, 1, 3, 5]) && (!has(self.southboundDBReplicas) || self.southboundDBReplicas in [0, 1, 3, 5])
                       message: northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
-                    - rule: "!self.sharedWithCNI"
-                      message: sharedWithCNI must be false, because sharing OVN with the CNI plugin is not supported yet
-                    - rule: "!has(self.externalNorthboundDB)"
-                      message: externalNorthboundDB must not be set, because external OVN databases are not supported yet
                     - rule: "!has(self.image) || !self.image.matches('(^|/)ovn-nb-db-server(:[^/@]*)?@')"
                       message: image must use a tag instead of a digest, because the operator reuses the tag of the ovn-nb-db-server image to pull the other images of this service
                     - rule: "[string(oldSelf.dbStorage.size)].all(a, [string(self.dbStorage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -1938,18 +1934,6 @@ spec:
                       enum:
                         - RollingUpdate
                         - OnDelete
-                    sharedWithCNI:
-                      default: false
-                      description: Whether to share the OVN deployment of the cluster's CNI plugin. Not supported yet, and must be false.
-                      type: boolean
-                    externalNorthboundDB:
-                      description: Address of an externally managed OVN northbound database. Not supported yet, and must not be set.
-                      type: string
-                      maxLength: 255
-                      pattern: ^(tcp|ssl):[A-Za-z0-9.:-]+$
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^(tcp|ssl):[A-Za-z0-9.:-]+$')
-                          message: externalNorthboundDB must have the form tcp:HOST:PORT or ssl:HOST:PORT, such as tcp:ovn.example.com:6641
                     deletionPolicy:
                       description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string

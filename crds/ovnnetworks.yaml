@@ -495,18 +495,6 @@ spec:
                   enum:
                     - RollingUpdate
                     - OnDelete
-                sharedWithCNI:
-                  default: false
-                  description: Whether to share the OVN deployment of the cluster's CNI plugin. Not supported yet, and must be false.
-                  type: boolean
-                externalNorthboundDB:
-                  description: Address of an externally managed OVN northbound database. Not supported yet, and must not be set.
-                  type: string
-                  maxLength: 255
-                  pattern: ^(tcp|ssl):[A-Za-z0-9.:-]+$
-                  x-kubernetes-validations:
-                    - rule: self.matches(r'^(tcp|ssl):[A-Za-z0-9.:-]+$')
-                      message: externalNorthboundDB must have the form tcp:HOST:PORT or ssl:HOST:PORT, such as tcp:ovn.example.com:6641
                 networkPolicy:
                   description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
                   type: object
@@ -537,7 +525,6 @@ spec:
                   size: 10Gi
                 enableRaftClustering: false
                 openVSwitchUpdateStrategy: RollingUpdate
-                sharedWithCNI: false
                 deletionPolicy: Retain
               description: Desired state of the OVNNetwork resource.
               x-kubernetes-validations:
@@ -551,10 +538,6 @@ spec:
                   message: enableRaftClustering must remain true, because clustered databases cannot be converted to standalone databases. To run one member, set northboundDBReplicas and southboundDBReplicas to 1
                 - rule: "!has(self.electionTimerSeconds) || self.enableRaftClustering"
                   message: electionTimerSeconds must not be set unless enableRaftClustering is true
-                - rule: "!self.sharedWithCNI"
-                  message: sharedWithCNI must be false, because sharing OVN with the CNI plugin is not supported yet
-                - rule: "!has(self.externalNorthboundDB)"
-                  message: externalNorthboundDB must not be set, because external OVN databases are not supported yet
                 - rule: "!has(self.image) || !self.image.matches('(^|/)ovn-nb-db-server(:[^/@]*)?@')"
                   message: image must use a tag instead of a digest, because the operator reuses the tag of the ovn-nb-db-server image to pull the other images of this service
                 - rule: "[string(oldSelf.dbStorage.size)].all(a, [string(self.dbStorage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"

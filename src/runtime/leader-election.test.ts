@@ -321,11 +321,6 @@ describe('LeaderElector', () => {
     await virtualClock.advance(0);
     expect(one.elector.isLeader()).toBe(true);
   });
-
-  it('rejects a timing that would allow two leaders', () => {
-    const options = { namespace: 'n', name: 'n', identity: 'i', timing: { durationMs: 10_000 } };
-    expect(() => new LeaderElector(options as never)).toThrow(RangeError);
-  });
 });
 
 describe('LeaderElectors under random faults', () => {

@@ -20,7 +20,6 @@ import { isNewerResourceVersion } from './cache/store.ts';
  */
 export class LeaderElector {
   readonly #options: LeaderElectorOptions;
-  readonly #timing: LeaseTiming;
   readonly #ref: { namespace: string; name: string };
   /** The latest known Lease, and when this process last saw it change (in monotonic time). */
   #observed: { lease: Lease; changedAt: number } | undefined;
@@ -31,15 +30,7 @@ export class LeaderElector {
 
   constructor(options: LeaderElectorOptions) {
     this.#options = options;
-    this.#timing = { ...DEFAULT_TIMING, ...options.timing };
     this.#ref = { namespace: options.namespace, name: options.name };
-    const { durationMs, renewDeadlineMs, retryMs } = this.#timing;
-    const minRatio = 1 + JITTER;
-    if (durationMs <= renewDeadlineMs || renewDeadlineMs <= retryMs * minRatio) {
-      throw new RangeError(
-        `Invalid leader election timing in the operator's source code: the duration of Lease ${this.#name} must exceed its renew deadline. The renew deadline must exceed ${minRatio} times the retry period`,
-      );
-    }
   }
 
   /**
@@ -47,7 +38,7 @@ export class LeaderElector {
    * each write to the API server.
    */
   isLeader(): boolean {
-    return this.#renewedAt !== undefined && this.#now() < this.#renewedAt + this.#timing.renewDeadlineMs;
+    return this.#renewedAt !== undefined && this.#now() < this.#renewedAt + TIMING.renewDeadlineMs;
   }
 
   /** The identity of the last observed leader. */
@@ -75,7 +66,7 @@ export class LeaderElector {
     if (signal.aborted) return this.#release();
     onStartedLeading();
     while (!signal.aborted && this.isLeader()) {
-      await sleep(clock, Math.min(this.#timing.retryMs, this.#msUntilRenewDeadline()), signal);
+      await sleep(clock, Math.min(TIMING.retryMs, this.#msUntilRenewDeadline()), signal);
       if (!signal.aborted && this.isLeader()) await this.#attempt(signal);
     }
     if (signal.aborted && this.isLeader()) return this.#release();
@@ -92,7 +83,7 @@ export class LeaderElector {
     const stop = (): void => attempt.abort();
     signal.addEventListener('abort', stop, { once: true });
     try {
-      const limitMs = this.#renewedAt === undefined ? this.#timing.renewDeadlineMs : this.#msUntilRenewDeadline();
+      const limitMs = this.#renewedAt === undefined ? TIMING.renewDeadlineMs : this.#msUntilRenewDeadline();
       const request = this.#acquireOrRenew(attempt.signal);
       const timeout = sleep(this.#options.clock, limitMs, attempt.signal).then(() => {
         if (signal.aborted) return false;
@@ -146,7 +137,7 @@ export class LeaderElector {
       spec: {
         ...previousSpec,
         holderIdentity: identity,
-        leaseDurationSeconds: Math.ceil(this.#timing.durationMs / 1_000),
+        leaseDurationSeconds: Math.ceil(TIMING.durationMs / 1_000),
         acquireTime: isHeldBySelf ? (previousSpec.acquireTime ?? time) : time,
         renewTime: time,
         leaseTransitions: (previousSpec.leaseTransitions ?? 0) + (isHeldBySelf || lease === undefined ? 0 : 1),
@@ -173,7 +164,7 @@ export class LeaderElector {
   async #release(): Promise<void> {
     this.#renewedAt = undefined;
     const limit = new AbortController();
-    const cancel = this.#options.clock.after(this.#timing.retryMs, () => limit.abort());
+    const cancel = this.#options.clock.after(TIMING.retryMs, () => limit.abort());
     try {
       const lease = await this.#read(limit.signal);
       if (lease?.spec?.holderIdentity !== this.#options.identity) return;
@@ -220,13 +211,13 @@ export class LeaderElector {
   }
 
   #msUntilNextAttempt(): number {
-    const retryMs = this.#timing.retryMs * (1 + JITTER * this.#options.random.fraction());
+    const retryMs = TIMING.retryMs * (1 + JITTER * this.#options.random.fraction());
     const msUntilExpiry = this.#msUntilExpiry();
     return msUntilExpiry > 0 ? Math.min(retryMs, msUntilExpiry) : retryMs;
   }
 
   #msUntilRenewDeadline(): number {
-    return (this.#renewedAt ?? -Infinity) + this.#timing.renewDeadlineMs - this.#now();
+    return (this.#renewedAt ?? -Infinity) + TIMING.renewDeadlineMs - this.#now();
   }
 
   get #name(): string {
@@ -249,7 +240,6 @@ export interface LeaderElectorOptions {
    * would otherwise inherit its predecessor's Lease.
    */
   readonly identity: string;
-  readonly timing?: Partial<LeaseTiming>;
   readonly onStartedLeading: () => void;
   /**
    * Called when this process loses leadership. It is not called when the process releases the Lease during a clean
@@ -262,16 +252,15 @@ export interface LeaderElectorOptions {
   readonly onError: (error: unknown) => void;
 }
 
-export interface LeaseTiming {
+/** The defaults of client-go. Each value must exceed the next one, including its jitter. */
+const TIMING = {
   /** The lease duration: how long the Lease must stay unchanged before another process may acquire it. */
-  readonly durationMs: number;
+  durationMs: 15_000,
   /** How long a leader remains the leader after its last renewal. */
-  readonly renewDeadlineMs: number;
+  renewDeadlineMs: 10_000,
   /** The delay between attempts to acquire or renew the Lease. */
-  readonly retryMs: number;
-}
-
-const DEFAULT_TIMING: LeaseTiming = { durationMs: 15_000, renewDeadlineMs: 10_000, retryMs: 2_000 };
+  retryMs: 2_000,
+};
 
 /** The maximum random delay that is added between attempts to acquire the Lease, as a fraction of `retryMs`. */
 const JITTER = 0.2;

@@ -72,8 +72,6 @@ export interface Operator {
   readonly view: OperatorView;
   /** Detects an etcd restore and tracks the relist that follows it. */
   readonly restoreDetector: EtcdRestoreDetector;
-  /** Returns true once every cache has completed its initial list. */
-  isSynced(): boolean;
   /**
    * Starts reconciling after the caches are synced. Call it only as the leader. Resolves after `stop`, when the last
    * reconcile has finished.
@@ -227,7 +225,6 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     queue,
     view,
     restoreDetector,
-    isSynced: () => synced,
     runAsLeader: async () => {
       const freshSince = clock.monotonic() - 5_000;
       await cachesSynced;

@@ -12,6 +12,10 @@ export interface ResourceChange {
   readonly summary: ResourceSummary | undefined;
 }
 
+const heartbeatMs = 15_000;
+/** A client that reads nothing for this long is disconnected. */
+const stallTimeoutMs = 30_000;
+
 export interface ChangeStreamOptions {
   readonly view: OperatorView;
   readonly clock: Clock;
@@ -21,9 +25,6 @@ export interface ChangeStreamOptions {
    */
   readonly epoch: string;
   readonly ringSize?: number;
-  readonly heartbeatMs?: number;
-  /** A client that reads nothing for this long is disconnected. */
-  readonly stallTimeoutMs?: number;
   readonly maxClients?: number;
   /** Limit of open streams for each authenticated user. */
   readonly maxClientsPerUser?: number;
@@ -43,8 +44,6 @@ export class ResourceChangeStream {
   constructor(options: ChangeStreamOptions) {
     this.#options = {
       ringSize: 5_000,
-      heartbeatMs: 15_000,
-      stallTimeoutMs: 30_000,
       maxClients: 200,
       maxClientsPerUser: 20,
       ...options,
@@ -136,7 +135,6 @@ class StreamClient {
   readonly #filter: ResourceFilter & { name?: string };
   readonly #pending = new Map<string, string>();
   readonly #clock: Clock;
-  readonly #stallTimeoutMs: number;
   #isBlocked = false;
   #cancelHeartbeat = (): void => {};
   #cancelStallTimer = (): void => {};
@@ -144,7 +142,7 @@ class StreamClient {
 
   constructor(
     response: Response,
-    { clock, heartbeatMs, stallTimeoutMs }: Required<ChangeStreamOptions>,
+    { clock }: Required<ChangeStreamOptions>,
     authorizer: Authorizer,
     filter: ResourceFilter & { name?: string },
     onClose: () => void,
@@ -153,7 +151,6 @@ class StreamClient {
     this.#authorizer = authorizer;
     this.#filter = filter;
     this.#clock = clock;
-    this.#stallTimeoutMs = stallTimeoutMs;
     const cancelExpiry =
       authorizer.validForMs === undefined ? () => {} : clock.after(authorizer.validForMs, () => response.end());
     response.on('close', () => {
@@ -235,6 +232,6 @@ class StreamClient {
     if (this.#response.write(text)) return;
     this.#isBlocked = true;
     this.#cancelStallTimer();
-    this.#cancelStallTimer = this.#clock.after(this.#stallTimeoutMs, () => this.#response.destroy());
+    this.#cancelStallTimer = this.#clock.after(stallTimeoutMs, () => this.#response.destroy());
   }
 }

@@ -185,7 +185,6 @@ function sectionCases(name: string, kind: string): FieldValidationCases {
     boundary: withoutOvnRef(inherited.boundary),
     valid: inherited.valid.map(nestSpec),
     validUpdates: inherited.validUpdates.map(({ patch, ...row }) => ({ ...nestSpec(row), patch: { [name]: patch } })),
-    unsupportedPaths: inherited.unsupportedPaths.map((path) => `${name}.${path}`),
   };
 }
 
@@ -232,9 +231,4 @@ export const acceptedResourceCases: readonly AcceptedResourceCase[] = casesByKin
 
 export const acceptedUpdateCases: readonly AcceptedUpdateCase[] = casesByKind.flatMap(({ kind, fieldCases, minimal }) =>
   fieldCases.validUpdates.map((row) => ({ ...row, kind, spec: withCephIfUsed({ ...minimal, ...row.spec }) })),
-);
-
-/** Fields that this version does not support. No accepted test case sets them. */
-export const unsupportedSpecFields: readonly { readonly kind: string; readonly path: string }[] = casesByKind.flatMap(
-  ({ kind, fieldCases }) => fieldCases.unsupportedPaths.map((path) => ({ kind, path: `spec.${path}` })),
 );

@@ -12,7 +12,6 @@ import {
   getCrdForKind,
   expectedValidationCause,
   getKindDefinition,
-  unsupportedSpecFields,
   rejectedResourceCases,
   rejectedUpdateCases,
   buildCustomResource,
@@ -91,7 +90,7 @@ describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind }) => {
     expect(missing).toEqual([]);
   });
 
-  it('has an accepted case for every field, except those that accept no value in this version', () => {
+  it('has an accepted case for every field', () => {
     const specifiedPaths = acceptedResourceCases
       .filter((row) => row.kind === kind)
       .flatMap((row) => listFieldPaths(row.spec ?? {}, 'spec'));
@@ -99,8 +98,7 @@ describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind }) => {
     const missing = fields
       .filter(({ path }) => !specifiedPaths.some((specifiedPath) => matchesSchemaPath(specifiedPath, path)))
       .map(({ path }) => path);
-    const exempt = unsupportedSpecFields.filter((entry) => entry.kind === kind).map(({ path }) => path);
-    expect(missing.toSorted()).toEqual(exempt.toSorted());
+    expect(missing).toEqual([]);
   });
 });
 

@@ -62,11 +62,9 @@ export interface Dependency<Spec> {
 export interface ReconcilePlan<Spec, DependencyName extends string = string> {
   /**
    * The version of the kind's state machine. Increment it when the meaning of a state changes. A state that was stored
-   * by another version is migrated or discarded.
+   * by another version is discarded.
    */
   readonly version: number;
-  /** Maps the state names of earlier state machine versions to their current names. */
-  readonly migrate?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<DependencyName, Dependency<Spec>>> &
     Readonly<Record<string, Dependency<Spec>>>;
   readonly steps: Readonly<Record<string, ReconcileStep<Spec, DependencyName>>>;

@@ -77,11 +77,11 @@ describe('HttpKubeClient, requests', () => {
       url: `${base}/keystone?${manager}`,
       type: 'application/merge-patch+json',
     },
-  ])('sends $verb as $method $url', async ({ verb, call, method, url, type }) => {
+  ])('sends $verb as $method $url', async ({ call, method, url, type }) => {
     expect(await call(api.clientFor())).toEqual(stubDeployment);
     expect(api.received).toMatchObject([{ method, url, ...(type && { body: stubDeployment }) }]);
     expect(api.received[0]?.headers['content-type']).toBe(type);
-    expect(api.requests).toMatchObject([{ verb, method, resource: 'deployments.apps', code: 200 }]);
+    expect(api.requests).toMatchObject([{ method, code: 200 }]);
   });
 
   it('sends the options of a delete in its body', async () => {

@@ -182,9 +182,8 @@ export class HttpKubeClient implements KubeClient {
    * `ApiError`.
    */
   async #send(call: ApiCall, signal: AbortSignal): Promise<Dispatcher.ResponseData> {
-    const { clock, onRequest, userAgent } = this.#options;
+    const { onRequest, userAgent } = this.#options;
     const { method, contentType } = VERBS[call.verb];
-    const startedAt = clock.monotonic();
     let code = 0;
     try {
       const { headers, tls } = await this.#access.credentials.get();
@@ -209,15 +208,7 @@ export class HttpKubeClient implements KubeClient {
       const text = await response.body.text();
       throw apiErrorFromStatus(subjectOf(call), code, parseOrUndefined(text), retryAfter?.toString());
     } finally {
-      const durationMs = clock.monotonic() - startedAt;
-      onRequest?.({
-        verb: call.verb,
-        method,
-        host: this.#server.host,
-        resource: qualifiedResourceName(call.type),
-        code,
-        durationMs,
-      });
+      onRequest?.({ method, host: this.#server.host, code });
     }
   }
 
@@ -246,17 +237,13 @@ export interface HttpKubeClientOptions {
 
 /** Describes a finished request to the API server, for metrics. */
 export interface ApiRequestInfo {
-  readonly verb: ApiVerb;
   readonly method: string;
   readonly host: string;
-  /** The resource name, for example `deployments.apps`. */
-  readonly resource: string;
   /** The HTTP status code, or 0 if no response arrived. */
   readonly code: number;
-  readonly durationMs: number;
 }
 
-export type ApiVerb = keyof typeof VERBS;
+type ApiVerb = keyof typeof VERBS;
 
 /** The parameters of one API request. */
 interface ApiCall {

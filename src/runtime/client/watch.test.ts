@@ -40,7 +40,7 @@ describe('HttpKubeClient, watch', () => {
     expect(api.received[0]?.url).toBe(
       '/apis/apps/v1/deployments?watch=true&allowWatchBookmarks=true&resourceVersion=5',
     );
-    expect(api.requests).toMatchObject([{ verb: 'watch', code: 200 }]);
+    expect(api.requests).toMatchObject([{ method: 'GET', code: 200 }]);
   });
 
   it('reassembles lines and characters that arrive byte by byte', async () => {

@@ -119,13 +119,13 @@ export class WorkQueue {
    * A watch event can trigger an attempt before the back-off expires. If that attempt fails, the back-off stays the
    * same. Otherwise, a burst of events during an outage would delay recovery by minutes.
    */
-  addRateLimited(key: string, priority: QueuePriority = 'normal'): number {
+  addRateLimited(key: string): number {
     const previousFailures = this.#failures.get(key) ?? 0;
     const failures = this.#dequeuedEarly.has(key) ? Math.max(previousFailures - 1, 0) : previousFailures;
     this.#failures.set(key, failures + 1);
     const ms = Math.min(this.#baseBackOffMs * 2 ** failures, this.#maxBackOffMs);
     this.#hooks.retried?.();
-    this.addAfter(key, ms, priority);
+    this.addAfter(key, ms, 'normal');
     return ms;
   }
 

@@ -1,8 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ApiError } from '../../kube/errors.ts';
-import { Builtin } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
-import { createLogger, resourceLogger, type LogOptions } from './log.ts';
+import { createLogger, type LogOptions } from './log.ts';
 
 let lines: string[];
 
@@ -26,11 +25,6 @@ describe('the logger', () => {
   it('omits messages below its level', () => {
     log({ level: 'warn' }).info('hello');
     expect(lines).toEqual([]);
-  });
-
-  it('names the resource in every line of its child', () => {
-    resourceLogger(log(), Builtin.Deployment, { namespace: 'openstack', name: 'keystone' }).info('hello');
-    expect(written()).toMatchObject({ resource: 'deployments.apps', namespace: 'openstack', name: 'keystone' });
   });
 
   it.each([

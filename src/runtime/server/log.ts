@@ -1,5 +1,4 @@
 import pino, { type DestinationStream, type Logger } from 'pino';
-import { qualifiedResourceName, type ObjectRef, type ResourceType } from '../../kube/object.ts';
 import type { Clock } from '../../kube/clock.ts';
 import { formatLogLineAsText } from './log-text.ts';
 
@@ -23,11 +22,6 @@ export function createLogger(options: LogOptions): Logger {
     },
     { write: (line) => void destination.write(format(truncateLine(redactUrlCredentials(line)))) },
   );
-}
-
-/** Returns a child logger that adds the resource's type, namespace and name to every line. */
-export function resourceLogger(log: Logger, type: ResourceType, ref: ObjectRef): Logger {
-  return log.child({ resource: qualifiedResourceName(type), ...ref });
 }
 
 export interface LogOptions {

@@ -69,7 +69,7 @@ describe('metrics', () => {
   });
 
   it('count requests, including those without a response', async () => {
-    const request = { verb: 'get', method: 'GET', host: 'api:6443', resource: 'pods', durationMs: 1 } as const;
+    const request = { method: 'GET', host: 'api:6443' };
     for (const code of [200, 200, 0]) metrics.onRequest({ ...request, code });
     expect(await samples('rest_client')).toEqual([
       'rest_client_requests_total{code="200",method="GET",host="api:6443"} 2',

@@ -140,13 +140,13 @@ export class ObjectStore {
     return stored;
   }
 
-  /** Removes the object `previous` from the store. Watches receive a DELETED event that contains `finalState`. */
-  remove(resource: ResourceType, previous: KubeObject, finalState = previous): void {
+  /** Removes the object `previous` from the store. Watches receive a DELETED event. */
+  remove(resource: ResourceType, previous: KubeObject): void {
     const table = this.#table(resource);
     if (!table.objects.delete(objectStoreKey(previous))) return;
     table.sortedKeys = undefined;
     this.#unindex(table, previous);
-    const object = this.#withNextVersion(finalState);
+    const object = this.#withNextVersion(previous);
     this.#publish(table, { version: this.#version, type: 'DELETED', resource, object, previous });
   }
 

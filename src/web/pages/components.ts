@@ -96,13 +96,12 @@ export function renderResourceLinks(refs: readonly ResourceSummary[]): Html {
   return html`${refs.map((ref, index) => html`${separatorBefore(index)}${renderResourceLink(ref)}`)}`;
 }
 
-export function renderPageHeader(title: string, description?: Html | string, actions?: Html): Html {
+export function renderPageHeader(title: string, description?: Html | string): Html {
   return html`<div class="page-header">
     <div>
       <h1>${title}</h1>
       ${description !== undefined && html`<p class="note">${description}</p>`}
     </div>
-    ${actions}
   </div>`;
 }
 

@@ -44,8 +44,6 @@ export interface FieldValidationCases {
   readonly valid?: readonly ValidSpecCase[];
   /** Updates that must be accepted. */
   readonly validUpdates?: readonly (ValidSpecCase & { readonly patch: object })[];
-  /** The paths of fields that this version does not support. */
-  readonly unsupportedPaths?: readonly string[];
 }
 
 /** Locates a field in a spec. `toSpec` builds a spec that sets the field to a given value. */
@@ -160,30 +158,6 @@ export function enumFieldCases(
   };
 }
 
-/** Returns the cases for a Boolean that must be false, because this version does not support the feature. */
-export function unsupportedFlagCases(path: string): FieldValidationCases {
-  return {
-    invalid: [
-      unsupportedValueCase(path, true, celRuleMatching(`!self.${path}`)),
-      invalidValueCase(path, 'yes', 'must be of type boolean: "string"'),
-    ],
-    typical: false,
-    boundary: false,
-  };
-}
-
-/** Returns the cases for a field that must be unset. Even a well-formed value is rejected. */
-export function unsupportedFieldCases(
-  field: FieldValidationCases,
-  path: string,
-  wellFormedValue: string,
-): FieldValidationCases {
-  return {
-    invalid: [...field.invalid, unsupportedValueCase(path, wellFormedValue, celRuleMatching(`!has(self.${path})`))],
-    unsupportedPaths: [path],
-  };
-}
-
 /** Returns the cases for an object. The cases in `fields` must already use full paths. */
 export function objectFieldCases(
   path: string,
@@ -216,7 +190,6 @@ export function mergeFieldCases(
     boundary: values('boundary'),
     valid: all.flatMap((field) => field.valid ?? []),
     validUpdates: all.flatMap((field) => field.validUpdates ?? []),
-    unsupportedPaths: all.flatMap((field) => field.unsupportedPaths ?? []),
   };
 }
 

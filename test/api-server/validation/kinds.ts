@@ -5,10 +5,8 @@ import {
   enumFieldCases,
   integerFieldCases,
   type FieldValidationCases,
-  unsupportedFlagCases,
   objectFieldCases,
   type InvalidSpecCase,
-  unsupportedFieldCases,
   unsupportedValueCase,
   celRuleMatching,
   type ValidSpecCase,
@@ -186,12 +184,6 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       inactivityProbeSeconds: integerFieldCases('inactivityProbeSeconds', 600, 5),
       openVSwitchUpdateStrategy: enumFieldCases('openVSwitchUpdateStrategy', ['RollingUpdate', 'OnDelete']),
       nodeGroups: ovnNodeGroupCases,
-      sharedWithCNI: unsupportedFlagCases('sharedWithCNI'),
-      externalNorthboundDB: unsupportedFieldCases(
-        stringFieldCases('externalNorthboundDB', 255, ['', 'ovn.example.com', 'udp:ovn:6641', 'tcp:'], {}),
-        'externalNorthboundDB',
-        'tcp:ovn.example.com:6641',
-      ),
     },
     invalid: ['northboundDBReplicas', 'southboundDBReplicas'].map((name) => ({
       description: `a cluster with 4 ${name}`,

@@ -38,8 +38,8 @@ export interface MachineDecision {
 /**
  * Computes the next state of a resource's machine. The function is pure.
  *
- * The machine starts from the persisted state, but reaches the same result from any starting state. A state from an
- * older version is mapped through `migrate`. A region with an unknown state restarts at its initial state.
+ * The machine starts from the persisted state, but reaches the same result from any starting state. A state from
+ * another version is discarded. A region with an unknown state restarts at its initial state.
  */
 export function nextState(
   kind: KindDefinition,
@@ -145,11 +145,8 @@ function decide({ machine, guards, decisions }: CachedMachine, from: MachineValu
  * the current machine.
  */
 function restoreValue(kind: KindDefinition, persisted: PersistedState | undefined): MachineValue {
-  if (persisted === undefined) return {};
-  const { version, migrate = {} } = kind.plan;
-  const stored = provisioningState(persisted.value) ?? '';
-  const migrated = Object.hasOwn(migrate, stored) ? migrate[stored] : undefined;
-  const value = persisted.version === version ? persisted.value : toMachineValue(migrated ?? '');
+  if (persisted?.version !== kind.plan.version) return {};
+  const { value } = persisted;
   const { root } = getCompiledMachine(kind);
   const exists = (path: readonly unknown[]): boolean =>
     path.reduce<typeof root | undefined>(

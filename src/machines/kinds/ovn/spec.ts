@@ -11,7 +11,6 @@ import {
   spreadField,
   storageField,
   storageRulesFor,
-  patternStringField,
 } from '../../openstack/spec-fields.ts';
 import { networkPolicyField } from '../../resources/network-policy.ts';
 import { imageTagRequiredRules } from '../../openstack/images.ts';
@@ -60,17 +59,6 @@ export const ovnNetworkSpecSchema = z.strictObject({
     .describe(
       'Update strategy of the Open vSwitch Pods. Restarting one of these Pods interrupts the network traffic of the instances on its node. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.',
     ),
-  sharedWithCNI: z
-    .boolean()
-    .default(false)
-    .describe("Whether to share the OVN deployment of the cluster's CNI plugin. Not supported yet, and must be false."),
-  externalNorthboundDB: patternStringField(
-    255,
-    /^(tcp|ssl):[A-Za-z0-9.:-]+$/,
-    'externalNorthboundDB must have the form tcp:HOST:PORT or ssl:HOST:PORT, such as tcp:ovn.example.com:6641',
-  )
-    .optional()
-    .describe('Address of an externally managed OVN northbound database. Not supported yet, and must not be set.'),
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
 });
@@ -96,14 +84,6 @@ export const ovnNetworkValidationRules: readonly CelValidationRule[] = [
   {
     rule: '!has(self.electionTimerSeconds) || self.enableRaftClustering',
     message: 'electionTimerSeconds must not be set unless enableRaftClustering is true',
-  },
-  {
-    rule: '!self.sharedWithCNI',
-    message: 'sharedWithCNI must be false, because sharing OVN with the CNI plugin is not supported yet',
-  },
-  {
-    rule: '!has(self.externalNorthboundDB)',
-    message: 'externalNorthboundDB must not be set, because external OVN databases are not supported yet',
   },
   ...imageTagRequiredRules('ovn-nb-db-server'),
   ...storageRulesFor('dbStorage'),
