@@ -87,6 +87,20 @@ describe.each([
     expect(await cluster.clock.advanceUntil(() => replicas() === 2, 600_000)).toBe(true);
   });
 
+  it('keeps a member that started and stopped before it became ready, because it may have the only copy', async () => {
+    await scale(1);
+    await waitUntilSettled();
+    cluster.world.overridePodBehavior(({ metadata }) => /-[12]$/.test(metadata.name), { neverReady: true });
+    await scale(3);
+    await cluster.clock.advance(60_000);
+    await runAndStop();
+    await deleteClaim(0);
+    cluster.world.overridePodBehavior(() => true, { imageMissing: true });
+    await scale(1);
+    await cluster.clock.advance(600_000);
+    expect([replicas(), Number(memberCount())]).toEqual([3, 3]);
+  });
+
   it('starts a member for each PVC when the status and the checkpoint are lost', async () => {
     await runAndStop(3);
     await deleteResourceAndCheckpoint();

@@ -44,6 +44,11 @@ export interface QuorumClusterState {
    * being deleted.
    */
   readonly holdsData: (ordinal: number) => boolean;
+  /**
+   * Returns the UID of this ordinal's PVC if the PVC may hold data that the operator has not confirmed. This is the
+   * case if a member has started on the PVC, but has not been ready.
+   */
+  readonly unconfirmedCopy: (ordinal: number) => string | undefined;
 }
 
 /**
@@ -121,12 +126,12 @@ export function formatMemberCount(count: number): string {
  * Such a Pod can be removed immediately, and never blocks the removal of other Pods.
  */
 function canRemoveMember(cluster: QuorumClusterState, ordinal: number): boolean {
-  const { live, pods, holdsData, scaleDownMode, publishedCount } = cluster;
+  const { live, pods, holdsData, unconfirmedCopy, scaleDownMode, publishedCount } = cluster;
   const last = memberAt(pods, ordinal);
-  // Keep a Pod that holds data until another Pod with the data is ready. Only a ready Pod is known to have the latest
-  // writes.
-  if (holdsData(ordinal) && !pods.some((pod) => pod !== last && isServing(pod) && holdsData(ordinalOf(pod))))
-    return false;
+  // Keep a Pod that may hold data until another Pod with the data is ready. Only a ready Pod is known to have the
+  // latest writes.
+  const mayHoldData = holdsData(ordinal) || unconfirmedCopy(ordinal) !== undefined;
+  if (mayHoldData && !pods.some((pod) => pod !== last && isServing(pod) && holdsData(ordinalOf(pod)))) return false;
   if (last !== undefined && isPodUnableToStart(last)) return live !== undefined && isGenerationObserved(live);
   const isHealthy = (pod: CachedPod): boolean => pod === last || isServing(pod) || isPodUnableToStart(pod);
   const members = scaleDownMode === 'selfRemoval' ? (publishedCount() ?? Infinity) : Infinity;
@@ -169,7 +174,8 @@ function isServing(pod: CachedPod): boolean {
   return isPodReady(pod) && !isNodeUnreachable(pod);
 }
 
-function memberAt(pods: readonly CachedPod[], ordinal: number): CachedPod | undefined {
+/** Returns the Pod with this ordinal. */
+export function memberAt(pods: readonly CachedPod[], ordinal: number): CachedPod | undefined {
   return pods.find((pod) => ordinalOf(pod) === ordinal);
 }
 

@@ -9,10 +9,11 @@ import {
   formatMemberCount,
   hasLastMemberLeft,
   liveReplicas,
+  memberAt,
   nextMemberToReplace,
   type QuorumClusterState,
 } from './cluster-members.ts';
-import { listComponentPods } from './pods.ts';
+import { hasAnyPodStarted, listComponentPods } from './pods.ts';
 import { listStatefulSetClaims } from './volume.ts';
 
 interface QuorumClusterOptions<Spec> {
@@ -198,6 +199,24 @@ export function sizeCheckpointKey(id: string): string {
   return `${id}-size`;
 }
 
+/**
+ * Returns the checkpoint entry that lists the members' unconfirmed copies, or no entry if the list is unchanged. The
+ * list is persisted because a stopped cluster has no Pods that show which members had started.
+ */
+export function unconfirmedCopiesEntry<Spec>(
+  { checkpoint }: RenderContext<Spec>,
+  id: string,
+  cluster: QuorumClusterState,
+): Record<string, string> {
+  const uids = Array.from({ length: currentClusterSize(cluster) }, (_, ordinal) => cluster.unconfirmedCopy(ordinal));
+  const [key, value] = [unconfirmedCopiesKey(id), uids.filter((uid) => uid !== undefined).join(' ')];
+  return value === (checkpoint.jobOutputs[key] ?? '') ? {} : { [key]: value };
+}
+
+function unconfirmedCopiesKey(id: string): string {
+  return `${id}-unconfirmed-copies`;
+}
+
 /** Returns the observed and the desired state of the cluster that a StatefulSet runs. */
 export function getQuorumClusterState<Spec>(
   scope: RenderContext<Spec>,
@@ -208,9 +227,16 @@ export function getQuorumClusterState<Spec>(
   const name = managedResourceName(scope, suffix);
   const recorded = Number(scope.checkpoint.jobOutputs[sizeCheckpointKey(id)]);
   const claims = () => listStatefulSetClaims(scope, name);
+  const pods = listComponentPods(scope, id);
+  const usableClaimUid = (ordinal: number) => {
+    const { uid, deletionTimestamp } = claims()[ordinal]?.metadata ?? {};
+    return deletionTimestamp === undefined ? uid : undefined;
+  };
+  const holdsData = (ordinal: number) =>
+    Object.values(scope.checkpoint.volumes).includes(usableClaimUid(ordinal) ?? '');
   return {
     live: lookup.get(Builtin.StatefulSet, { namespace, name }),
-    pods: listComponentPods(scope, id),
+    pods,
     desired: options.replicas(scope.cr.spec),
     publishedCount: () => {
       const digests = lookup.get(Builtin.Secret, { namespace, name: `${name}-members` })?.digests;
@@ -219,9 +245,12 @@ export function getQuorumClusterState<Spec>(
     scaleDownMode,
     recorded: recorded > 0 ? recorded : undefined,
     claims: () => claims().length,
-    holdsData: (ordinal) => {
-      const { uid = '', deletionTimestamp } = claims()[ordinal]?.metadata ?? {};
-      return deletionTimestamp === undefined && Object.values(scope.checkpoint.volumes).includes(uid);
+    holdsData,
+    unconfirmedCopy: (ordinal) => {
+      const [uid, pod] = [usableClaimUid(ordinal), memberAt(pods, ordinal)];
+      if (uid === undefined || holdsData(ordinal)) return undefined;
+      const isListed = scope.checkpoint.jobOutputs[unconfirmedCopiesKey(id)]?.split(' ').includes(uid) === true;
+      return isListed || (pod !== undefined && hasAnyPodStarted([pod])) ? uid : undefined;
     },
   };
 }

@@ -18,7 +18,13 @@ import {
   clusterRolloutStatus,
   findUnreachableMembers,
 } from './cluster-members.ts';
-import { planMembership, sizeCheckpointKey, type MembershipPlan, type QuorumCluster } from './membership.ts';
+import {
+  planMembership,
+  sizeCheckpointKey,
+  unconfirmedCopiesEntry,
+  type MembershipPlan,
+  type QuorumCluster,
+} from './membership.ts';
 import { listComponentPods, findFailingOutdatedPod } from './pods.ts';
 import { statefulSetRolloutStatus } from './rollout.ts';
 import { workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
@@ -75,7 +81,12 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
         (plan === undefined ? resource : locked).observe(scope),
       );
       const observation =
-        plan === undefined ? afterClaims : withQuorumCheck(withRecordedSize(afterClaims, options.id, plan), live, pods);
+        plan === undefined
+          ? afterClaims
+          : addJobOutputsToObservation(
+              withQuorumCheck(withRecordedSize(afterClaims, options.id, plan), live, pods),
+              unconfirmedCopiesEntry(scope, options.id, plan.cluster),
+            );
       if (
         live === undefined ||
         observation.health === 'absent' ||
