@@ -18,7 +18,7 @@ del sys.argv[0]
 # This import applies eventlet's patches, so it must precede the other Cinder imports.
 command = importlib.import_module("cinder.cmd." + Path(sys.argv[0]).name.removeprefix("cinder-"))
 
-from cinder import service, utils  # noqa: E402
+from cinder import context, service, utils  # noqa: E402
 
 heartbeats = Path(os.environ["HEARTBEAT_DIRECTORY"])
 send_heartbeat = service.Service.report_state
@@ -26,8 +26,14 @@ send_heartbeat = service.Service.report_state
 
 def report_state(self: service.Service) -> None:
     send_heartbeat(self)
-    if self.manager.is_working() and not self.model_disconnected:
-        (heartbeats / self.host).touch()
+    if not self.manager.is_working() or self.model_disconnected:
+        return
+    heartbeat = heartbeats / self.host
+    # A backend reports its capabilities before it listens for requests. A scheduler that starts between these steps
+    # misses the report, and its own request for one is lost. It would reject all volumes for up to two minutes.
+    if not heartbeat.exists() and hasattr(self.manager, "publish_service_capabilities"):
+        self.manager.publish_service_capabilities(context.get_admin_context())
+    heartbeat.touch()
 
 
 # The directory outlives a restart of the container.
