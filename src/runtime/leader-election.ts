@@ -252,7 +252,10 @@ export interface LeaderElectorOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** The defaults of client-go. Each value must exceed the next one, including its jitter. */
+/**
+ * The default timing of leader election in client-go. `durationMs` must exceed `renewDeadlineMs`, and `renewDeadlineMs`
+ * must exceed `retryMs` plus its jitter.
+ */
 const TIMING = {
   /** The lease duration: how long the Lease must stay unchanged before another process may acquire it. */
   durationMs: 15_000,

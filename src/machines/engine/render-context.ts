@@ -67,7 +67,10 @@ export interface CachedPod extends KubeObject {
 
 /** A Job as the cache stores it. */
 export interface CachedJob extends KubeObject, Pick<Job, 'status'> {
-  /** Present only if `parallelism` is 0, as in a cleanup Job that the operator has not started yet. */
+  /**
+   * The cache keeps the Job's spec only if `spec.parallelism` is 0. The operator creates a cleanup Job with that value,
+   * so that the Job runs no Pod until the operator starts it.
+   */
   readonly spec?: { readonly parallelism?: number };
 }
 

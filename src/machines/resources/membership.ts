@@ -200,8 +200,9 @@ export function sizeCheckpointKey(id: string): string {
 }
 
 /**
- * Returns the checkpoint entry that lists the members' unconfirmed copies, or no entry if the list is unchanged. The
- * list is persisted because a stopped cluster has no Pods that show which members had started.
+ * Returns the checkpoint entry that lists the PVCs whose Pod has started but has never been ready. These PVCs may hold
+ * data. The operator saves the list because a stopped cluster has no Pods to inspect. Returns no entry if the saved
+ * list is current.
  */
 export function unconfirmedCopiesEntry<Spec>(
   { checkpoint }: RenderContext<Spec>,

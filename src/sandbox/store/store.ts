@@ -140,7 +140,7 @@ export class ObjectStore {
     return stored;
   }
 
-  /** Removes the object `previous` from the store. Watches receive a DELETED event. */
+  /** Deletes an object from the simulated API server's store, and sends a DELETED event to the watches. */
   remove(resource: ResourceType, previous: KubeObject): void {
     const table = this.#table(resource);
     if (!table.objects.delete(objectStoreKey(previous))) return;
