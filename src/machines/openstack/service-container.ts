@@ -11,8 +11,10 @@ export function kollaVenvBinary(executable: string): string {
   return `${kollaVenvPath}/bin/${executable}`;
 }
 
-/** Python source that makes garbage collection less frequent. */
-export const relaxedGcScript = asset(import.meta.url, 'scripts/relaxed_gc.py');
+/** Python source that makes garbage collection less frequent. It must run before OpenStack is imported. */
+export const relaxedGcScript = `${asset(import.meta.url, 'scripts/relaxed_gc.py')}\n`;
+
+const runProgramScript = asset(import.meta.url, 'scripts/run_program.py');
 
 /**
  * Wraps the command of an OpenStack program, such as `nova-manage`, so that Python's garbage collector runs less often.
@@ -24,7 +26,7 @@ export const relaxedGcScript = asset(import.meta.url, 'scripts/relaxed_gc.py');
 export function withRelaxedPythonGc(command: readonly string[], prelude = ''): readonly string[] {
   const [executable = ''] = command;
   if (!/-[a-z]+$/.test(executable)) return command;
-  return [kollaVenvBinary('python3'), '-c', prelude + relaxedGcScript, ...command];
+  return [kollaVenvBinary('python3'), '-c', prelude + relaxedGcScript + runProgramScript, ...command];
 }
 
 /** Python source that speeds up RPC calls, and keeps an RPC server from losing requests while it shuts down. */

@@ -10,7 +10,7 @@ import { defineOpenStackService } from '../../openstack/define-service.ts';
 import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
 import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
-import { kollaVenvBinary, rpcPatchesScript } from '../../openstack/service-container.ts';
+import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from '../../openstack/service-container.ts';
 import { infrequentReadiness, type ContainerOptions } from '../../resources/pod-spec.ts';
 import { cinderApiPort } from './client.ts';
 import { backendSection, cinderConfigPath, cinderSections } from './config.ts';
@@ -54,7 +54,7 @@ function workerContainer(
   const sslWorkaround = opensslErrorWorkaround(scope, 'cinder');
   const probe = { exec: { command: shellCommand(hasHeartbeatsScript, serviceCount) }, timeoutSeconds: 5 };
   return {
-    command: [kollaVenvBinary('python3'), '-c', rpcPatchesScript + runServiceScript, ...command],
+    command: [kollaVenvBinary('python3'), '-c', rpcPatchesScript + relaxedGcScript + runServiceScript, ...command],
     env: { HEARTBEAT_DIRECTORY: '/tmp/heartbeats', ...sslWorkaround.env },
     mounts: [...mounts, ...sslWorkaround.mounts],
     startup: { ...probe, periodSeconds: 3, failureThreshold: 100 },

@@ -6,7 +6,7 @@ import { defineOpenStackService } from '../../openstack/define-service.ts';
 import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
 import { cacheConfigSection, databaseConfigSection } from '../../openstack/oslo-config.ts';
 import { desiredRelease } from '../../openstack/releases.ts';
-import { kollaVenvBinary } from '../../openstack/service-container.ts';
+import { kollaVenvBinary, relaxedGcScript } from '../../openstack/service-container.ts';
 import { glanceRestrictedOptions } from './restricted-options.ts';
 import {
   glanceCeph,
@@ -39,7 +39,7 @@ const syncDatabaseScript = asset(import.meta.url, 'scripts/sync_database.py');
  */
 function withMetadataDefinitions(command: readonly string[]): readonly string[] {
   if (command.at(-1) !== 'db_sync') return command;
-  return [kollaVenvBinary('python3'), '-c', syncDatabaseScript, ...command];
+  return [kollaVenvBinary('python3'), '-c', relaxedGcScript + syncDatabaseScript, ...command];
 }
 
 /** The Glance kind. Glance is the OpenStack Image service, which stores the disk images that instances boot from. */

@@ -15,6 +15,7 @@ import {
   renderOsloConfig,
   type ExtraConfigEntry,
 } from '../../openstack/oslo-config.ts';
+import { relaxedGcScript } from '../../openstack/service-container.ts';
 import { apiCallTimeoutOptions } from '../../openstack/timeouts.ts';
 import { uwsgiConfigFiles } from '../../openstack/uwsgi.ts';
 import { opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
@@ -48,9 +49,9 @@ const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 
 /** The programs of Nova's Jobs, by their key in the `-config` Secret. */
 const jobScripts: FileTemplates = {
-  'manage_batch.py': [asset(import.meta.url, 'scripts/manage_batch.py')],
+  'manage_batch.py': [relaxedGcScript, asset(import.meta.url, 'scripts/manage_batch.py')],
   'migrate_schemas.sh': [asset(import.meta.url, 'scripts/migrate_schemas.sh')],
-  'create_cell.py': [asset(import.meta.url, 'scripts/create_cell.py')],
+  'create_cell.py': [relaxedGcScript, asset(import.meta.url, 'scripts/create_cell.py')],
   'discover_hosts.sh': [asset(import.meta.url, 'scripts/discover_hosts.sh')],
   'deregister_hosts.py': [deregisterComputeHostsScript],
   'node_maintenance.py': [nodeMaintenanceScript],

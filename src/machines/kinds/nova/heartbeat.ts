@@ -6,7 +6,7 @@
 
 import { asset } from '../../engine/asset.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
-import { kollaVenvBinary, rpcPatchesScript } from '../../openstack/service-container.ts';
+import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from '../../openstack/service-container.ts';
 
 const key = 'run_compute.py';
 const path = `/etc/nova/${key}`;
@@ -17,7 +17,9 @@ export const computeLauncher = {
   key,
   /** The path of `run_compute.py` in the container. */
   path,
-  files: { [key]: [rpcPatchesScript, asset(import.meta.url, 'scripts/run_compute.py')] } satisfies FileTemplates,
+  files: {
+    [key]: [rpcPatchesScript, relaxedGcScript, asset(import.meta.url, 'scripts/run_compute.py')],
+  } satisfies FileTemplates,
   /** The command that runs the wrapper. Append the nova-compute command line to it. */
   command: [kollaVenvBinary('python3'), path],
   env: { HEARTBEAT_FILE: heartbeatFile },

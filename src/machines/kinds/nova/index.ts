@@ -17,7 +17,6 @@ import { desiredRelease } from '../../openstack/releases.ts';
 import {
   configFileMounts,
   kollaVenvBinary,
-  relaxedGcScript,
   rpcPatchesScript,
   tcpConnectedProbes,
   withRelaxedPythonGc,
@@ -113,14 +112,7 @@ const cellSetupJob: ManagedResource<Spec> = jobResource<Spec>({
   },
   container: (scope) => ({
     ...novaManageContainer(scope, 'cell-setup', 'create_cell.py', { CELL: scope.cr.spec.cellName }),
-    command: [
-      kollaVenvBinary('python3'),
-      '-c',
-      relaxedGcScript,
-      '/etc/nova/create_cell.py',
-      '--config-file',
-      novaConfigPath,
-    ],
+    command: [kollaVenvBinary('python3'), '/etc/nova/create_cell.py', '--config-file', novaConfigPath],
   }),
 });
 

@@ -4,15 +4,11 @@ Each service touches a file in $HEARTBEAT_DIRECTORY after it has stored a heartb
 driver has failed keeps running without heartbeats, and Cinder still lists it as up for a minute after each start.
 """
 
-import gc
 import importlib
 import os
 import shutil
 import sys
 from pathlib import Path
-
-# See relaxed_gc.py.
-gc.set_threshold(50_000)
 
 del sys.argv[0]
 # This import applies eventlet's patches, so it must precede the other Cinder imports.

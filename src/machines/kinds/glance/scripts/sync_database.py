@@ -4,16 +4,10 @@ Loading skips namespaces that already exist, so the changes of an administrator 
 seconds, so this script imports it once and forks one process per command.
 """
 
-import atexit
-import gc
 import os
 import sys
 
-# See relaxed_gc.py. The threshold must be set before Glance is imported.
-gc.set_threshold(50_000)
-atexit.register(gc.freeze)
-
-from glance.cmd.manage import main  # noqa: E402
+from glance.cmd.manage import main
 
 *glance_manage, sync_action = sys.argv[1:]
 for action in (sync_action, "db_load_metadefs"):

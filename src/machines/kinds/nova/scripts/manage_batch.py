@@ -3,16 +3,11 @@
 Importing Nova takes seconds, so this script imports it once and forks one process per command.
 """
 
-import atexit
 import gc
 import os
 import sys
 
-# See relaxed_gc.py. The threshold must be set before Nova is imported.
-gc.set_threshold(50_000)
-atexit.register(gc.freeze)
-
-from nova.cmd.manage import main  # noqa: E402
+from nova.cmd.manage import main
 
 gc.freeze()
 commands: list[list[str]] = [[]]

@@ -7,7 +7,6 @@ A host can be connected to RabbitMQ and still be unusable after a restart, for t
   It then rejects every build until a periodic task has loaded the node.
 """
 
-import gc
 import importlib
 import os
 import sys
@@ -17,9 +16,6 @@ from typing import Any
 heartbeat = Path(os.environ["HEARTBEAT_FILE"])
 # The file can outlive a restart of the container.
 heartbeat.unlink(missing_ok=True)
-
-# See relaxed_gc.py.
-gc.set_threshold(50_000)
 
 del sys.argv[0]
 # This import selects eventlet or native threads, so it must precede the other Nova imports.
