@@ -11,7 +11,7 @@ import type { ClusterSnapshot } from '../../machines/engine/cluster-snapshot.ts'
 import { reportInvalidSpec } from './invalid-spec.ts';
 import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
 import { triggerFor } from './trigger.ts';
-import { parseCustomResource, buildClusterSnapshot } from './snapshot.ts';
+import { parseCustomResource, buildClusterSnapshot, type ReconcileSnapshot } from './snapshot.ts';
 
 /**
  * The result of one evaluation: a custom resource, a snapshot of the cluster and the machine state that follows from
@@ -78,11 +78,20 @@ export async function evaluateResource(
   state.appendTransitions(buildTransitionRecords(kind, decision, observed, state.trigger, context.clock.now()));
   state.machineState = { version: kind.plan.version, value: decision.value };
   const entries = writeAheadEntries(observed, decision);
-  // Compare with the stored checkpoint. The copy in memory can already contain an entry that has not been saved.
-  const writeAhead = entries.filter((patch) => !containsPatch(snapshot.readStoredCheckpoint(), patch));
+  const writeAhead = findUnsavedEntries(entries, snapshot);
   observed = { ...observed, checkpoint: applyCheckpointPatches(observed.checkpoint, ...entries) };
   state.progress = { checkpoint: observed.checkpoint, attempts: observed.attempts };
   return { cr, parsed, snapshot, observed, decision, writeAhead };
+}
+
+/** Compares with the stored checkpoint, because the copy in memory can already contain an unsaved entry. */
+function findUnsavedEntries(
+  entries: readonly CheckpointPatch[],
+  snapshot: ReconcileSnapshot,
+): readonly CheckpointPatch[] {
+  if (entries.length === 0) return entries;
+  const stored = snapshot.readStoredCheckpoint();
+  return entries.filter((patch) => !containsPatch(stored, patch));
 }
 
 /** Returns the write-ahead entries of the pending actions, including those that are already saved. */
