@@ -98,10 +98,8 @@ export function renderResourceLinks(refs: readonly ResourceSummary[]): Html {
 
 export function renderPageHeader(title: string, description?: Html | string): Html {
   return html`<div class="page-header">
-    <div>
-      <h1>${title}</h1>
-      ${description !== undefined && html`<p class="note">${description}</p>`}
-    </div>
+    <h1>${title}</h1>
+    ${description !== undefined && html`<p class="note">${description}</p>`}
   </div>`;
 }
 
