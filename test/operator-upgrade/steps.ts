@@ -6,7 +6,7 @@ import { findDisruptions, getPersistedStates, withoutRolloutEvents } from './dis
 import { qualifiedNameOf } from './objects.ts';
 import type { VersionedOperatorProcess } from './operator.ts';
 import { loadSampleManifest } from './samples.ts';
-import { baselineOperatorVersion, currentOperatorVersion, type OperatorVersion } from './version.ts';
+import type { OperatorVersion } from './version.ts';
 
 export async function withUpgradeTestCluster(test: (cluster: UpgradeTestCluster) => Promise<void>): Promise<void> {
   const cluster = await UpgradeTestCluster.start();
@@ -76,8 +76,12 @@ export async function replaceOperator(
  * Describes the events that an operator upgrade must not cause. Pod rollouts are allowed only if the old and the new
  * operator are different versions.
  */
-export function findUpgradeDisruptions(events: readonly StoreEvent[]): string[] {
-  return findDisruptions(baselineOperatorVersion === currentOperatorVersion ? events : withoutRolloutEvents(events));
+export function findUpgradeDisruptions(
+  events: readonly StoreEvent[],
+  from: OperatorVersion,
+  to: OperatorVersion,
+): string[] {
+  return findDisruptions(from === to ? events : withoutRolloutEvents(events));
 }
 
 /** Replaces the operator and asserts that this causes no disruption. */
@@ -90,9 +94,8 @@ export async function replaceOperatorWithoutDisruption(
   const { eventCount } = cluster;
   const before = getPersistedStates(cluster.resources());
   const next = await replaceOperator(cluster, from, to, options);
-  expect(findUpgradeDisruptions(cluster.eventsSince(eventCount))).toEqual([]);
-  if (baselineOperatorVersion === currentOperatorVersion)
-    expect(getPersistedStates(cluster.resources())).toMatchObject(before);
+  expect(findUpgradeDisruptions(cluster.eventsSince(eventCount), from.version, to)).toEqual([]);
+  if (from.version === to) expect(getPersistedStates(cluster.resources())).toMatchObject(before);
   return next;
 }
 

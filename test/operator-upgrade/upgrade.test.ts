@@ -13,17 +13,24 @@ import {
   withUpgradeTestCluster,
   findUpgradeDisruptions,
 } from './steps.ts';
-import { baselineOperatorVersion, currentOperatorVersion } from './version.ts';
+import { checkOutBaselineVersion, currentOperatorVersion, type OperatorVersion } from './version.ts';
 
-const disruptionsExceptReadiness = (events: readonly StoreEvent[]): string[] =>
-  findUpgradeDisruptions(events).filter((disruption) => !disruption.includes('was not Ready'));
+const baseline = checkOutBaselineVersion();
+
+/** The versions that the current one replaces. If it replaces itself, not even a Pod may restart. */
+const oldVersions = [...new Set([baseline, currentOperatorVersion])];
+
+const disruptionsExceptReadiness = (events: readonly StoreEvent[], old: OperatorVersion): string[] =>
+  findUpgradeDisruptions(events, old, currentOperatorVersion).filter(
+    (disruption) => !disruption.includes('was not Ready'),
+  );
 
 // These tests must not run concurrently. Their simulated API servers share this process, so the setup of one test would
 // delay the Lease renewals of another.
-it('an upgrade and a rollback of the operator rerun no Job and keep all data', () =>
+it.each(oldVersions)('an upgrade from $name and a rollback rerun no Job and keep all data', (old) =>
   withUpgradeTestCluster(async (cluster) => {
-    await cluster.installCrds(baselineOperatorVersion);
-    let operator = cluster.startOperator(baselineOperatorVersion);
+    await cluster.installCrds(old);
+    let operator = cluster.startOperator(old);
     await Promise.all([deployControlPlane(cluster, 'cloud'), deployStandaloneServices(cluster, 'kinds')]);
     await cluster.waitForSettled(operator);
 
@@ -34,7 +41,7 @@ it('an upgrade and a rollback of the operator rerun no Job and keep all data', (
 
     // Downgrades the operator and recreates the deleted Barbican. The new operator version retained the Barbican's
     // data, and the old version must adopt it.
-    operator = await replaceOperatorWithoutDisruption(cluster, operator, baselineOperatorVersion);
+    operator = await replaceOperatorWithoutDisruption(cluster, operator, old);
     let { eventCount } = cluster;
     await cluster.apply('kinds', loadSampleManifest('barbican'));
     await cluster.waitForAllReady();
@@ -45,7 +52,7 @@ it('an upgrade and a rollback of the operator rerun no Job and keep all data', (
     // (persisted records of completed Jobs).
     eventCount = cluster.eventCount;
     await replaceOperator(cluster, operator, currentOperatorVersion, { whileStopped: () => cluster.clearStatuses() });
-    expect(disruptionsExceptReadiness(cluster.eventsSince(eventCount))).toEqual([]);
+    expect(disruptionsExceptReadiness(cluster.eventsSince(eventCount), old)).toEqual([]);
 
     await cluster.remove('Placement', 'kinds', 'placement');
     expect(listCreatedObjects('Job', cluster.eventsSince(eventCount))).toEqual([
@@ -53,7 +60,8 @@ it('an upgrade and a rollback of the operator rerun no Job and keep all data', (
       'Job/kinds/placement-db-drop',
     ]);
     expect(listRetainedObjects(cluster, 'Placement/placement', 'kinds')).toEqual([]);
-  }));
+  }),
+);
 
 /** The watch events at which the operator is killed, in the order in which they occur. */
 const killPoints = byTier({
@@ -71,7 +79,7 @@ const killPoints = byTier({
 it('one version completes a deployment that the other started, and runs each Job once', () =>
   withUpgradeTestCluster(async (cluster) => {
     await cluster.createNamespace('cloud');
-    let [version, next] = [baselineOperatorVersion, currentOperatorVersion];
+    let [version, next] = [baseline, currentOperatorVersion];
     await cluster.installCrds(version);
     await cluster.apply('cloud', loadSampleManifest('controlplane-minimal'));
     for (const killPoint of killPoints) {
@@ -84,10 +92,10 @@ it('one version completes a deployment that the other started, and runs each Job
     expect(findRepeatedWork(withoutRolloutEvents(cluster.eventsSince(0)))).toEqual([]);
   }));
 
-it('an upgrade keeps a Job that is waiting for its image', () =>
+it.each(oldVersions)('an upgrade from $name keeps a Job that is waiting for its image', (old) =>
   withUpgradeTestCluster(async (cluster) => {
-    await cluster.installCrds(baselineOperatorVersion);
-    const operator = cluster.startOperator(baselineOperatorVersion);
+    await cluster.installCrds(old);
+    const operator = cluster.startOperator(old);
     await cluster.createNamespace('kinds');
     await cluster.apply(
       'kinds',
@@ -105,9 +113,10 @@ it('an upgrade keeps a Job that is waiting for its image', () =>
 
     const { eventCount } = cluster;
     const next = await replaceOperator(cluster, operator, currentOperatorVersion, { staysUnready: true });
-    expect(disruptionsExceptReadiness(cluster.eventsSince(eventCount))).toEqual([]);
+    expect(disruptionsExceptReadiness(cluster.eventsSince(eventCount), old)).toEqual([]);
 
     await cluster.apply('kinds', loadSampleManifest('keystone'));
     await cluster.waitForSettled(next);
     expect(cluster.imageOfJob('kinds', 'keystone-db-sync')).toBe(image);
-  }));
+  }),
+);

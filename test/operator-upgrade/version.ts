@@ -24,14 +24,14 @@ const repositoryRoot = join(import.meta.dirname, '..', '..');
 /** The version under test, which is the working tree. */
 export const currentOperatorVersion: OperatorVersion = { name: 'this version', folder: repositoryRoot };
 
-const upgradeFrom = process.env['UPGRADE_FROM'];
-
 /**
- * The operator version before the upgrade. `UPGRADE_FROM` selects it by Git tag, such as `v0.1.0`. Defaults to the
- * current build. Throws if the tag is missing from the clone.
+ * Returns the operator version before the upgrade. `UPGRADE_FROM` selects it by Git tag, such as `v0.1.0`. Defaults to
+ * the current build. Throws if the tag is missing from the clone.
  */
-export const baselineOperatorVersion: OperatorVersion =
-  upgradeFrom === undefined ? currentOperatorVersion : checkOutOperatorVersion(upgradeFrom, upgradeFrom);
+export function checkOutBaselineVersion(): OperatorVersion {
+  const revision = process.env['UPGRADE_FROM'];
+  return revision === undefined ? currentOperatorVersion : checkOutOperatorVersion(revision, revision);
+}
 
 /** Extracts a commit into the cache and installs its dependencies. Throws if the clone does not contain the commit. */
 export function checkOutOperatorVersion(commit: string, name: string): OperatorVersion {
