@@ -32,7 +32,10 @@ const clientWorkloads = {
   OVNNetwork: 'statefulset/cloud-ovn-sb-db',
 };
 const nodeCIDRs = ['10.88.0.1/32'];
-const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
+// The noVNC proxy runs only if consoles are exposed. No client uses the Ingresses, so they need no controller.
+const ingress = { waitForAddress: false, waitForCertificate: false };
+const endpoints = { public: { domains: ['cloud.test'], consoles: true, ingress } };
+const spec = { ovnNetwork: {}, nova: { virtType: 'fake' }, endpoints };
 let servicePorts: readonly ServicePort[];
 
 /** Returns a script that connects to all ports concurrently and prints the addresses that are reachable. */
