@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { keystone } from '../../src/machines/kinds/keystone/index.ts';
 import { hostileValues, isRejectedByEncoding, randomAsciiPasswords } from './hostile-values.ts';
 import { parseWithPython, runSubprocess } from './subprocess.ts';
@@ -82,6 +82,26 @@ it('drops only the requested database and user', async () => {
   );
   expect(await server.query("SHOW DATABASES LIKE 'v%'")).toEqual(remaining);
 });
+
+it.each([
+  { id: 'db-create', file: 'database.sql', privileges: 'CREATE' },
+  { id: 'db-create', file: 'database.sql', privileges: 'CREATE USER, INSERT' },
+  { id: 'db-drop', file: 'drop.sql', privileges: 'DROP' },
+])(
+  '$id fails without the privileges $privileges, and does not print the password',
+  async ({ id, file, privileges }) => {
+    const fixture = buildFixture(10, 'must-not-be-printed');
+    server.writeConfigFile(file, (await renderConfigFiles(fixture, server.rewriteForHost))[file] ?? '');
+    const { command } = await renderJobContainer(fixture, id, server.rewriteForHost);
+    const runLocally = (sql: string) => runSubprocess([...server.clientCommand('local.cnf'), '-e', sql]);
+    await runLocally(`REVOKE ${privileges} ON *.* FROM 'root'@'%'`);
+    onTestFinished(async () => void (await runLocally(`GRANT ${privileges} ON *.* TO 'root'@'%'`)));
+    const { code, stdout, stderr } = await runSubprocess(command);
+    expect.soft(code).toBe(1);
+    expect(stderr).toContain('Access denied');
+    expect(stdout + stderr).not.toContain('must-not-be-printed');
+  },
+);
 
 function buildFixture(index: number, value: string): ResourceFixture {
   const name = resourceName(index);

@@ -336,6 +336,10 @@ function sqlJobContainer<Spec extends DatabaseSpec>(
       '--defaults-file=/etc/database/admin.cnf',
       `--ssl-ca=${caFilePath('database')}`,
       '--batch',
+      // By default, `source` ignores a failed statement, and the Job would succeed.
+      '--abort-source-on-error',
+      // A failed statement can contain the password. Older clients never print it and lack the option, hence `loose`.
+      '--loose-skip-print-query-on-error',
       '--execute',
       [`source /etc/database/${file}`, ...extraStatements].join('\n'),
     ],
