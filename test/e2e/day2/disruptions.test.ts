@@ -136,9 +136,9 @@ describe('Day-2 operations on a control plane', () => {
       description: `scaled to ${replicas}`,
       change: () => patchControlPlaneSpec(Object.fromEntries(services.map((service) => [service, { replicas }]))),
     });
-    expect(await listObjects(controlPlaneNamespace, 'pods', '-l', 'app.kubernetes.io/component=api')).toHaveLength(
-      1 + 3 * replicas,
-    );
+    // The removed Pods can still be terminating when the control plane is Ready.
+    const listApiPods = () => listObjects(controlPlaneNamespace, 'pods', '-l', 'app.kubernetes.io/component=api');
+    await waitFor('the number of API Pods to match', 30, async () => (await listApiPods()).length === 1 + 3 * replicas);
   });
 
   it('changes nothing while a resource is paused, and applies the change when it is resumed', async () => {
