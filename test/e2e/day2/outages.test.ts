@@ -93,6 +93,7 @@ it('reports a RabbitMQ memory alarm, and becomes Ready when the alarm clears', a
 });
 
 it('recovers without a container restart when the cache, the broker and all databases are deleted together', async () => {
+  const startedAt = Date.now();
   // All API checks may fail during this disruption, because every API depends on the single MariaDB Pod.
   await expectRecoveryFrom({
     description: 'all stores killed',
@@ -104,6 +105,8 @@ it('recovers without a container restart when the cache, the broker and all data
   await expectOutageInHistory(
     `RabbitMQ/${controlPlaneName}-rabbitmq`,
     `(StatefulSet|Pod)/${controlPlaneName}-rabbitmq`,
+    // Exclude the outage of the previous test.
+    `${Math.floor((Date.now() - startedAt) / 1000)}s`,
   );
   expect(await listRestartedPods()).toEqual([]);
 });
@@ -131,14 +134,14 @@ it('restores the networks in OVN after the northbound database loses its volume'
   expect(await contents()).toEqual(before);
 });
 
-async function expectOutageInHistory(resource: string, object: string): Promise<void> {
+async function expectOutageInHistory(resource: string, object: string, since = '5m'): Promise<void> {
   const history = await runKubectlPlugin(
     readClusterInfo().kubeconfig,
     'history',
     '-o',
     'wide',
     '--since',
-    '5m',
+    since,
     '-n',
     controlPlaneNamespace,
   );

@@ -22,6 +22,13 @@ import {
   outsideCommand,
   powerOn,
 } from './cloud.ts';
+import {
+  certificateNames,
+  listLibvirtPods,
+  readMigrationCertificate,
+  runInLibvirtPod,
+  waitForMigrationCertificates,
+} from './libvirt.ts';
 
 interface Guest {
   readonly id: string;
@@ -146,18 +153,11 @@ async function rollOut(component: string, change: () => Promise<unknown>, second
   await waitUntilSettled(seconds);
 }
 
-const listLibvirtPods = () => listObjects(namespace, 'pods', '-l', 'app.kubernetes.io/component=libvirt');
-const certificateNames = ['libvirt', 'qemu'];
-
 /** Returns one value of a Secret of Nova. */
 async function readSecret(suffix: string, key: string): Promise<string> {
   const secret = await getObject(namespace, 'secret', `${cloudName}-nova-${suffix}`);
   return atob((secret?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
 }
-
-/** Runs a shell script in the container that installs the migration credentials of a node. */
-const runInLibvirtPod = (pod: string, script: string) =>
-  kubectl(['exec', '-n', namespace, pod, '-c', 'nova-ssh', '--', 'sh', '-ec', script]);
 
 const patchSpec = (spec: object) =>
   kubectl(['patch', '-n', namespace, controlPlane, '--type=merge', '-p', JSON.stringify({ spec })]);
@@ -192,18 +192,14 @@ describe('Instances on two compute nodes', () => {
   }
 
   it('run on nodes that have certificates from the CAs of the operator, and no CA key', async () => {
+    await waitForMigrationCertificates();
     const pods = await listLibvirtPods();
     expect(pods).toHaveLength(computeNodes.length);
     for (const name of certificateNames) {
       const ca = new X509Certificate(await readSecret(`${name}-tls-ca`, 'tls.crt'));
       const caKey = (await readSecret(`${name}-tls-ca`, 'tls.key')).split('\n')[1] ?? '';
-      for (const { metadata, spec, status } of pods) {
-        const read = (file: string) =>
-          runInLibvirtPod(metadata.name, `cat /run/nova-migration/current/${name}/${file}`);
-        const readLeaf = async () => new X509Certificate(await read('server-cert.pem'));
-        const namesNode = async () => (await readLeaf()).checkIP((status as { hostIP: string }).hostIP) !== undefined;
-        await waitFor(`the ${name} certificate to name the node of ${metadata.name}`, 120, namesNode, 2000);
-        expect((await readLeaf()).verify(ca.publicKey)).toBe(true);
+      for (const { metadata, spec } of pods) {
+        expect((await readMigrationCertificate(metadata.name, name)).verify(ca.publicKey)).toBe(true);
         expect(JSON.stringify(spec)).not.toContain('-tls-ca');
         const files = await runInLibvirtPod(
           metadata.name,

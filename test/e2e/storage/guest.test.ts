@@ -15,6 +15,7 @@ import {
   tempestGuestFlags,
   type Instance,
 } from '../guest/cloud.ts';
+import { waitForMigrationCertificates } from '../guest/libvirt.ts';
 import { startCeph } from '../support/ceph.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
@@ -108,6 +109,7 @@ describe('An instance on Ceph', () => {
     await withVolume(guest, await create('volume', { size: 1 }), async () => {
       const checksum = await writeVolume(guest);
       const bootId = await guest.run('tee /disk/marker </proc/sys/kernel/random/boot_id');
+      await waitForMigrationCertificates();
       await api('compute', 'POST', `/servers/${guest.id}/action`, {
         'os-migrateLive': { host: null, block_migration: false },
       });
