@@ -16,7 +16,8 @@ interface Installation {
 
 const key = `${'A'.repeat(43)}=`;
 const secretData = {
-  'db-password': { password: 'secret' },
+  // These characters are percent-encoded in the database URL.
+  'db-password': { password: 'se+cr/et%=@' },
   'admin-password': { password: 'secret' },
   'service-password': { password: 'secret', 'cache-key': 'secret' },
   'fernet-keys': { 0: key, 1: key },

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { keystone } from '../../src/machines/kinds/keystone/index.ts';
 import { releaseBeforeRestoreKey } from '../../src/machines/openstack/releases.ts';
+import { pythonPathForRelease } from './package-options.ts';
 import { prepareSchemaJob } from './schema-job.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 
@@ -16,7 +17,7 @@ const path = (name: string) => join(server.folder, 'bin', name);
 beforeAll(async () => {
   server = await MariaDBTestServer.start('root');
   mkdirSync(path(''));
-  writeProgram('python3', `#!/bin/sh\nexec ${process.env['TEST_PYTHON']} "$@"\n`);
+  writeProgram('python3', `#!/bin/sh\nexec ${pythonPathForRelease('2026.2')} "$@"\n`);
   runJob = await prepareSchemaJob(server, keystone, { release: '2026.2', bin: path('') });
   firstMigration = await upgrade('exit 255');
 });

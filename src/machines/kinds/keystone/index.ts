@@ -91,6 +91,7 @@ const checks = identityChecks<Spec>([ldapCheck, oidcCheck]);
 const bootstrapScript = withKeystoneClient(asset(import.meta.url, 'scripts/bootstrap.py'));
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 const filterLogScript = asset(import.meta.url, 'scripts/filter_log.py');
+const escapeAlembicUrlScript = asset(import.meta.url, 'scripts/escape_alembic_url.py');
 
 /**
  * The Keystone kind. Keystone is the OpenStack Identity service, which authenticates the callers of all other services
@@ -149,8 +150,11 @@ export const keystone = defineOpenStackService({
       contract: ['keystone-manage', 'db_sync', '--contract'],
     },
     rollback: 'supported',
-    // Mount the Fernet keys, because `keystone-status` loads the token provider, which exits without them.
-    container: withKeyMounts,
+    container: (scope, base) => ({
+      // Mount the Fernet keys, because `keystone-status` loads the token provider, which exits without them.
+      ...withKeyMounts(scope, base),
+      command: withRelaxedPythonGc(base.command, escapeAlembicUrlScript),
+    }),
   },
   housekeeping: ({ before }) => {
     const [year, month, day] = before.slice(0, 10).split('-');
