@@ -1,3 +1,4 @@
+import { asset } from '../../engine/asset.ts';
 import { CertificateSecretID } from '../../engine/certificates.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
@@ -7,7 +8,7 @@ import { secretDigest } from '../../resources/secret.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
 import type { KollaFile } from '../../openstack/kolla-pod.ts';
 import { httpProbes, type ContainerOptions } from '../../resources/pod-spec.ts';
-import { kollaVenvBinary } from '../../openstack/service-container.ts';
+import { kollaVenvBinary, rpcPatchesScript, withRelaxedPythonGc } from '../../openstack/service-container.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { publicEndpointField, type TlsSpec } from '../../openstack/spec-fields.ts';
 import { isPlainHttpServed, apiCertificateDirectory } from '../../tls/api-tls.ts';
@@ -73,6 +74,7 @@ export const consoleProxyService: ManagedResource<VncConsoleSpec> = serviceResou
   targetPort: noVncProxyPort,
 });
 
+const maskConsoleTokensScript = asset(import.meta.url, 'scripts/mask_console_tokens.py');
 const clientCertificateDirectory = '/etc/nova-transport';
 
 /**
@@ -89,13 +91,16 @@ export function consoleProxyContainer(
       ? []
       : [`--cert=${apiCertificateDirectory}/tls.crt`, `--key=${apiCertificateDirectory}/tls.key`];
   return {
-    command: [
-      kollaVenvBinary('nova-novncproxy'),
-      '--config-file',
-      configPath,
-      ...tlsArguments,
-      ...(isPlainHttpServed(spec) ? [] : ['--ssl_only']),
-    ],
+    command: withRelaxedPythonGc(
+      [
+        kollaVenvBinary('nova-novncproxy'),
+        '--config-file',
+        configPath,
+        ...tlsArguments,
+        ...(isPlainHttpServed(spec) ? [] : ['--ssl_only']),
+      ],
+      rpcPatchesScript + maskConsoleTokensScript,
+    ),
     ports: { vnc: noVncProxyPort },
     ...httpProbes(noVncProxyPort, '/vnc_lite.html', undefined, isPlainHttpServed(spec) ? 'HTTP' : 'HTTPS'),
     mounts: [

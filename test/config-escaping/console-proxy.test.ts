@@ -1,0 +1,50 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { consoleProxyContainer, type VncConsoleSpec } from '../../src/machines/kinds/nova/consoles.ts';
+import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { kollaVenvPath } from '../../src/machines/openstack/service-container.ts';
+import { createRenderContext } from '../support/render-context.ts';
+import { pythonPathForRelease } from './package-options.ts';
+
+const releases = Object.keys(supportedReleases);
+const token = '0b7e3a52-6f1c-4d0e-9a44-5c2f8e1d7b90';
+
+async function findFreePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
+}
+
+it.each([releases[0] ?? '', releases.at(-1) ?? ''])('the noVNC proxy of %s logs no console token', async (release) => {
+  const folder = mkdtempSync(join(tmpdir(), 'console-'));
+  const [config, port] = [join(folder, 'nova.conf'), await findFreePort()];
+  writeFileSync(config, `[DEFAULT]\nweb = ${folder}\n[vnc]\nnovncproxy_host = 127.0.0.1\nnovncproxy_port = ${port}\n`);
+  const scope = createRenderContext<VncConsoleSpec>({ kind: 'Nova', name: 'a', spec: { virtType: 'fake' } });
+  const bin = dirname(pythonPathForRelease(release));
+  const { command } = consoleProxyContainer(scope, config);
+  const [program = '', ...args] = command.map((word) => word.replace(`${kollaVenvPath}/bin`, bin));
+  const proxy = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+  const exited = once(proxy, 'exit');
+  onTestFinished(async () => {
+    proxy.kill();
+    await exited;
+    rmSync(folder, { recursive: true });
+  });
+  let log = '';
+  for (const stream of [proxy.stdout, proxy.stderr]) stream.on('data', (chunk: Buffer) => (log += chunk.toString()));
+
+  const timeout = 300_000;
+  await vi.waitFor(() => fetch(`http://127.0.0.1:${port}/vnc_lite.html?path=%3Ftoken%3D${token}`), { timeout });
+  // The proxy has no database, so it closes the WebSocket when it tries to validate the token.
+  await once(new WebSocket(`ws://127.0.0.1:${port}/?token=${token}`, 'binary'), 'close');
+  await vi.waitFor(() => expect(log).toContain("Path: '/?token="), { timeout });
+
+  expect(log).not.toContain(token);
+});
