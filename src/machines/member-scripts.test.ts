@@ -195,13 +195,14 @@ describe.each([
 });
 
 it.each([
-  { databaseVersion: '7.3.0', expected: ['convert'] },
-  { databaseVersion: '7.11.0', expected: [] },
+  { databaseVersion: '7.3.0', failures: 0, expected: ['convert'] },
+  { databaseVersion: '7.3.0', failures: 1, expected: ['convert'] },
+  { databaseVersion: '7.11.0', failures: 0, expected: [] },
 ])(
-  'an OVN member with schema 7.9.0 converts a database of version $databaseVersion only if it is older',
-  ({ databaseVersion, expected }) => {
+  'an OVN member with schema 7.9.0 converts a database of version $databaseVersion only if it is older ($failures failed attempts)',
+  ({ databaseVersion, failures, expected }) => {
     const tools = `ovsdb-tool() { [ "$1" = schema-version ] && echo 7.9.0; }
-ovsdb-client() { case $1 in needs-conversion) echo yes;; get-schema-version) echo ${databaseVersion};; convert) record convert;; esac; }
+ovsdb-client() { case $1 in needs-conversion) echo yes;; get-schema-version) echo ${databaseVersion};; convert) [ $((attempts += 1)) -gt ${failures} ] && record convert;; esac; }
 ovs-appctl() { echo 'Status: cluster member'; }
 `;
     const scenario = { ordinal: 0, hasData: true, count: 3, memberStates: ['member', 'member', 'member'] } as const;

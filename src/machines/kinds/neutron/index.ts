@@ -33,6 +33,7 @@ import { ovnDatabaseSyncJob, resyncOvnOnDataAccepted } from './ovn-sync.ts';
 import { neutronRestrictedOptions } from './restricted-options.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const repeatOvnSyncScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
 
 const fields = {
   ovnRef: dependencyRefField('OVNNetwork', 'ovn'),
@@ -157,9 +158,10 @@ export const neutron = defineOpenStackService({
       completeWhen: 'OVN sync Job succeeded',
       dependsOn: ['database', 'network'],
       resources: [
-        ovnDatabaseSyncJob<Spec>((scope) =>
-          container(scope, 'ovn-sync', ['neutron-ovn-db-sync-util', '--ovn-neutron_sync_mode=repair']),
-        ),
+        ovnDatabaseSyncJob<Spec>((scope) => {
+          const base = container(scope, 'ovn-sync', ['neutron-ovn-db-sync-util', '--ovn-neutron_sync_mode=repair']);
+          return { ...base, command: ['bash', '-ec', repeatOvnSyncScript, 'bash', ...base.command] };
+        }),
       ],
     },
     Deployed,

@@ -61,6 +61,19 @@ adjust_election_timer() {
   [ "$current" = "$ELECTION_TIMER_MS" ] ||
     ctl cluster/change-election-timer "$DB_NAME" $((ELECTION_TIMER_MS < 2 * current ? ELECTION_TIMER_MS : 2 * current))
 }
+# Converts the database to the schema of this image, once. If a step fails, the next call retries it.
+convert_schema() {
+  local needed current desired
+  [ -z "${is_schema_checked:-}" ] && needed=$(ovsdb-client needs-conversion "unix:$run.sock" "$DB_SCHEMA") || return 0
+  if [ "$needed" = yes ]; then
+    current=$(ovsdb-client get-schema-version "unix:$run.sock" "$DB_NAME") && desired=$(ovsdb-tool schema-version "$DB_SCHEMA") || return 0
+    # Never convert to an older schema, which would delete tables and columns. ovsdb-server can serve any schema.
+    if printf '%s\n' "$current" "$desired" | sort --check=quiet --version-sort; then
+      ovsdb-client convert "unix:$run.sock" "$DB_SCHEMA" || return 0
+    fi
+  fi
+  is_schema_checked=true
+}
 
 until [ -f "$file" ] || [ "$ordinal" -lt "$(member_count)" ]; do sleep 2; done
 rm -f "$file.new"
@@ -79,13 +92,7 @@ done
 (
   set +e -o pipefail
   until ctl cluster/status "$DB_NAME" 2>/dev/null | grep -q 'Status: cluster member'; do sleep 1; done
-  # Never convert to an older schema, which would delete tables and columns. ovsdb-server can serve any schema.
-  if [ "$(ovsdb-client needs-conversion "unix:$run.sock" "$DB_SCHEMA")" = yes ] &&
-    { ovsdb-client get-schema-version "unix:$run.sock" "$DB_NAME" && ovsdb-tool schema-version "$DB_SCHEMA"; } |
-    sort --check=quiet --version-sort; then
-    ovsdb-client convert "unix:$run.sock" "$DB_SCHEMA"
-  fi
-  until kick_stale_servers; adjust_election_timer; can_leave; do sleep 5; done
+  until convert_schema; kick_stale_servers; adjust_election_timer; can_leave; do sleep 5; done
   until ctl cluster/leave "$DB_NAME"; ovsdb-client --timeout=60 wait "unix:$run.sock" "$DB_NAME" removed; do sleep 1; done
   # Delete the data, because a server that has left cannot rejoin with it.
   rm -f "$file"; ctl exit

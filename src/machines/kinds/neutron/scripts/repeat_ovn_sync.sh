@@ -1,0 +1,13 @@
+#!/bin/bash -e
+# Runs the `neutron-ovn-db-sync-util` command in the arguments, and repeats it if it could not create some objects.
+#
+# The tool only logs such an error and exits with 0. The cause is usually a failed transaction, so another run repairs
+# the objects. If an object fails in every run, the Job still succeeds, because one broken object must not keep the
+# Neutron API from starting.
+set -o pipefail
+log=$(mktemp)
+for _ in 1 2 3; do
+  "$@" 2>&1 | tee "$log"
+  grep -qE 'in OVN NB DB failed|failed in OVN NB DB' "$log" || exit 0
+done
+echo 'Some Neutron objects are still missing from OVN after three runs. The warnings of the last run name them.'
