@@ -1,6 +1,8 @@
 import { defineOpenStackService } from '../openstack/define-service.ts';
 import { cacheConfigSection } from '../openstack/oslo-config.ts';
 
+export const placementApiPort = 8778;
+
 /** The Placement kind. Placement is the OpenStack service that tracks resource provider inventories and allocations. */
 export const placement = defineOpenStackService({
   kind: 'Placement',
@@ -9,7 +11,7 @@ export const placement = defineOpenStackService({
   image: 'placement-api',
   uid: 42482,
   catalog: { type: 'placement' },
-  api: { port: 8778, wsgi: 'placement.wsgi.api:application', healthPath: '/' },
+  api: { port: placementApiPort, wsgi: 'placement.wsgi.api:application', healthPath: '/' },
   database: { section: 'placement_database', sync: ['placement-manage', 'db', 'sync'], rollback: 'supported' },
   config: {
     '/etc/placement/placement.conf': (scope) => ({ DEFAULT: { state_path: '/tmp' }, cache: cacheConfigSection(scope) }),

@@ -5,6 +5,7 @@ import { jobOutputPatterns } from '../../engine/job-outputs.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { dependencyApiRef, internalApiUrl } from '../../openstack/api.ts';
 import { databaseJobMutex } from '../../openstack/database.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
@@ -14,6 +15,7 @@ import { optionalResource } from '../../resources/optional-resource.ts';
 import { jobResource, getLiveJob } from '../../resources/job.ts';
 import type { ContainerOptions } from '../../resources/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from '../../openstack/service-container.ts';
+import { placementApiPort } from '../placement.ts';
 
 /** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
 interface ComputeHostJobOptions<Spec> {
@@ -189,7 +191,10 @@ function deregistrationJob<Spec>(
       pattern: jobOutputPatterns.hosts,
     },
     container: (scope) =>
-      novaApiClientContainer(scope, options, 'deregister-hosts', { HOSTS: removedHosts(scope).join(' ') }),
+      novaApiClientContainer(scope, options, 'deregister-hosts', {
+        HOSTS: removedHosts(scope).join(' '),
+        PLACEMENT_URL: placementApiUrl(scope),
+      }),
   });
   const observeJob = (scope: RenderContext<Spec>): Observation => {
     const jobRef = { kind: Builtin.Job.kind, name: baseJob.name(scope) };
@@ -281,6 +286,11 @@ export function parseRetainedHosts(jobOutput = ''): ReadonlyMap<string, string> 
       return reason === undefined ? [] : [[host, reason]];
     }),
   );
+}
+
+/** Returns the cluster-internal URL of the Placement API that Nova depends on. */
+export function placementApiUrl<Spec>(scope: RenderContext<Spec>): string {
+  return internalApiUrl(dependencyApiRef(scope, 'placement'), 'api', placementApiPort);
 }
 
 /** Returns a Job container that runs the script `<name>.py` of the `-config` Secret as Nova's Keystone user. */

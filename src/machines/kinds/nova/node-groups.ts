@@ -25,7 +25,7 @@ import { jobResource } from '../../resources/job.ts';
 import type { ContainerOptions } from '../../resources/pod-spec.ts';
 import { listComponentPods } from '../../resources/pods.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
-import { parseRetainedHosts } from './host-jobs.ts';
+import { parseRetainedHosts, placementApiUrl } from './host-jobs.ts';
 import { nodeGroupRestrictedOptions } from './restricted-options.ts';
 
 /** The component name of the nova-compute Pods on real hypervisors. */
@@ -63,7 +63,9 @@ export function computeConfigKey(group: string): string {
 }
 
 const zonesJobId = 'availability-zones';
-const assignZonesScript = withKeystoneClient(asset(import.meta.url, 'scripts/assign_zones.py'));
+
+/** The Python program of the Job that puts compute hosts into availability zones. */
+export const assignZonesScript = withKeystoneClient(asset(import.meta.url, 'scripts/assign_zones.py'));
 
 /** Returns `HOST=ZONE` for each compute host, separated by spaces. The zone is empty if the group sets none. */
 function zonesByHost(scope: RenderContext<ComputeGroupsSpec>): string {
@@ -124,6 +126,7 @@ export function availabilityZonesJob<Spec extends ComputeGroupsSpec>(options: {
       env: {
         AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
         NOVA_URL: options.apiUrl(scope),
+        PLACEMENT_URL: placementApiUrl(scope),
         ZONES: zonesByHost(scope),
         ...apiCABundleEnv(scope),
       },

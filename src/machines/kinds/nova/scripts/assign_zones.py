@@ -3,6 +3,9 @@
 $ZONES has one entry HOST=ZONE for each host, separated by spaces. An empty zone means Nova's default zone. Each zone is a
 host aggregate whose name starts with PREFIX. Other aggregates and hosts that are not listed stay unchanged.
 
+The scheduler finds the hosts of a zone through the aggregates in Placement, at $PLACEMENT_URL. Nova only logs a failure
+to copy a membership there, so this script checks the copy and repairs it.
+
 The termination message is "none", or HOST=servers for the hosts whose instances prevent the change, separated by commas.
 """
 
@@ -22,12 +25,39 @@ class RejectedError(Exception):
 
 
 def call_api(method: str, path: str, body: Any = None) -> Any:
-    url = os.environ["NOVA_URL"] + path
-    response = session.request(url, method, json=body, connect_retries=6, timeout=60, raise_exc=False)
+    url, headers = os.environ["NOVA_URL"] + path, {"OpenStack-API-Version": "compute 2.69"}
+    response = session.request(url, method, json=body, headers=headers, connect_retries=6, timeout=60, raise_exc=False)
     if response.status_code in (400, 409):
         raise RejectedError(*(error["message"] for error in response.json().values()))
     response.raise_for_status()
     return response.json() if response.content else None
+
+
+def call_placement(method: str, path: str, body: Any = None) -> Any:
+    url, headers = os.environ["PLACEMENT_URL"] + path, {"OpenStack-API-Version": "placement 1.19"}
+    return session.request(url, method, json=body, headers=headers, connect_retries=6, timeout=60).json()
+
+
+def list_hypervisors() -> list[Any]:
+    """Returns all compute nodes. The ID of a node is also the UUID of its resource provider."""
+    page = call_api("GET", "/os-hypervisors/detail")
+    hypervisors: list[Any] = page["hypervisors"]
+    while "hypervisors_links" in page:
+        page = call_api("GET", f"/os-hypervisors/detail?marker={hypervisors[-1]['id']}")
+        hypervisors += page["hypervisors"]
+    return hypervisors
+
+
+def copy_to_placement(aggregate: Any, hypervisors: list[Any]) -> None:
+    members = call_placement("GET", f"/resource_providers?member_of={aggregate['uuid']}")["resource_providers"]
+    member_ids = {member["uuid"] for member in members}
+    for hypervisor in hypervisors:
+        host = hypervisor["service"]["host"]
+        if host in aggregate["hosts"] and hypervisor["id"] not in member_ids:
+            print(f"Adding {host} to the aggregate {aggregate['name']} in Placement")
+            path = f"/resource_providers/{hypervisor['id']}/aggregates"
+            current = call_placement("GET", path)
+            call_placement("PUT", path, {**current, "aggregates": [*current["aggregates"], aggregate["uuid"]]})
 
 
 def change_membership(aggregate: Any, action: str, host: str) -> None:
@@ -50,7 +80,10 @@ def assign(host: str, zone: str) -> None:
 
 
 zones = dict(entry.split("=") for entry in os.environ["ZONES"].split())
-registered = {service["host"] for service in call_api("GET", "/os-services?binary=nova-compute")["services"]}
+services = call_api("GET", "/os-services?binary=nova-compute")["services"]
+if any("state" not in service for service in services):
+    sys.exit("Nova cannot list the compute hosts, because the cell database does not respond")
+registered = {service["host"] for service in services}
 all_aggregates = call_api("GET", "/os-aggregates")["aggregates"]
 aggregates = {each["name"]: each for each in all_aggregates if each["name"].startswith(PREFIX)}
 
@@ -68,8 +101,11 @@ for host in sorted(registered & zones.keys()):
             blocked.append(f"{host}=servers")
         else:
             errors.append(message)
+hypervisors = list_hypervisors()
 for aggregate in aggregates.values():
-    if not aggregate["hosts"]:
+    if aggregate["hosts"]:
+        copy_to_placement(aggregate, hypervisors)
+    else:
         call_api("DELETE", f"/os-aggregates/{aggregate['id']}")
 if errors:
     sys.exit("\n".join(errors))

@@ -4,6 +4,9 @@ Nova deletes a service together with its cell mapping, aggregate memberships and
 the request while the host has instances. A service that is still up is skipped, because its process would keep running
 without a service record until it restarts.
 
+Nova only logs a failure to delete the resource provider, so this script checks Placement, at $PLACEMENT_URL. A remaining
+provider would prevent a new node with the same name from registering.
+
 The termination message lists the retained hosts as HOST=up or HOST=servers, separated by commas, or is "none".
 """
 
@@ -17,21 +20,51 @@ from keystone_client import create_session, read_file
 from keystoneauth1 import exceptions
 
 hosts = os.environ["HOSTS"].split()
-services_url = os.environ["NOVA_URL"] + "/os-services"
 session = create_session(os.environ["AUTH_URL"], "nova", read_file("/etc/nova/service-password"), "service")
 signal.signal(signal.SIGTERM, lambda *_: sys.exit("Terminated before all compute services were deregistered"))
 
 
 def call_api(method: str, path: str) -> Any:
     headers = {"OpenStack-API-Version": "compute 2.69"}
-    return session.request(services_url + path, method, connect_retries=6, timeout=60, headers=headers)
+    return session.request(os.environ["NOVA_URL"] + path, method, connect_retries=6, timeout=60, headers=headers)
+
+
+def call_placement(method: str, path: str) -> Any:
+    url = os.environ["PLACEMENT_URL"] + "/resource_providers" + path
+    headers = {"OpenStack-API-Version": "placement 1.14"}
+    return session.request(url, method, connect_retries=6, timeout=60, headers=headers)
+
+
+def is_compute_node(uuid: str) -> bool:
+    try:
+        call_api("GET", f"/os-hypervisors/{uuid}")
+    except exceptions.NotFound:
+        return False
+    return True
+
+
+def delete_provider(provider: Any, tree: list[Any]) -> None:
+    """Deletes a resource provider after its children, such as the providers of GPUs."""
+    for child in tree:
+        if child["parent_provider_uuid"] == provider["uuid"]:
+            delete_provider(child, tree)
+    call_placement("DELETE", f"/{provider['uuid']}")
+
+
+def delete_orphaned_provider(host: str) -> None:
+    for provider in call_placement("GET", f"?name={host}").json()["resource_providers"]:
+        # A provider has the name of its hypervisor, which can belong to a compute service with another host name.
+        if not is_compute_node(provider["uuid"]):
+            tree = call_placement("GET", f"?in_tree={provider['uuid']}").json()["resource_providers"]
+            delete_provider(provider, tree)
+            print("Deleted the resource provider of host", host)
 
 
 retained = {}
 # Nova reports a stopped service as up for another minute.
 deadline = time.monotonic() + 120
 while hosts:
-    services = {each["host"]: each for each in call_api("GET", "?binary=nova-compute").json()["services"]}
+    services = {each["host"]: each for each in call_api("GET", "/os-services?binary=nova-compute").json()["services"]}
     for host in list(hosts):
         service = services.get(host, {"state": "deleted"})
         if "state" not in service:
@@ -42,7 +75,7 @@ while hosts:
             retained[host] = "up"
         elif service["state"] == "down":
             try:
-                call_api("DELETE", f"/{service['id']}")
+                call_api("DELETE", f"/os-services/{service['id']}")
                 print("Deleted the compute service of host", host)
             except exceptions.NotFound:
                 pass
@@ -52,6 +85,19 @@ while hosts:
         hosts.remove(host)
     if hosts:
         time.sleep(2)
+
+in_use = []
+for host in os.environ["HOSTS"].split():
+    try:
+        if host not in retained:
+            delete_orphaned_provider(host)
+    except exceptions.Conflict:
+        in_use.append(host)
+if in_use:
+    sys.exit(
+        f"Cannot delete the resource providers of the removed hosts {', '.join(in_use)}, because they have allocations. "
+        "Delete the allocations with 'nova-manage placement audit --delete', and then retry this Job"
+    )
 
 message = ""
 for host, reason in retained.items():
