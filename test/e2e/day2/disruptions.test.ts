@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { waitForCondition, crashOperatorPod, waitForLeaderPod, readSecretData } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
-import { kubectl, listObjects, waitFor } from '../support/kubectl.ts';
+import { getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
 import {
   crashPodContainer,
   expectRecoveryFrom,
@@ -165,19 +165,25 @@ describe('Day-2 operations on a control plane', () => {
 
   it('retries a failed Job when the retry annotation is set', async () => {
     const placement = `placement/${controlPlaneName}-placement`;
-    const job = `job/${controlPlaneName}-placement-db-create`;
+    // `kubectl wait` would fail while the operator replaces the Job.
+    const waitForJob = (type: string, seconds: number) =>
+      waitFor(`the db-create Job to have the condition ${type}`, seconds, async () => {
+        const job = await getObject(controlPlaneNamespace, 'job', `${controlPlaneName}-placement-db-create`);
+        const { conditions = [] } = (job?.['status'] ?? {}) as { conditions?: { type: string; status: string }[] };
+        return conditions.some((each) => each.type === type && each.status === 'True');
+      });
     await expectRecoveryFrom({
       description: 'failed Job retried on request',
       change: async () => {
         await runControlPlaneSql(`REVOKE CREATE ON *.* FROM 'root'@'%'`);
         try {
           await rotateSecretAndWait('placement', 'placement', 'db-password', 'placement-db-password');
-          await waitForCondition(controlPlaneNamespace, job, 'Failed', 120);
+          await waitForJob('Failed', 120);
         } finally {
           await runControlPlaneSql(`GRANT CREATE ON *.* TO 'root'@'%'`);
         }
         await setOperatorAnnotation(placement, `retry=${Date.now()}`);
-        await waitForCondition(controlPlaneNamespace, job, 'Complete', 60);
+        await waitForJob('Complete', 60);
       },
       reruns: ['placement-db-create'],
       mayFail: ['placement'],
