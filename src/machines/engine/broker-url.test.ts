@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { acceptedBrokerUrls } from '../../../test/support/broker-urls.ts';
+import { acceptedBrokerUrls, unusableBrokerUrls } from '../../../test/support/broker-urls.ts';
 import { TerminalError } from '../../kube/errors.ts';
 import { renderTemplate } from './secret-template.ts';
 
@@ -18,6 +18,7 @@ describe('The URL of an external broker', () => {
     ['has no credentials for the second host', 'rabbit://nova:hunter2@one:5672,two:5672/nova'],
     ['has an IPv6 address', 'rabbit://nova:hunter2@[fd00::1]:5672/nova'],
     ['has a virtual host with an unescaped leading slash', 'rabbit://nova:hunter2@mq:5672//nova'],
+    ...unusableBrokerUrls.map((url) => [`is ${url}`, url]),
   ])('is rejected without quoting the password when it %s', (_, url) => {
     expect(() => render(url)).toThrow(TerminalError);
     expect(() => render(url)).not.toThrow(/hunter2/);

@@ -89,6 +89,21 @@ const brokerUrlPattern = new RegExp(
   'i',
 );
 
+function validateBrokerUrl(url: string): string | undefined {
+  if (!brokerUrlPattern.test(url))
+    return (
+      'the RabbitMQ URL must have the form rabbit://user:password@host:5672/vhost. Specify a user, a password and a port for every host. ' +
+      'Use a DNS name instead of an IPv6 address. Percent-encode the characters ? # @ , [ ] in the password, and / in the virtual host. The password must not contain /'
+    );
+  // oslo.messaging decodes these characters, and does not encode them again in the URL that it passes to kombu.
+  const [, hosts = '', virtualHost = ''] = /^rabbit:\/\/([^/?]*)([^?]*)/i.exec(url) ?? [];
+  if (/%2f/i.test(hosts))
+    return "the RabbitMQ user name and password must not contain / (%2F), because OpenStack cannot connect with them. Generate another password, for example with 'openssl rand -hex 24'";
+  if (/%(23|3f)/i.test(virtualHost))
+    return 'the RabbitMQ virtual host must not contain # (%23) or ? (%3F), because OpenStack cannot connect to it. Use another virtual host';
+  return undefined;
+}
+
 /** Returns true if the value consists only of PEM blocks. */
 export function isPem(value: string): boolean {
   return /^(-----BEGIN ([A-Z ]{1,40})-----\n[A-Za-z0-9+/=\n]+\n-----END \2-----\n?)+$/.test(value);
@@ -115,13 +130,7 @@ function validateValue(value: string, encoding: SecretValueRef['encoding']): str
     return /\$\{|^exec:/.test(value)
       ? "the value contains '${' or starts with 'exec:', which Apache would interpret. Generate another client secret"
       : undefined;
-  if (encoding === 'broker') {
-    if (brokerUrlPattern.test(value)) return undefined;
-    return (
-      'the RabbitMQ URL must have the form rabbit://user:password@host:5672/vhost. Specify a user, a password and a port for every host. ' +
-      'Use a DNS name instead of an IPv6 address. Percent-encode the characters / ? # @ , [ ] in the password and the virtual host'
-    );
-  }
+  if (encoding === 'broker') return validateBrokerUrl(value);
   if (value === '') return 'the password is empty. Set a password for the database user';
   // Reject non-ASCII passwords, because database clients encode them differently. PyMySQL sends Latin-1, the MariaDB
   // client sends raw bytes, and SQL is decoded in the connection's charset.
