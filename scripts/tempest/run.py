@@ -271,8 +271,10 @@ def list_tests(args: argparse.Namespace) -> list[str]:
 def run_pending_tests(cloud: Cloud, results: Results, args: argparse.Namespace) -> None:
     (args.output / "tests.txt").write_text("".join(f"{test}\n" for test in results.tests("pending")))
     command = [*TEMPEST_RUN, "--load-list", "tests.txt", "--concurrency", str(args.concurrency), "--subunit"]
-    # oslo.config reads the option `[auth] admin_password` from this variable.
-    env = {**os.environ, "OS_AUTH__ADMIN_PASSWORD": cloud.connection.config.get_auth_args()["password"]}
+    # oslo.config reads the option `[auth] admin_password` from this variable, and substitutes an unescaped `$`.
+    password = cloud.connection.config.get_auth_args()["password"]
+    escaped = re.sub(r"\\?\$", lambda match: "$$" if match[0] == "$" else r"\\$", password)
+    env = {**os.environ, "OS_AUTH__ADMIN_PASSWORD": escaped}
     collector = testtools.StreamToDict(results.record)
     collector.startTestRun()
     with subprocess.Popen(command, cwd=args.output, env=env, stdout=subprocess.PIPE, start_new_session=True) as tempest:
