@@ -146,10 +146,10 @@ describe('the Job that deregisters Nova compute services', () => {
       { id: '2', host: 'retained', states: ['down'], hasServers: true },
     ];
     await createProvider('one-gpu', await createProvider('one'));
-    for (const name of ['deleted-earlier', 'retained', 'unlisted']) await createProvider(name);
+    for (const name of ['deleted-earlier.example', 'retained', 'one-more']) await createProvider(name);
     hypervisors = [{ id: await createProvider('renamed'), service: { host: 'renamed.example' } }];
     expect(await runDeregisterJob('one', 'deleted-earlier', 'retained', 'renamed')).toMatchObject({ code: 0 });
-    expect(await listProviderNames()).toEqual(['renamed', 'retained', 'unlisted']);
+    expect(await listProviderNames()).toEqual(['one-more', 'renamed', 'retained']);
   });
 
   it('fails if the resource provider of a removed host has allocations', async () => {
@@ -161,7 +161,7 @@ describe('the Job that deregisters Nova compute services', () => {
     const { code, stderr } = await runDeregisterJob('one');
     expect({ code, stderr }).toEqual({
       code: 1,
-      stderr: expect.stringContaining('one, because they have allocations'),
+      stderr: expect.stringContaining(`--resource_provider ${uuid}`),
     });
   });
 });
@@ -184,6 +184,18 @@ describe('the Job that assigns availability zones', () => {
       });
     expect(await listProviderNames(`?member_of=${zone}`)).toEqual(['one.example', 'two.example']);
     expect(await listProviderNames(`?member_of=${other}`)).toHaveLength(3);
+  });
+
+  it('names a host without a resource provider, and still adds the other hosts', async () => {
+    hypervisors = [
+      { id: randomUUID(), service: { host: 'one' } },
+      { id: await createProvider('two'), service: { host: 'two' } },
+    ];
+    const uuid = randomUUID();
+    aggregates = [{ id: 1, uuid, name: 'node-groups-a', hosts: ['one', 'two'] }];
+    const { code, stderr } = await runJob(assignZonesScript, { ZONES: 'one=a two=a' });
+    expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining('host one has no resource provider') });
+    expect(await listProviderNames(`?member_of=${uuid}`)).toEqual(['two']);
   });
 
   it('fails when the cell database does not respond', async () => {

@@ -40,11 +40,14 @@ it.each([releases[0] ?? '', releases.at(-1) ?? ''])('the noVNC proxy of %s logs 
   let log = '';
   for (const stream of [proxy.stdout, proxy.stderr]) stream.on('data', (chunk: Buffer) => (log += chunk.toString()));
 
-  const timeout = 300_000;
-  await vi.waitFor(() => fetch(`http://127.0.0.1:${port}/vnc_lite.html?path=%3Ftoken%3D${token}`), { timeout });
+  const waitFor = async (check: () => unknown): Promise<void> => {
+    await vi.waitFor(() => proxy.exitCode ?? check(), { timeout: 300_000 });
+    expect(proxy.exitCode, log).toBeNull();
+  };
+  await waitFor(() => fetch(`http://127.0.0.1:${port}/vnc_lite.html?path=%3Ftoken%3D${token}`));
   // The proxy has no database, so it closes the WebSocket when it tries to validate the token.
   await once(new WebSocket(`ws://127.0.0.1:${port}/?token=${token}`, 'binary'), 'close');
-  await vi.waitFor(() => expect(log).toContain("Path: '/?token="), { timeout });
+  await waitFor(() => expect(log).toContain("Path: '/?token="));
 
   expect(log).not.toContain(token);
 });

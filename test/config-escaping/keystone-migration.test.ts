@@ -8,7 +8,7 @@ import { prepareSchemaJob } from './schema-job.ts';
 
 const [release = ''] = Object.keys(supportedReleases);
 
-// The password in `schema-job.ts` needs percent-encoding. The nightly tests use it for the other releases and services.
+// The password in `schema-job.ts` needs percent-encoding. The nightly tests use it for other releases and services.
 it(`Keystone ${release} migrates its schema if the database password is percent-encoded`, async () => {
   const server = await MariaDBTestServer.start('root');
   onTestFinished(() => server.stop());

@@ -17,7 +17,7 @@ import { checkOutBaselineVersion, currentOperatorVersion, type OperatorVersion }
 
 const baseline = checkOutBaselineVersion();
 
-/** The versions that the current one replaces. If it replaces itself, not even a Pod may restart. */
+/** The versions that the current one replaces. If both versions are the same, no Pod may restart. */
 const oldVersions = [...new Set([baseline, currentOperatorVersion])];
 
 const disruptionsExceptReadiness = (events: readonly StoreEvent[], old: OperatorVersion): string[] =>

@@ -338,7 +338,7 @@ function sqlJobContainer<Spec extends DatabaseSpec>(
       '--batch',
       // By default, `source` ignores a failed statement, and the Job would succeed.
       '--abort-source-on-error',
-      // A failed statement can contain the password. Older clients never print it and lack the option, hence `loose`.
+      // A failed statement can contain the password. Older clients never print it, and `loose` makes them ignore the option.
       '--loose-skip-print-query-on-error',
       '--execute',
       [`source /etc/database/${file}`, ...extraStatements].join('\n'),

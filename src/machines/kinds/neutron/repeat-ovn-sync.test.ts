@@ -25,4 +25,5 @@ it.each([
     encoding: 'utf8',
   });
   expect({ status, runs: stdout.match(/^run$/gm)?.length }).toEqual({ status: row.exitCode, runs: row.runs });
+  expect(stdout.includes('still missing')).toBe(row.times === 9);
 });

@@ -10,4 +10,4 @@ for _ in 1 2 3; do
   "$@" 2>&1 | tee "$log"
   grep -qE 'in OVN NB DB failed|failed in OVN NB DB' "$log" || exit 0
 done
-echo 'Some Neutron objects are still missing from OVN after three runs. The warnings of the last run name them.'
+echo 'Some Neutron objects are still missing from OVN after three runs. See the warnings above for their IDs.'

@@ -1,10 +1,11 @@
 """Puts compute hosts into availability zones through the Nova API at $NOVA_URL.
 
 $ZONES has one entry HOST=ZONE for each host, separated by spaces. An empty zone means Nova's default zone. Each zone is a
-host aggregate whose name starts with PREFIX. Other aggregates and hosts that are not listed stay unchanged.
+host aggregate whose name starts with PREFIX. Other aggregates and hosts that are not listed stay unchanged
+in Nova.
 
-The scheduler finds the hosts of a zone through the aggregates in Placement, at $PLACEMENT_URL. Nova only logs a failure
-to copy a membership there, so this script checks the copy and repairs it.
+The scheduler finds the hosts of a zone through the aggregates in Placement, at $PLACEMENT_URL. If Nova cannot add a
+host to the aggregate in Placement, it only logs a warning. This script adds the missing hosts.
 
 The termination message is "none", or HOST=servers for the hosts whose instances prevent the change, separated by commas.
 """
@@ -14,10 +15,12 @@ import sys
 from typing import Any
 
 from keystone_client import create_session, read_file
+from keystoneauth1 import exceptions
 
 PREFIX = "node-groups-"
 
 session = create_session(os.environ["AUTH_URL"], "nova", read_file("/etc/nova/service-password"), "service")
+errors: list[str] = []
 
 
 class RejectedError(Exception):
@@ -56,7 +59,11 @@ def copy_to_placement(aggregate: Any, hypervisors: list[Any]) -> None:
         if host in aggregate["hosts"] and hypervisor["id"] not in member_ids:
             print(f"Adding {host} to the aggregate {aggregate['name']} in Placement")
             path = f"/resource_providers/{hypervisor['id']}/aggregates"
-            current = call_placement("GET", path)
+            try:
+                current = call_placement("GET", path)
+            except exceptions.NotFound:
+                errors.append(f"Compute host {host} has no resource provider in Placement. Check its nova-compute log")
+                continue
             call_placement("PUT", path, {**current, "aggregates": [*current["aggregates"], aggregate["uuid"]]})
 
 
@@ -87,7 +94,6 @@ registered = {service["host"] for service in services}
 all_aggregates = call_api("GET", "/os-aggregates")["aggregates"]
 aggregates = {each["name"]: each for each in all_aggregates if each["name"].startswith(PREFIX)}
 
-errors = []
 blocked = []
 # A node that has been unreachable since it was added has no compute service yet.
 for host in sorted(registered & zones.keys()):

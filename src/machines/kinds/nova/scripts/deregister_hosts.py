@@ -43,21 +43,18 @@ def is_compute_node(uuid: str) -> bool:
     return True
 
 
-def delete_provider(provider: Any, tree: list[Any]) -> None:
+def delete_provider(provider: Any, providers: list[Any]) -> None:
     """Deletes a resource provider after its children, such as the providers of GPUs."""
-    for child in tree:
+    for child in providers:
         if child["parent_provider_uuid"] == provider["uuid"]:
-            delete_provider(child, tree)
+            delete_provider(child, providers)
     call_placement("DELETE", f"/{provider['uuid']}")
 
 
-def delete_orphaned_provider(host: str) -> None:
-    for provider in call_placement("GET", f"?name={host}").json()["resource_providers"]:
-        # A provider has the name of its hypervisor, which can belong to a compute service with another host name.
-        if not is_compute_node(provider["uuid"]):
-            tree = call_placement("GET", f"?in_tree={provider['uuid']}").json()["resource_providers"]
-            delete_provider(provider, tree)
-            print("Deleted the resource provider of host", host)
+def is_orphaned(provider: Any, host: str) -> bool:
+    # A provider has the name of its hypervisor, which can be fully qualified or belong to another compute service.
+    is_named_after_host = provider["name"] == host or provider["name"].startswith(host + ".")
+    return is_named_after_host and provider["parent_provider_uuid"] is None and not is_compute_node(provider["uuid"])
 
 
 retained = {}
@@ -86,18 +83,20 @@ while hosts:
     if hosts:
         time.sleep(2)
 
-in_use = []
-for host in os.environ["HOSTS"].split():
-    try:
-        if host not in retained:
-            delete_orphaned_provider(host)
-    except exceptions.Conflict:
-        in_use.append(host)
-if in_use:
-    sys.exit(
-        f"Cannot delete the resource providers of the removed hosts {', '.join(in_use)}, because they have allocations. "
-        "Delete the allocations with 'nova-manage placement audit --delete', and then retry this Job"
-    )
+errors = []
+providers = call_placement("GET", "").json()["resource_providers"]
+for host in sorted(set(os.environ["HOSTS"].split()) - retained.keys()):
+    for orphan in (provider for provider in providers if is_orphaned(provider, host)):
+        try:
+            delete_provider(orphan, providers)
+            print("Deleted the resource provider of host", host)
+        except exceptions.Conflict:
+            errors.append(
+                f"Cannot delete the resource provider of the removed host {host}, because it has allocations. Run "
+                f"'nova-manage placement audit --delete --resource_provider {orphan['uuid']}', and then retry this Job"
+            )
+if errors:
+    sys.exit("\n".join(errors))
 
 message = ""
 for host, reason in retained.items():

@@ -61,7 +61,7 @@ adjust_election_timer() {
   [ "$current" = "$ELECTION_TIMER_MS" ] ||
     ctl cluster/change-election-timer "$DB_NAME" $((ELECTION_TIMER_MS < 2 * current ? ELECTION_TIMER_MS : 2 * current))
 }
-# Converts the database to the schema of this image, once. If a step fails, the next call retries it.
+# Converts the database to the schema of this image. After a success, later calls do nothing.
 convert_schema() {
   local needed current desired
   [ -z "${is_schema_checked:-}" ] && needed=$(ovsdb-client needs-conversion "unix:$run.sock" "$DB_SCHEMA") || return 0
