@@ -201,6 +201,9 @@ export function renderUwsgiConfig(
       'add-header': 'Connection: close',
       'log-x-forwarded-for': true,
       ...(options.startTime === true ? { 'start-time': '%t' } : {}),
+      // uWSGI would log the URL if a client disconnects early, even for a `donotlog` route whose URL is a credential.
+      'ignore-sigpipe': true,
+      'ignore-write-errors': true,
       'route-user-agent': '^kube-probe.* donotlog:',
     },
   });
