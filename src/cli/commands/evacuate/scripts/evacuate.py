@@ -13,6 +13,8 @@ import openstack
 
 # Nova reports a stopped service as up for another minute.
 SERVICE_DOWN_SECONDS = 120
+# Nova records the new host of an instance only after it has cleared the task state.
+HOST_UPDATE_SECONDS = 60
 
 host = os.environ["HOST"]
 compute = openstack.connect(app_name="kubectl-openstack", api_timeout=60).compute
@@ -57,9 +59,15 @@ def describe(server: Any) -> str:
 
 def wait_for_rebuild(server: Any) -> bool:
     """Prints the result of an evacuation, and returns true if it succeeded."""
-    while (current := get(f"/servers/{server['id']}")["server"])["OS-EXT-STS:task_state"] is not None:
+    deadline = time.monotonic() + HOST_UPDATE_SECONDS
+    while True:
+        current = get(f"/servers/{server['id']}")["server"]
+        new_host, status = current["OS-EXT-SRV-ATTR:host"], current["status"]
+        if current["OS-EXT-STS:task_state"] is not None:
+            deadline = time.monotonic() + HOST_UPDATE_SECONDS
+        elif new_host != host or status == "ERROR" or time.monotonic() > deadline:
+            break
         time.sleep(2)
-    new_host, status = current["OS-EXT-SRV-ATTR:host"], current["status"]
     if new_host == host or status == "ERROR":
         print(f"{describe(server)} was not evacuated: {current.get('fault', {}).get('message', status)}")
         return False
