@@ -26,6 +26,9 @@ let migrations: {
   user_id: string;
   updated_at: string;
   source_compute?: string;
+  migration_type?: string;
+  /** The number of list requests after which a running cold migration finishes. */
+  finishesAfter?: number;
 }[];
 /** The instance actions that Nova received, such as `os-migrateLive`. */
 let actions: string[];
@@ -51,14 +54,15 @@ const toServer = ({ id, host, status }: Instance) => ({
   id,
   status,
   'OS-EXT-SRV-ATTR:host': host,
-  'OS-EXT-STS:task_state': status === 'MIGRATING' ? 'migrating' : null,
+  'OS-EXT-STS:task_state': ['MIGRATING', 'RESIZE'].includes(status) ? 'migrating' : null,
 });
 
 function runAction(target: Instance, action: string): number {
   actions.push(action);
   if (target.migration === 'is rejected') return 409;
   if (action === 'confirmResize') {
-    migrations[0]!.status = 'confirmed';
+    migrations.find(({ instance_uuid }) => instance_uuid === target.id)!.status = 'confirmed';
+    target.status = 'SHUTOFF';
     return 204;
   }
   const outcome = { fails: 'error', hangs: 'running', moves: action === 'migrate' ? 'finished' : 'completed' };
@@ -67,17 +71,29 @@ function runAction(target: Instance, action: string): number {
     instance_uuid: target.id,
     status,
     user_id: 'nova',
+    migration_type: action === 'migrate' ? 'migration' : 'live-migration',
     updated_at: new Date().toISOString().slice(0, 19),
   });
   if (target.migration === undefined) target.host = 'node2';
+  if (status === 'finished') target.status = 'VERIFY_RESIZE';
   if (target.migration === 'hangs') target.status = 'MIGRATING';
   return 202;
 }
 
+function listMigrations(query: URLSearchParams): object[] {
+  for (const migration of migrations) {
+    if (migration.finishesAfter === undefined || migration.finishesAfter-- !== 0) continue;
+    migration.status = 'finished';
+    instances.find(({ id }) => id === migration.instance_uuid)!.status = 'VERIFY_RESIZE';
+  }
+  const filters = (['user_id', 'migration_type'] as const).filter((key) => query.has(key));
+  const matching = migrations.filter((each) => filters.every((key) => each[key] === query.get(key)));
+  return matching.map((each) => ({ source_compute: 'node0', ...each }));
+}
+
 function handleRequest(method: string, { pathname, searchParams }: URL, body: object): [number, object?] {
   const [, collection, id] = pathname.split('/');
-  if (collection === 'os-migrations')
-    return [200, { migrations: migrations.map((each) => ({ source_compute: 'node0', ...each })) }];
+  if (collection === 'os-migrations') return [200, { migrations: listMigrations(searchParams) }];
   if (collection === 'os-services') {
     if (method === 'PUT')
       Object.assign(
@@ -186,6 +202,30 @@ describe('the node maintenance Job', () => {
     const resize = { status: 'finished', user_id: 'a', updated_at: '', source_compute: 'node1' };
     migrations = instances.map(({ id }) => ({ instance_uuid: id, ...resize }));
     expect([await runJob('node1', 'node1'), actions]).toEqual([`node1=1/1:${uuid(1)}=verify_resize`, []]);
+  });
+
+  const coldMigration = {
+    instance_uuid: uuid(1),
+    user_id: 'nova',
+    migration_type: 'migration',
+    updated_at: '2020-01-01T00:00:00',
+  };
+
+  it('confirms a cold migration that finishes after the drain was canceled', async () => {
+    instances = [instance(1, { status: 'RESIZE' })];
+    migrations = [{ ...coldMigration, status: 'migrating', finishesAfter: 2 }];
+    await runJob('');
+    expect([actions, instances[0]?.status]).toEqual([['confirmResize'], 'SHUTOFF']);
+  });
+
+  it.each([
+    { record: 'confirming', status: 'SHUTOFF', report: 'node1=0/0' },
+    { record: 'confirming', status: 'VERIFY_RESIZE', report: `node1=1/1:${uuid(1)}=verify_resize` },
+    { record: 'finished', status: 'VERIFY_RESIZE', report: `node1=1/1:${uuid(1)}=rejected` },
+  ])('reports $report for a cold migration that stays $record with a $status instance', async (row) => {
+    instances = [instance(1, { host: 'node2', status: row.status, migration: 'is rejected' })];
+    migrations = [{ ...coldMigration, status: row.record, source_compute: 'node1' }];
+    expect(await runJob('node1', 'node1')).toBe(row.report);
   });
 
   it('waits for an arriving instance, but not for a stale migration record', async () => {

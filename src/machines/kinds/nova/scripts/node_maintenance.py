@@ -58,12 +58,14 @@ def update_services(cordoned: list[str]) -> dict[str, Any]:
     return services
 
 
+def is_recent(migration: Any) -> bool:
+    changed_at = datetime.fromisoformat(migration["updated_at"] or migration["created_at"]).replace(tzinfo=timezone.utc)
+    return datetime.now(timezone.utc) - changed_at < RETRY_DELAY
+
+
 def has_failed_recently(server: Any, migrations: list[Any]) -> bool:
     latest = next((each for each in migrations if each["instance_uuid"] == server["id"]), None)
-    if latest is None or latest["status"] not in FAILED:
-        return False
-    failed_at = datetime.fromisoformat(latest["updated_at"] or latest["created_at"]).replace(tzinfo=timezone.utc)
-    return datetime.now(timezone.utc) - failed_at < RETRY_DELAY
+    return latest is not None and latest["status"] in FAILED and is_recent(latest)
 
 
 def find_obstacle(server: Any, service: Any, migrations: list[Any]) -> Optional[str]:
@@ -88,7 +90,26 @@ def request_action(server_id: str, action: dict[str, Any]) -> bool:
     return True
 
 
-def drain(host: str, service: Any) -> tuple[int, dict[str, str]]:
+def confirm_cold_migrations() -> tuple[bool, set[str]]:
+    """Confirms the finished cold migrations of this program, including those of a canceled drain.
+
+    Returns whether one is still running, and the IDs of the instances whose confirmation Nova has rejected.
+    """
+    is_running, rejected = False, set()
+    query = f"/os-migrations?migration_type=migration&user_id={session.get_user_id()}"
+    for migration in call_api("GET", query)["migrations"]:
+        if migration["status"] in (*IN_PROGRESS, "finished") and is_active(migration):
+            is_running = True
+        elif migration["status"] == "finished" and is_unconfirmed(migration):
+            if not request_action(migration["instance_uuid"], {"confirmResize": None}):
+                rejected.add(migration["instance_uuid"])
+        elif migration["status"] in IN_PROGRESS and get_server(migration).get("status") == "VERIFY_RESIZE":
+            # The migration has finished since the list was read.
+            is_running = True
+    return is_running, rejected
+
+
+def drain(host: str, service: Any, rejected: set[str]) -> tuple[int, dict[str, str]]:
     """Starts the next migrations. Returns the number of remaining instances, and the causes of those that cannot move."""
     # Read the instances before the migrations, so that an instance that leaves the host is in at least one list.
     servers: list[Any] = []
@@ -105,9 +126,12 @@ def drain(host: str, service: Any) -> tuple[int, dict[str, str]]:
     for migration in migrations:
         # A cold migration keeps the disks on the source host until it is confirmed.
         if migration["user_id"] == session.get_user_id() and migration["status"] in ("finished", "confirming"):
-            remaining.add(migration["instance_uuid"])
-            if migration["status"] == "finished":
-                request_action(migration["instance_uuid"], {"confirmResize": None})
+            if is_active(migration) or is_unconfirmed(migration):
+                remaining.add(migration["instance_uuid"])
+                if migration["instance_uuid"] in rejected:
+                    obstacles[migration["instance_uuid"]] = "rejected"
+                elif migration["status"] == "confirming" and not is_recent(migration):
+                    obstacles[migration["instance_uuid"]] = "verify_resize"
         elif migration["source_compute"] == host and is_unconfirmed(migration):
             # Only the user who requested a resize decides whether to confirm or revert it.
             remaining.add(migration["instance_uuid"])
@@ -168,12 +192,16 @@ def main() -> None:
     last_report = None
     while True:
         services = update_services(cordoned)
-        results = {host: drain(host, services[host]) if host in services else (0, {}) for host in draining}
+        is_migrating, rejected = confirm_cold_migrations()
+        results = {host: drain(host, services[host], rejected) if host in services else (0, {}) for host in draining}
         report = format_report(results, last_report or previous)
         # Report a result only after seeing it twice. An instance that was scheduled just before the service was
         # disabled can still arrive, and a migration that was just requested can fail at once.
         is_finished = not any(remaining for remaining, _ in results.values())
-        if not draining or report == last_report and (report != previous or is_finished or time.monotonic() > deadline):
+        is_late = time.monotonic() > deadline
+        has_result = not draining or report == last_report and (report != previous or is_finished or is_late)
+        # No other run follows if all instances have left, so wait to confirm the cold migrations of a canceled drain.
+        if has_result and (is_late or not (is_finished and is_migrating)):
             break
         last_report = report
         time.sleep(3)
