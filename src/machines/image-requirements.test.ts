@@ -138,7 +138,7 @@ function parseOptionNames(text: string): Set<string> {
   let section = '';
   const lines = text.split('\n').flatMap((line) => {
     if (line.startsWith('[')) section = line.slice(1, -1);
-    const [, option, value] = /^([a-z_]+) = (.*)$/.exec(line) ?? [];
+    const [, option, value] = /^([a-z_-]+) = (.*)$/.exec(line) ?? [];
     return option === undefined || value === '' ? [] : [`${section}.${option}`];
   });
   return new Set(lines);
