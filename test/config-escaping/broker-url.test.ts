@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
 import { acceptedBrokerUrls, unusableBrokerUrls } from '../support/broker-urls.ts';
-import { pythonPathForRelease } from './package-options.ts';
+import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 
 /** Prints each URL for which kombu gets the same credentials, hosts and virtual host as oslo.messaging has parsed. */
@@ -24,9 +23,7 @@ for text in sys.argv[1:]:
         print(text)
 `;
 
-const releases = Object.keys(supportedReleases);
-
-it.each([releases[0] ?? '', releases.at(-1) ?? ''])(
+it.each(oldestAndNewestRelease)(
   'oslo.messaging of %s can use the accepted broker URLs, and none of the rejected ones',
   async (release) => {
     const urls = [...acceptedBrokerUrls, ...unusableBrokerUrls];

@@ -1,30 +1,20 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { consoleProxyContainer, type VncConsoleSpec } from '../../src/machines/kinds/nova/consoles.ts';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
 import { kollaVenvPath } from '../../src/machines/openstack/service-container.ts';
 import { createRenderContext } from '../support/render-context.ts';
-import { pythonPathForRelease } from './package-options.ts';
+import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';
+import { reservePort } from './reserve-port.ts';
 
-const releases = Object.keys(supportedReleases);
 const token = '0b7e3a52-6f1c-4d0e-9a44-5c2f8e1d7b90';
 
-async function findFreePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return port;
-}
-
-it.each([releases[0] ?? '', releases.at(-1) ?? ''])('the noVNC proxy of %s logs no console token', async (release) => {
+it.each(oldestAndNewestRelease)('the noVNC proxy of %s logs no console token', async (release) => {
   const folder = mkdtempSync(join(tmpdir(), 'console-'));
-  const [config, port] = [join(folder, 'nova.conf'), await findFreePort()];
+  const [config, port] = [join(folder, 'nova.conf'), await reservePort()];
   writeFileSync(config, `[DEFAULT]\nweb = ${folder}\n[vnc]\nnovncproxy_host = 127.0.0.1\nnovncproxy_port = ${port}\n`);
   const scope = createRenderContext<VncConsoleSpec>({ kind: 'Nova', name: 'a', spec: { virtType: 'fake' } });
   const bin = dirname(pythonPathForRelease(release));

@@ -1,19 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
-import { pythonPathForRelease } from './package-options.ts';
+import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 
 let server: MariaDBTestServer;
 beforeAll(async () => void (server = await MariaDBTestServer.start('root')));
 afterAll(() => server.stop());
 
-const releases = Object.keys(supportedReleases);
-
 // detects-mutation: cell-duplicated
-it.each([releases[0] ?? '', releases.at(-1) ?? ''])(
+it.each(oldestAndNewestRelease)(
   'Nova %s creates its cell only once, and reports the UUID on every run',
   async (release) => {
     const database = `nova_api${release.replace('.', '')}`;

@@ -1,12 +1,11 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type ListenOptions, type Server } from 'node:net';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { mariadb } from '../../src/machines/kinds/mariadb/index.ts';
 import { createTestCa, issueTestTlsSecretData } from '../support/certificates.ts';
+import { reservePort } from './reserve-port.ts';
 import { runSubprocess } from './subprocess.ts';
 import { renderConfigFiles, type ResourceFixture, type HostPathRewriter } from './render.ts';
 
@@ -155,28 +154,3 @@ export function mariadbFixture(name: string, password: string): ResourceFixture 
 }
 
 const serverCertificate = await issueTestTlsSecretData(await createTestCa(), []);
-
-/**
- * Selects a free port, and reserves it against other test processes until this process exits. The reservation is an
- * abstract Unix socket. The port is below the ephemeral range, so the kernel cannot assign it to another socket while
- * the server initializes or restarts.
- */
-async function reservePort(): Promise<number> {
-  for (let port = 15_000; port < 16_000; port++) {
-    const reservation = await tryListen({ path: `\0mariadb-test-port-${port}` });
-    const probe = reservation && (await tryListen({ host: '127.0.0.1', port }));
-    if (probe === undefined) continue;
-    await once(probe.close(), 'close');
-    return port;
-  }
-  throw new Error('no port from 15000 to 15999 is free');
-}
-
-/** Returns a listening server that does not keep the process alive, or undefined if the address is in use. */
-function tryListen(address: ListenOptions): Promise<Server | undefined> {
-  const server = createServer().unref().listen(address);
-  return once(server, 'listening').then(
-    () => server,
-    () => undefined,
-  );
-}

@@ -1,5 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { runSubprocess } from './subprocess.ts';
+import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+
+const releases = Object.keys(supportedReleases);
+export const oldestAndNewestRelease = [releases[0] ?? '', releases.at(-1) ?? ''];
 
 export type OsloOptionName = readonly [section: string, key: string];
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { supportedReleases } from '../../src/machines/openstack/releases.ts';
 import { rpcPatchesScript } from '../../src/machines/openstack/service-container.ts';
-import { pythonPathForRelease } from './package-options.ts';
+import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 
 /** Delivers one request to a running listener of oslo.messaging and one to a stopped listener. */
@@ -25,7 +25,7 @@ listener.cleanup()
 
 const releases = Object.keys(supportedReleases);
 
-it.each([releases[0] ?? '', releases.at(-1) ?? ''])(
+it.each(oldestAndNewestRelease)(
   'an RPC server of %s acknowledges only the requests that it handles',
   async (release) => {
     const run = async (patch: string) =>
