@@ -69,7 +69,7 @@ const requiredOptions: Readonly<Record<string, Readonly<Record<string, string>>>
   },
   'placement-config/placement.conf': { placement_database: 'connection', keystone_authtoken: authtoken, cache },
   'barbican-config/barbican.conf': { keystone_authtoken: authtoken },
-  // Without these options, uWSGI logs the signed URL of a request whose client disconnects.
+  // Heat's signal URLs contain a credential. Without these options, uWSGI logs the URL if the client disconnects early.
   'heat-config/uwsgi.ini': { uwsgi: 'ignore-sigpipe ignore-write-errors' },
   'heat-config/heat.conf': {
     DEFAULT: 'transport_url auth_encryption_key stack_user_domain_name stack_domain_admin stack_domain_admin_password',
