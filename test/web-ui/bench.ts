@@ -1,7 +1,8 @@
 /**
  * `npm run bench:web` measures the web UI in Chromium with many resources. It prints the results and asserts nothing.
  */
-import { connect } from 'node:net';
+import { get, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
+import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { kinds } from '../../src/machines/index.ts';
 import { startWebServer } from '../../src/runtime/server/http.ts';
@@ -76,12 +77,10 @@ try {
         const nodes = await page.evaluate(() => document.querySelectorAll('*').length);
         print(`${count} resources, ${path}: painted after ms ${formatSpread(times.slice(1))}; ${nodes} elements`);
       }
-      const list = await fetch(`${url}/api/v1/resources?limit=10000`, { headers: { 'Accept-Encoding': 'identity' } });
-      const plainBytes = (await list.arrayBuffer()).byteLength;
-      const gzipBytes = await measureGzipBytes(url, '/api/v1/resources?limit=10000');
-      print(
-        `${count} resources, the whole list as JSON: ${formatKiB(plainBytes)}, on the wire ${formatKiB(gzipBytes)}`,
-      );
+      const listUrl = `${url}/api/v1/resources?limit=10000`;
+      const plainBytes = await measureBodyBytes(listUrl, 'identity');
+      const gzipBytes = await measureBodyBytes(listUrl, 'gzip');
+      print(`${count} resources, the whole list as JSON: ${formatKiB(plainBytes)}, compressed ${formatKiB(gzipBytes)}`);
       await context.close();
     });
   }
@@ -139,11 +138,7 @@ try {
 }
 
 await withServer(1_000, async (url, notifyChange) => {
-  const { port } = new URL(url);
-  const socket = connect(Number(port), '127.0.0.1');
-  socket.write('GET /api/v1/stream HTTP/1.1\r\nHost: x\r\n\r\n');
-  await new Promise((resolve) => socket.once('data', resolve));
-  socket.pause();
+  const unreadStream = await openResponse(`${url}/api/v1/stream`);
   globalThis.gc?.();
   const usedMemoryBytes = (): number => process.memoryUsage().heapUsed + process.memoryUsage().external;
   const before = usedMemoryBytes();
@@ -156,7 +151,7 @@ await withServer(1_000, async (url, notifyChange) => {
   print(
     `a client that reads nothing while 200,000 changes occur (1,000 resources): the process uses ${formatKiB(growthBytes)} more`,
   );
-  socket.destroy();
+  unreadStream.destroy();
 });
 
 const [geometry] = loadDiagrams(kinds, folder).values();
@@ -174,14 +169,16 @@ print(
   `compressed assets: ${assets.map(({ name, bytes }) => `${name} ${formatKiB(bytes)}`).join(', ')}; total ${formatKiB(assets.reduce((sum, { bytes }) => sum + bytes, 0))}`,
 );
 
-/** Returns the number of bytes that the server sends for a gzip-encoded response, including headers. */
-function measureGzipBytes(url: string, path: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const socket = connect(Number(new URL(url).port), '127.0.0.1');
-    let bytes = 0;
-    socket.on('data', (chunk: Buffer) => (bytes += chunk.length));
-    socket.on('end', () => resolve(bytes));
-    socket.on('error', reject);
-    socket.write(`GET ${path} HTTP/1.1\r\nHost: x\r\nAccept-Encoding: gzip\r\nConnection: close\r\n\r\n`);
-  });
+/** Sends a GET request and returns the unread response. Throws unless the status is 200. */
+async function openResponse(url: string, headers: OutgoingHttpHeaders = {}): Promise<IncomingMessage> {
+  const response = await new Promise<IncomingMessage>((resolve, reject) =>
+    get(url, { headers }, resolve).on('error', reject),
+  );
+  if (response.statusCode !== 200) throw new Error(`GET ${url} returned status ${response.statusCode}`);
+  return response;
+}
+
+/** Returns the size of a response body in bytes, without decoding it. */
+async function measureBodyBytes(url: string, encoding: 'identity' | 'gzip'): Promise<number> {
+  return (await buffer(await openResponse(url, { 'Accept-Encoding': encoding }))).byteLength;
 }
