@@ -3,7 +3,8 @@ import { createCephKeySecrets, testCeph } from '../../test/support/ceph.ts';
 import { startControlPlaneFixture } from '../../test/support/optional-service.ts';
 import { createReadyCluster, namespace } from '../../test/support/test-cluster.ts';
 import { Builtin } from '../kube/object.ts';
-import { rpcPatchesScript } from './openstack/service-container.ts';
+import { opensslErrorWorkaroundScript } from './openstack/openssl-workaround.ts';
+import { kollaVenvPath, rpcPatchesScript } from './openstack/service-container.ts';
 
 // Glance and Placement register their policy while the application loads.
 it.each(['keystone', 'neutron', 'nova', 'barbican'])(
@@ -29,4 +30,27 @@ it('every process that uses RPC loads the patches for oslo.messaging', async () 
     ...['nova', 'cinder', 'heat'].map((service) => readSecretKey(`cloud-${service}-config`, 'startup.py')),
   ];
   for (const program of programs) expect(program).toContain(rpcPatchesScript);
+});
+
+it('every Python server clears the OpenSSL error queue, so that a broken connection cannot fail another one', async () => {
+  const { cluster, deploy, readSecretKey } = await startControlPlaneFixture();
+  await createCephKeySecrets(cluster.admin, namespace);
+  await deploy({ ovnNetwork: {}, nova: { virtType: 'fake' }, ceph: testCeph, cinder: { backup: {} }, heat: {} });
+  const { items } = await cluster.admin.list(Builtin.Deployment);
+  const servers = items.flatMap(({ metadata, spec }) => {
+    const { command = [], env = [], volumeMounts = [] } = spec?.template.spec?.containers[0] ?? {};
+    // The Ceph check is not an OpenStack server, and opens no TLS connection.
+    if (!command[0]?.startsWith(kollaVenvPath) || metadata.name.endsWith('-ceph-check')) return [];
+    const pythonPath = env.find(({ name }) => name === 'PYTHONPATH')?.value;
+    const startupPath = command.includes('--import')
+      ? command[command.indexOf('--import') + 1]
+      : `${pythonPath}/sitecustomize.py`;
+    const key = volumeMounts.find(({ mountPath }) => mountPath === startupPath)?.subPath;
+    const source = key && readSecretKey(`cloud-${metadata.name.split('-')[1]}-config`, key);
+    return [{ name: metadata.name, isPatched: source?.includes(opensslErrorWorkaroundScript) === true }];
+  });
+  expect(servers.map(({ name }) => name)).toEqual(
+    expect.arrayContaining(['cloud-keystone-api', 'cloud-neutron-periodic-workers', 'cloud-nova-conductor']),
+  );
+  expect(servers.filter(({ isPatched }) => !isPatched)).toEqual([]);
 });

@@ -33,6 +33,7 @@ import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } fr
 import { commonOsloSections, databaseConfigSection } from './oslo-config.ts';
 import { policyMounts, withPolicyDigest } from './policy.ts';
 import type { RollbackSupport } from './releases.ts';
+import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from './openssl-workaround.ts';
 import {
   configFileMounts,
   kollaVenvBinary,
@@ -223,6 +224,7 @@ function renderConfigFiles(scope: Scope, options: Options): FileTemplates {
   });
   return {
     ...Object.fromEntries(osloFiles),
+    ...(options.workers && opensslErrorWorkaroundFiles),
     ...uwsgiConfigFiles(scope, {
       module: api.wsgi,
       port: api.port,
@@ -389,9 +391,12 @@ function workerResources(options: Options, files: (scope: Scope) => FileTemplate
         const probes = connectsTo && tcpConnectedProbes(...connectsTo);
         const defaults = { ...base, image: image(scope), requests: { memory: '256Mi' }, ...probes };
         const container = { ...defaults, ...worker.container?.(scope, defaults) };
+        const sslWorkaround = opensslErrorWorkaround(scope, options.kind.toLowerCase());
         return buildPodSpec(scope, {
           ...container,
           command: withRelaxedPythonGc(container.command, rpcPatchesScript),
+          env: { ...container.env, ...sslWorkaround.env },
+          mounts: [...container.mounts, ...sslWorkaround.mounts],
         });
       },
     });

@@ -7,7 +7,7 @@ import type { ContainerMount } from '../resources/pod-spec.ts';
 const scriptFileName = 'sitecustomize.py';
 
 /** Python module that clears OpenSSL's error queue before each TLS read and write. */
-export const opensslErrorWorkaroundScript = asset(import.meta.url, 'scripts/sitecustomize.py');
+export const opensslErrorWorkaroundScript = `${asset(import.meta.url, 'scripts/sitecustomize.py')}\n`;
 
 /** The Python module that clears OpenSSL's error queue, as a file for the configuration Secret. */
 export const opensslErrorWorkaroundFiles: FileTemplates = { [scriptFileName]: [opensslErrorWorkaroundScript] };
@@ -24,7 +24,8 @@ interface WorkaroundContainerOptions {
 
 /**
  * Returns the environment and files that load `sitecustomize.py` into each Python process of a service. That module
- * clears OpenSSL's error queue before each TLS read and write.
+ * clears OpenSSL's error queue before each TLS read and write. Unlike source that is prepended to a command, it also
+ * applies to the worker processes that oslo.service spawns.
  */
 export function opensslErrorWorkaround<Spec>(scope: RenderContext<Spec>, service: string): WorkaroundContainerOptions {
   const directory = `/etc/${service}`;

@@ -14,12 +14,15 @@ import {
   readinessPath,
   type ReadinessOptions,
 } from './database-readiness.ts';
+import { opensslErrorWorkaroundScript } from './openssl-workaround.ts';
 import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from './service-container.ts';
 
 const startupModule = 'startup.py';
 
 /** The Python module that uWSGI imports before the application, as a file for the `-config` Secret. */
-export const uwsgiStartupFiles: FileTemplates = { [startupModule]: [rpcPatchesScript, relaxedGcScript] };
+export const uwsgiStartupFiles: FileTemplates = {
+  [startupModule]: [opensslErrorWorkaroundScript, rpcPatchesScript, relaxedGcScript],
+};
 
 interface UwsgiServerOptions extends ReadinessOptions {
   readonly module: string;

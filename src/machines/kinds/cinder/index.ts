@@ -9,7 +9,6 @@ import { middlewareSections } from '../../openstack/component-config.ts';
 import { defineOpenStackService } from '../../openstack/define-service.ts';
 import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
-import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
 import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from '../../openstack/service-container.ts';
 import { infrequentReadiness, type ContainerOptions } from '../../resources/pod-spec.ts';
 import { cinderApiPort } from './client.ts';
@@ -46,17 +45,11 @@ const ceph = defineCephClient<CinderSpec>({
  * Cinder never retries a driver that failed to initialize, so the startup probe restarts the container after five
  * minutes without these heartbeats.
  */
-function workerContainer(
-  scope: RenderContext<CinderSpec>,
-  { command, mounts }: ContainerOptions,
-  serviceCount = 1,
-): Partial<ContainerOptions> {
-  const sslWorkaround = opensslErrorWorkaround(scope, 'cinder');
+function workerContainer({ command }: ContainerOptions, serviceCount = 1): Partial<ContainerOptions> {
   const probe = { exec: { command: shellCommand(hasHeartbeatsScript, serviceCount) }, timeoutSeconds: 5 };
   return {
     command: [kollaVenvBinary('python3'), '-c', rpcPatchesScript + relaxedGcScript + runServiceScript, ...command],
-    env: { HEARTBEAT_DIRECTORY: '/tmp/heartbeats', ...sslWorkaround.env },
-    mounts: [...mounts, ...sslWorkaround.mounts],
+    env: { HEARTBEAT_DIRECTORY: '/tmp/heartbeats' },
     startup: { ...probe, periodSeconds: 3, failureThreshold: 100 },
     readiness: { ...probe, ...infrequentReadiness },
     // On shutdown, a Cinder service waits up to a minute for its running operations to finish.
@@ -91,7 +84,7 @@ export const cinder = defineOpenStackService({
       command: ['cinder-scheduler'],
       image: 'cinder-scheduler',
       scaling: 'replicated',
-      container: workerContainer,
+      container: (_scope, defaults) => workerContainer(defaults),
     },
     // Only one cinder-volume Pod may run at a time. All Pods use the same Cinder host name, so a second Pod would reset
     // the volume operations in progress of the first one when it starts.
@@ -102,7 +95,7 @@ export const cinder = defineOpenStackService({
       mountedFiles: ({ cr }) => ceph.mountedFiles(cr.spec, ['rbd']),
       container: (scope, defaults) => {
         const { length } = scope.cr.spec.backends;
-        return { ...workerContainer(scope, defaults, length), requests: { memory: `${192 * (1 + length)}Mi` } };
+        return { ...workerContainer(defaults, length), requests: { memory: `${192 * (1 + length)}Mi` } };
       },
     },
     backup: {
@@ -113,7 +106,7 @@ export const cinder = defineOpenStackService({
       // Mount both Ceph keyrings. cinder-backup reads volumes as the user in `spec.rbd`, and writes backups as the user
       // in `spec.backup`.
       mountedFiles: ({ cr }) => ceph.mountedFiles(cr.spec),
-      container: workerContainer,
+      container: (_scope, defaults) => workerContainer(defaults),
     },
   },
   database: { sync: ['cinder-manage', 'db', 'sync'], rollback: 'supported' },
@@ -125,7 +118,7 @@ export const cinder = defineOpenStackService({
     [`backend_defaults ${backendSection('*')}`]: ['volume'],
     'DEFAULT/backup_ceph_*': ['backup'],
   },
-  files: (scope) => ({ ...ceph.files(scope), ...opensslErrorWorkaroundFiles }),
+  files: ceph.files,
   restrictedOptions: [cinderRestrictedOptions, castellanRestrictedOptions],
   stepDescriptions: { Deployed: 'The Cinder API is ready, and the other Cinder services send heartbeats.' },
   steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { container }) => {

@@ -11,7 +11,6 @@ import { middlewareSections } from '../../openstack/component-config.ts';
 import { getKeystoneRegion, keystoneAuthOptions, keystoneDependencyUrl } from '../../openstack/identity.ts';
 import { imageTagRequiredRules } from '../../openstack/images.ts';
 import { messagingProbePorts, type MessagingSpec } from '../../openstack/messaging.ts';
-import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
 import { tcpConnectedProbes } from '../../openstack/service-container.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
@@ -105,15 +104,10 @@ export const heat = defineOpenStackService({
       image: 'heat-engine',
       scaling: 'replicated',
       isEssential: true,
-      container: (scope, { mounts }) => {
-        const sslWorkaround = opensslErrorWorkaround(scope, 'heat');
-        return {
-          ...tcpConnectedProbes(...messagingProbePorts(scope as typeof scope & RenderContext<MessagingSpec>)),
-          env: sslWorkaround.env,
-          mounts: [...mounts, ...sslWorkaround.mounts],
-          gracePeriodSeconds: engineShutdownSeconds,
-        };
-      },
+      container: (scope) => ({
+        ...tcpConnectedProbes(...messagingProbePorts(scope as typeof scope & RenderContext<MessagingSpec>)),
+        gracePeriodSeconds: engineShutdownSeconds,
+      }),
     },
   },
   database: { sync: ['heat-manage', 'db_sync'], rollback: 'unsupported' },
@@ -136,7 +130,7 @@ export const heat = defineOpenStackService({
   ],
   config: { '/etc/heat/heat.conf': heatSections },
   optionReaders: { [middlewareSections]: ['api'] },
-  files: () => ({ [pasteFile]: pasteConfig, ...opensslErrorWorkaroundFiles }),
+  files: () => ({ [pasteFile]: pasteConfig }),
   restrictedOptions: [
     {
       credential: 'auth_encryption_key stack_domain_admin_password',

@@ -55,6 +55,7 @@ describe('Neutron metadata agent', () => {
       'ovn-tls.key',
       'ovn-tls.crt',
       'ovn-ca.crt',
+      'sitecustomize.py',
     ]);
   });
 

@@ -4,6 +4,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { iniTemplate } from '../../engine/secret-template.ts';
 import { configSourceDigest } from '../../openstack/config-secret.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
+import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
 import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '../../openstack/kolla-pod.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import {
@@ -104,19 +105,21 @@ function agentImage<Spec extends MetadataAgentSpec>(scope: RenderContext<Spec>):
 
 function agentContainer<Spec extends MetadataAgentSpec>(scope: RenderContext<Spec>): KollaContainer {
   const { liveness } = ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['sb']);
+  const keysByPath = {
+    [agentConfigPath]: agentConfigKey,
+    ...ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
+    ...caFilesByMountPath(scope, 'apis'),
+  };
+  const sslWorkaround = opensslErrorWorkaround(scope, 'neutron');
   return {
     name: 'neutron-ovn-metadata-agent',
     image: agentImage(scope),
     command: ['neutron-ovn-metadata-agent', '--config-file', agentConfigPath],
-    files: Object.entries({
-      [agentConfigPath]: agentConfigKey,
-      ...ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
-      ...caFilesByMountPath(scope, 'apis'),
-    }).map(([dest, secretKey]) => ({
-      key: secretKey,
-      dest,
-      owner: 'neutron',
-    })),
+    files: [
+      ...Object.entries(keysByPath).map(([dest, key]) => ({ key, dest, owner: 'neutron' })),
+      ...sslWorkaround.files,
+    ],
+    env: sslWorkaround.env,
     directoryOwners: { '/var/lib/neutron': 'neutron:neutron' },
     // The agent creates network namespaces and starts processes in them.
     privileged: true,

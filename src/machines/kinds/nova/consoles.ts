@@ -8,6 +8,7 @@ import { secretDigest } from '../../resources/secret.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
 import type { KollaFile } from '../../openstack/kolla-pod.ts';
 import { httpProbes, type ContainerOptions } from '../../resources/pod-spec.ts';
+import { opensslErrorWorkaroundScript } from '../../openstack/openssl-workaround.ts';
 import { kollaVenvBinary, rpcPatchesScript, withRelaxedPythonGc } from '../../openstack/service-container.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { publicEndpointField, type TlsSpec } from '../../openstack/spec-fields.ts';
@@ -99,7 +100,7 @@ export function consoleProxyContainer(
         ...tlsArguments,
         ...(isPlainHttpServed(spec) ? [] : ['--ssl_only']),
       ],
-      rpcPatchesScript + maskConsoleTokensScript,
+      opensslErrorWorkaroundScript + rpcPatchesScript + maskConsoleTokensScript,
     ),
     ports: { vnc: noVncProxyPort },
     ...httpProbes(noVncProxyPort, '/vnc_lite.html', undefined, isPlainHttpServed(spec) ? 'HTTP' : 'HTTPS'),

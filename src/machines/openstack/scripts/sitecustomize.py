@@ -1,8 +1,8 @@
-"""Clears OpenSSL's error queue before each TLS read and write. Python imports this module at startup.
+"""Clears OpenSSL's error queue before each TLS read and write. It runs before OpenStack is imported.
 
-OpenSSL requires the thread's queue to be empty, but Python does not ensure that (python/cpython#148594), and under
-eventlet all connections share one thread. This was observed to make nova-conductor spin indefinitely while it stayed
-connected and ready.
+OpenSSL requires the thread's queue to be empty, but Python does not ensure that (python/cpython#148594). The error of a
+broken connection then fails the next read on a healthy connection in the same thread. An API then fails a request, and
+nova-conductor can spin indefinitely while it stays connected and ready.
 """
 
 import _ssl
