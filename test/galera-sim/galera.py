@@ -114,6 +114,7 @@ class Server:
     def status(self):
         is_primary = self.view.is_primary and self.state != JOINING
         return {
+            "Innodb_row_lock_current_waits": 0,
             "wsrep_cluster_conf_id": self.view.number if self.view.is_primary else 2**64 - 1,
             "wsrep_cluster_size": len(self.view.members),
             "wsrep_cluster_state_uuid": self.volume.uuid,

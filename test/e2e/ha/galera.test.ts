@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { waitForCondition, runSqlAsRoot } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
@@ -15,7 +16,7 @@ import {
   waitForGaleraAgentStatus,
   runWithWriteLoad,
 } from '../support/galera.ts';
-import { waitForReadyMembers } from '../support/cluster-members.ts';
+import { runPythonInClientPod, waitForReadyMembers } from '../support/cluster-members.ts';
 
 useDeploymentFixture([galeraNamespace], async () => {
   await deploySingleMariaDB();
@@ -73,6 +74,14 @@ it('rebuilds a member that has lost its volume without a failed write', async ()
     await kubectl(['delete', '-n', galeraNamespace, 'pod/m-2']);
   });
   expect(failed).toBe(0);
+});
+
+it('disconnects an idle client only if its row lock blocks another client', async () => {
+  const program = readFileSync(new URL('idle_locks.py', import.meta.url), 'utf8');
+  expect(await runPythonInClientPod(galeraNamespace, program)).toEqual({
+    blocking: 'disconnected',
+    other: 'connected',
+  });
 });
 
 it('completes the initial schema when the writer is killed during db-sync', async () => {

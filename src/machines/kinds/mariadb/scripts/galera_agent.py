@@ -49,6 +49,14 @@ RECEIVING_SST = "Receiving a full copy of the data (SST) from another member"
 OTHER_CLUSTER = "This member has the data of a different Galera cluster"
 NO_COMPLETE_COPY = "No Galera member has a complete copy of the data"
 
+# Matches a session that has been idle for 30 s while another session waits for one of its row locks. Its client is
+# probably on a lost node. TCP keepalive does not close such a connection if the client has not acknowledged the last
+# response, so the session would keep its locks for about 15 minutes.
+IS_IDLE_LOCK_HOLDER = (
+    "command = 'Sleep' AND time >= 30 AND id IN (SELECT trx_mysql_thread_id FROM information_schema.innodb_trx "
+    "JOIN information_schema.innodb_lock_waits ON blocking_trx_id = trx_id)"
+)
+
 # The position of a member's data in the replication history. Only `seqno` is always present.
 #   seqno       The last committed transaction. None without a complete copy, -1 for standalone or unreadable data.
 #   uuid        The cluster that wrote the data. NIL_UUID for a standalone server.
@@ -398,11 +406,11 @@ def is_dropped() -> bool:
     return set(sizes) == {len(sizes)}
 
 
-def kill_client_sessions(session: SqlSession) -> None:
-    """Disconnects all remote clients, so that none of them keeps writing to a member that is not the writer."""
+def kill_client_sessions(session: SqlSession, condition: str = "TRUE") -> None:
+    """Disconnects the remote clients whose row in the process list matches the SQL `condition`."""
     rows = session.query(
         "SELECT 'session', id, 1 FROM information_schema.processlist "
-        "WHERE host NOT LIKE 'localhost%' AND host <> '' AND user <> 'system user'"
+        f"WHERE host NOT LIKE 'localhost%' AND host <> '' AND user <> 'system user' AND {condition}"
     )
     ids = [row[1] for row in rows or [] if row[0] == "session"]
     if ids:
@@ -420,7 +428,8 @@ def run_server(mode: str, position: Position) -> tuple[bool, int]:
         time.sleep(0.5)
         rows = session.query(
             "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_ready', 'wsrep_cluster_status', 'wsrep_local_state', "
-            "'wsrep_cluster_size', 'wsrep_cluster_conf_id', 'wsrep_cluster_state_uuid')"
+            "'wsrep_cluster_size', 'wsrep_cluster_conf_id', 'wsrep_cluster_state_uuid', "
+            "'Innodb_row_lock_current_waits')"
         )
         is_primary = elect_writer(rows)
         was_synced |= state["synced"]
@@ -433,7 +442,10 @@ def run_server(mode: str, position: Position) -> tuple[bool, int]:
             is_syncing = is_primary or ["wsrep_local_state", "1"] in rows
             report_status("Synchronizing with the other Galera members" if is_syncing else NO_QUORUM)
         if not state["writer"] and rows is not None:
+            # No client may keep writing to a member that is not the writer.
             kill_client_sessions(session)
+        elif rows is not None and ["Innodb_row_lock_current_waits", "0"] not in rows:
+            kill_client_sessions(session, IS_IDLE_LOCK_HOLDER)
         unresponsive_checks = unresponsive_checks + 1 if rows is None and was_synced else 0
         if unresponsive_checks == 36:
             # Each check has timed out after five seconds, so the server has hung for three minutes.
