@@ -33,6 +33,8 @@ import { ovnDatabaseSyncJob, resyncOvnOnDataAccepted } from './ovn-sync.ts';
 import { neutronRestrictedOptions } from './restricted-options.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+/** Python source that makes the API find a new OVN leader sooner. */
+export const reconnectQuicklyScript = asset(import.meta.url, 'scripts/reconnect_quickly.py');
 const repeatOvnSyncScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
 
 const fields = {
@@ -104,7 +106,7 @@ export const neutron = defineOpenStackService({
     healthPath: '/healthcheck',
     needsStartTime: true,
     workers: apiWorkerProfile,
-    preload: loadPolicyScript,
+    preload: `${loadPolicyScript}\n${reconnectQuicklyScript}`,
     container: (scope, { liveness }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], liveness),
       env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },

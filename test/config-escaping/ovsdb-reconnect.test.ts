@@ -1,0 +1,30 @@
+import { expect, it } from 'vitest';
+import { reconnectQuicklyScript } from '../../src/machines/kinds/neutron/index.ts';
+import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { pythonPathForRelease } from './package-options.ts';
+import { runSubprocess } from './subprocess.ts';
+
+/** Fails ten connection attempts. Prints the next pause and the timeout of the next attempt, in milliseconds. */
+const failConnections = `
+from ovs import reconnect
+
+now = 0
+client = reconnect.Reconnect(now)
+client.enable(now)
+for _ in range(10):
+    client.connecting(now)
+    client.connect_failed(now, 111)
+pause = client.timeout(now)
+assert client.run(now + pause) == reconnect.CONNECT
+client.connecting(now)
+print(pause, client.timeout(now))
+`;
+
+it.each(Object.keys(supportedReleases))(
+  'the OVSDB client of Neutron %s retries every second and keeps its connection timeout',
+  async (release) => {
+    const run = (patch: string) => runSubprocess([pythonPathForRelease(release), '-c', patch + failConnections]);
+    expect(await run(reconnectQuicklyScript)).toMatchObject({ stdout: '1000 8000\n' });
+    expect(await run('')).toMatchObject({ stdout: '8000 8000\n' });
+  },
+);
