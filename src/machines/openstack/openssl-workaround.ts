@@ -24,8 +24,8 @@ interface WorkaroundContainerOptions {
 
 /**
  * Returns the environment and files that load `sitecustomize.py` into each Python process of a service. That module
- * clears OpenSSL's error queue before each TLS read and write. Unlike source that is prepended to a command, it also
- * applies to the worker processes that oslo.service spawns.
+ * clears OpenSSL's error queue before each TLS read and write. Python imports the module at every start, so the
+ * workaround also applies to the worker processes that oslo.service starts in a new interpreter.
  */
 export function opensslErrorWorkaround<Spec>(scope: RenderContext<Spec>, service: string): WorkaroundContainerOptions {
   const directory = `/etc/${service}`;
