@@ -27,6 +27,7 @@ class Driver:
         service.model_disconnected = not state["isHeartbeatStored"]
 service = Object(manager=Object(rt=Object(compute_nodes=state["nodes"])))
 sys.modules["nova.cmd.compute"] = Object(main=lambda: Driver()._report_state(service))
+sys.modules["nova"] = Object(service=Object(), utils=Object())
 sys.modules["nova.servicegroup"] = Object(api=Object())
 sys.modules["nova.servicegroup.drivers"] = Object(db=Object(DbDriver=Driver), mc=Object(MemcachedDriver=Driver))
 `;

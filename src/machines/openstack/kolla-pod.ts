@@ -92,6 +92,8 @@ export interface KollaPodOptions {
   readonly tolerations?: readonly object[] | undefined;
   /** `all` shares the PID and IPC namespaces of the host in addition to its network. Defaults to `network`. */
   readonly hostNamespaces?: 'network' | 'all';
+  /** The termination grace period of the Pod. Defaults to 30. */
+  readonly gracePeriodSeconds?: number;
 }
 
 /**
@@ -113,7 +115,7 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
     hostNetwork: true,
     dnsPolicy: 'ClusterFirstWithHostNet',
     ...(hostNamespaces === 'all' ? { hostPID: true, hostIPC: true } : {}),
-    terminationGracePeriodSeconds: 30,
+    terminationGracePeriodSeconds: pod.gracePeriodSeconds ?? 30,
     securityContext: { seccompProfile: { type: 'RuntimeDefault' } },
     ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
     nodeSelector: pod.nodeSelector,

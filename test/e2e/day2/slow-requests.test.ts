@@ -3,50 +3,92 @@ import { getRunningContainerId } from '../support/cluster.ts';
 import { deployControlPlane } from '../support/control-plane.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { kubectl, waitFor } from '../support/kubectl.ts';
-import { ensureTestImage, listComponentPods } from '../support/disruption.ts';
+import { ensureTestImage, listComponentPods, runControlPlaneSql } from '../support/disruption.ts';
 import { freezeContainer, thawContainer } from '../support/containers.ts';
 import { allTestedReleases } from '../support/releases.ts';
 import { controlPlaneNamespace, runAdminScript, controlPlaneName } from '../support/minimal-control-plane.ts';
 
 // Deploy the oldest release under test, because it is the most likely to run Nova under eventlet.
+const [release = ''] = allTestedReleases.toSorted();
 useDeploymentFixture([controlPlaneNamespace], () =>
-  deployControlPlane({ release: allTestedReleases.toSorted()[0], ovnNetwork: {}, nova: { virtType: 'fake' } }),
+  deployControlPlane({ release, ovnNetwork: {}, nova: { virtType: 'fake', computeReplicas: 1 } }),
 );
 
 it('the Nova API serves other requests while one request waits for a frozen Glance', async () => {
-  await ensureTestImage();
-  const [image = '', flavor = '', token = ''] = await runAdminScript(
-    `openstack image show picture -f value -c id
-     openstack flavor create --ram 64 --disk 0 --vcpus 1 slow -f value -c id
-     openstack token issue -f value -c id`,
-  );
-  const address = await kubectl([
-    'get',
-    '-n',
-    controlPlaneNamespace,
-    `service/${controlPlaneName}-nova-api`,
-    '-o',
-    'jsonpath={.spec.clusterIP}',
-  ]);
-  const servers = `http://${address.trim()}:8774/v2.1/servers`;
-  const headers = { 'X-Auth-Token': token, 'Content-Type': 'application/json' };
-  const [nova = ''] = await listComponentPods('nova api');
-  const [glance = ''] = await listComponentPods('glance api');
-  const container = (await getRunningContainerId(controlPlaneNamespace, glance)) ?? '';
+  const nova = await connectToNova('slow');
+  const [api, glance] = [await findComponent('nova api'), await findComponent('glance api')];
 
-  freezeContainer(container);
+  freezeContainer(glance.container);
   let isPending = true;
-  const body = JSON.stringify({ server: { name: 'slow', imageRef: image, flavorRef: flavor } });
-  const creation = fetch(servers, { method: 'POST', headers, body }).finally(() => (isPending = false));
+  const creation = nova.createServer().finally(() => (isPending = false));
   try {
     // In /proc/net/tcp, 244C is Glance's port and 01 is an established connection.
     await waitFor('Nova to connect to Glance', 60, async () =>
-      (await kubectl(['exec', '-n', controlPlaneNamespace, nova, '--', 'cat', '/proc/net/tcp'])).includes(':244C 01 '),
+      (await kubectl(['exec', '-n', controlPlaneNamespace, api.pod, '--', 'cat', '/proc/net/tcp'])).includes(
+        ':244C 01 ',
+      ),
     );
-    expect((await fetch(servers, { headers })).status).toBe(200);
+    expect((await nova.listServers()).status).toBe(200);
     expect(isPending).toBe(true);
   } finally {
-    thawContainer(container);
+    thawContainer(glance.container);
     await creation;
   }
 });
+
+// Earlier releases have no graceful shutdown.
+it.runIf(release >= '2026.1')('nova-compute finishes a slow instance build before its Pod terminates', async () => {
+  const nova = await connectToNova('interrupted');
+  const [compute, placement] = [await findComponent('nova compute'), await findComponent('placement api')];
+  const readStates = async () =>
+    (
+      await runControlPlaneSql(
+        `SELECT vm_state, task_state FROM ${controlPlaneName}_nova__nova.instances WHERE display_name = 'interrupted'`,
+      )
+    ).trim();
+
+  // Both the scheduler and nova-compute call Placement. Delay nova-compute, so that only its call hangs.
+  freezeContainer(compute.container);
+  expect((await nova.createServer()).status).toBe(202);
+  await waitFor('the instance to be scheduled', 60, async () => (await readStates()) !== '');
+  freezeContainer(placement.container);
+  try {
+    thawContainer(compute.container);
+    await waitFor('the build to start', 60, async () => (await readStates()) === 'building\tNULL');
+    await kubectl(['delete', 'pod', '-n', controlPlaneNamespace, compute.pod, '--wait=false']);
+    await waitFor('nova-compute to wait for the build', 60, async () =>
+      (await kubectl(['logs', '-n', controlPlaneNamespace, compute.pod, '-c', 'compute'])).includes(
+        'for in-progress tasks to complete',
+      ),
+    );
+  } finally {
+    thawContainer(placement.container);
+  }
+  await waitFor('the build to end', 120, async () => !(await readStates()).startsWith('building'));
+  expect(await readStates()).toBe('active\tNULL');
+});
+
+/** Returns the Pod and the ID of the running container of a component, such as `nova api`. */
+async function findComponent(component: string): Promise<{ pod: string; container: string }> {
+  const [pod = ''] = await listComponentPods(component);
+  return { pod, container: (await getRunningContainerId(controlPlaneNamespace, pod)) ?? '' };
+}
+
+/** Returns a client of the Nova API that creates an instance with the given name. Also creates its flavor. */
+async function connectToNova(name: string) {
+  await ensureTestImage();
+  const [image = '', flavor = '', token = ''] = await runAdminScript(
+    `openstack image show picture -f value -c id
+     openstack flavor create --ram 64 --disk 0 --vcpus 1 ${name} -f value -c id
+     openstack token issue -f value -c id`,
+  );
+  const service = `service/${controlPlaneName}-nova-api`;
+  const address = await kubectl(['get', '-n', controlPlaneNamespace, service, '-o', 'jsonpath={.spec.clusterIP}']);
+  const servers = `http://${address.trim()}:8774/v2.1/servers`;
+  const headers = { 'X-Auth-Token': token, 'Content-Type': 'application/json' };
+  const body = JSON.stringify({ server: { name, imageRef: image, flavorRef: flavor } });
+  return {
+    createServer: () => fetch(servers, { method: 'POST', headers, body }),
+    listServers: () => fetch(servers, { headers }),
+  };
+}

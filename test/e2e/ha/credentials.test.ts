@@ -59,18 +59,16 @@ it.each([
   'fails no request while every $credential is rotated, and removes the old credentials',
   async ({ credential, services, listCredentials }) => {
     const before = await listCredentials();
-    await expectRecoveryFrom({
-      description: `every ${credential} rotated`,
-      change: async () => {
-        for (const service of services) {
-          await rotateSecretAndWait(service, service, credential, `${service}-${credential}`);
-          await waitForStableReady(400);
-        }
-      },
-      reruns: services.flatMap((service) => ['grant', 'revoke'].map((verb) => `${service}-${credential}-${verb}`)),
-      mayFail: services.includes('glance') ? [...singleReplicaChecks, 'server'] : [],
-      timeoutSeconds: 400,
-    });
+    for (const service of services) {
+      await expectRecoveryFrom({
+        description: `${credential} of ${service} rotated`,
+        change: () => rotateSecretAndWait(service, service, credential, `${service}-${credential}`),
+        reruns: ['grant', 'revoke'].map((verb) => `${service}-${credential}-${verb}`),
+        // Glance has only one Pod, and Nova needs Glance to create an instance.
+        mayFail: service === 'glance' ? [...singleReplicaChecks, 'server'] : [],
+        timeoutSeconds: 400,
+      });
+    }
     const after = await listCredentials();
     console.log(`  before: ${before.join(', ')}\n  after: ${after.join(', ')}`);
     expect(after).toHaveLength(before.length);

@@ -90,6 +90,16 @@ describe('libvirt compute node', () => {
     );
   });
 
+  it.each([
+    { release: '2026.1', sleep: '30' },
+    { release: '2026.2', sleep: undefined },
+  ])('gives Nova $release its full shutdown timeout of 180 seconds', ({ release, sleep }) => {
+    const pod = renderPodSpec({ virtType: 'kvm', release });
+    expect(pod.terminationGracePeriodSeconds).toBeGreaterThan(180);
+    const variable = pod.containers[0]?.env?.find(({ name }) => name === 'OS_DEFAULT__MANAGER_SHUTDOWN_TIMEOUT');
+    expect(variable?.value).toBe(sleep);
+  });
+
   it('uses the node name as its host name and stores its state on the node', () => {
     const [compute] = renderPodSpec({ virtType: 'kvm' }).containers;
     const env = Object.fromEntries(

@@ -12,6 +12,7 @@ import { getNodeGroup, defaultGroupName, nodeGroupDaemonSets } from '../../opens
 import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
 import { policyMounts, withPolicyDigest, type PolicySpec } from '../../openstack/policy.ts';
 import { computeLauncher } from './heartbeat.ts';
+import { computeGracePeriodSeconds, shutdownEnv } from './shutdown.ts';
 import { computeNodeSelector, hypervisorInitContainers, hypervisorMounts, sshClientConfig } from './libvirt.ts';
 import { computeConfigKey, computeNodeId, type ComputeGroupsSpec } from './node-groups.ts';
 import { novaCeph, type StorageSpec } from './storage.ts';
@@ -74,6 +75,7 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
           nodeSelector: computeNodeSelector(scope),
           tolerations: scope.cr.spec.tolerations,
           hostNamespaces: 'all',
+          gracePeriodSeconds: computeGracePeriodSeconds,
           initContainers: hypervisorInitContainers(scope),
           containers: [novaComputeContainer(scope, options.ports(scope), group)],
         }),
@@ -118,6 +120,8 @@ function novaComputeContainer(
       OS_DEFAULT__HOST: { fieldPath: 'spec.nodeName' },
       OS_DEFAULT__MY_IP: { fieldPath: 'status.hostIP' },
       ...computeLauncher.env,
+      // Migrations and resizes that involve this host can finish during the sleep.
+      ...shutdownEnv(scope, 30),
       ...sslWorkaround.env,
     },
     scheduling: getNodeGroup(scope.cr.spec, group),

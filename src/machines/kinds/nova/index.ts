@@ -60,6 +60,7 @@ import {
 } from './consoles.ts';
 import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis.ts';
 import { computeLauncher } from './heartbeat.ts';
+import { shutdownEnv } from './shutdown.ts';
 import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
 import { novaHousekeepingTasks } from './housekeeping.ts';
 import { libvirtDaemonSet } from './libvirt.ts';
@@ -136,7 +137,7 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
       { path: '/var/lib/nova', volume: 'data' },
       ...computePolicyMounts(scope),
     ];
-    // The fake driver builds an instance within a few seconds.
+    // The fake driver resizes or migrates an instance within a few seconds.
     const env = { ...computeLauncher.env, ...shutdownEnv(scope, 5) };
     const server = rpcServerContainer(scope, 'compute', mounts, env);
     const pod = restrictedPodSpec(scope, {
@@ -503,18 +504,6 @@ function rpcServerContainer(
     ...tcpConnectedProbes(...messagingProbePorts(scope)),
     mounts: [...serviceVolumeMounts, ...sslWorkaround.mounts],
   };
-}
-
-/**
- * Returns the environment variable that sets how long a Nova 2026.1 service waits after SIGTERM. The default wait is
- * 160 s, which exceeds the Pod's termination grace period. Source: `Service.stop` in `nova/service.py`.
- *
- * Other releases get no variable. In Nova 2026.2, the same option limits the time for running RPC calls, so a low value
- * would abort them. Do not use this function for nova-compute with libvirt, which needs the wait to finish instance
- * builds and migrations.
- */
-function shutdownEnv(scope: RenderContext<Spec>, sleepSeconds: number): Record<string, string> {
-  return desiredRelease(scope) === '2026.1' ? { OS_DEFAULT__MANAGER_SHUTDOWN_TIMEOUT: String(sleepSeconds) } : {};
 }
 
 function rpcServerDeployment(id: 'conductor' | 'scheduler'): ManagedResource<Spec> {
