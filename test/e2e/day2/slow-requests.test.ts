@@ -39,7 +39,7 @@ it('the Nova API serves other requests while one request waits for a frozen Glan
 // Earlier releases have no graceful shutdown.
 it.runIf(release >= '2026.1')('nova-compute finishes a slow instance build before its Pod terminates', async () => {
   const nova = await connectToNova('interrupted');
-  const [compute, placement] = [await findComponent('nova compute'), await findComponent('placement api')];
+  const [compute, placement] = [await findComponent('nova compute', 'compute'), await findComponent('placement api')];
   const readStates = async () =>
     (
       await runControlPlaneSql(
@@ -68,10 +68,14 @@ it.runIf(release >= '2026.1')('nova-compute finishes a slow instance build befor
   expect(await readStates()).toBe('active\tNULL');
 });
 
-/** Returns the Pod and the ID of the running container of a component, such as `nova api`. */
-async function findComponent(component: string): Promise<{ pod: string; container: string }> {
+/**
+ * Returns the Pod and the ID of the running container of a component, such as `nova api`.
+ *
+ * @param name The container name. It is required if the Pod has several containers.
+ */
+async function findComponent(component: string, name?: string): Promise<{ pod: string; container: string }> {
   const [pod = ''] = await listComponentPods(component);
-  return { pod, container: (await getRunningContainerId(controlPlaneNamespace, pod)) ?? '' };
+  return { pod, container: (await getRunningContainerId(controlPlaneNamespace, pod, name)) ?? '' };
 }
 
 /** Returns a client of the Nova API that creates an instance with the given name. Also creates its flavor. */
