@@ -1,6 +1,7 @@
 import type { Observation } from '../engine/managed-resource.ts';
 
-type JobOutputs = Readonly<Record<string, string>>;
+/** Checkpoint entries by key. `undefined` removes an entry. */
+type JobOutputs = Readonly<Record<string, string | undefined>>;
 
 /**
  * Adds key-value entries to an observation. The operator saves them in the checkpoint, its persisted record for the

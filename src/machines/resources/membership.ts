@@ -202,16 +202,16 @@ export function sizeCheckpointKey(id: string): string {
 /**
  * Returns the checkpoint entry that lists the PVCs whose Pod has started but has never been ready. These PVCs may hold
  * data. The operator saves the list because a stopped cluster has no Pods to inspect. Returns no entry if the saved
- * list is current.
+ * list is current. An empty list removes the entry.
  */
 export function unconfirmedCopiesEntry<Spec>(
   { checkpoint }: RenderContext<Spec>,
   id: string,
   cluster: QuorumClusterState,
-): Record<string, string> {
+): Record<string, string | undefined> {
   const uids = Array.from({ length: currentClusterSize(cluster) }, (_, ordinal) => cluster.unconfirmedCopy(ordinal));
   const [key, value] = [unconfirmedCopiesKey(id), uids.filter((uid) => uid !== undefined).join(' ')];
-  return value === (checkpoint.jobOutputs[key] ?? '') ? {} : { [key]: value };
+  return value === (checkpoint.jobOutputs[key] ?? '') ? {} : { [key]: value || undefined };
 }
 
 function unconfirmedCopiesKey(id: string): string {
