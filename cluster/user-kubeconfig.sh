@@ -22,7 +22,8 @@ if [ "$(cat "$pki/$file.subject" 2>/dev/null)" != "$subject" ]; then
   echo "$subject" >"$pki/$file.subject"
 fi
 mkdir -p "$dir/kubeconfigs"
-(umask 077; cat >"$dir/kubeconfigs/$file.kubeconfig.new") <<KUBECONFIG
+draft=$(mktemp "$dir/kubeconfigs/.$file.XXXXXX")   # nodes that join concurrently write the same kubeconfig
+cat >"$draft" <<KUBECONFIG
 apiVersion: v1
 kind: Config
 clusters: [{name: $name, cluster: {server: "$server", certificate-authority-data: $(base64 -w0 <"$pki/ca.crt")}}]
@@ -30,5 +31,5 @@ users: [{name: "$user", user: {client-certificate-data: $(base64 -w0 <"$pki/$fil
 contexts: [{name: $name, context: {cluster: $name, user: "$user"}}]
 current-context: $name
 KUBECONFIG
-mv "$dir/kubeconfigs/$file.kubeconfig.new" "$dir/kubeconfigs/$file.kubeconfig"
+mv "$draft" "$dir/kubeconfigs/$file.kubeconfig"
 echo "$dir/kubeconfigs/$file.kubeconfig"
