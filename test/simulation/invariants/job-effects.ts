@@ -44,6 +44,9 @@ const passwordFileByJobId: Readonly<Record<string, string>> = {
 export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker {
   const lastEffects = new Map<string, JobEffect>();
   const startedPodUids = new Set<string>();
+  // A user can delete a Secret before the operator observes the deletion and reports Ready. The checker then compares
+  // the Job's effect with the last contents of that Secret.
+  const deletedSecrets = new Map<string, KubeObject>();
 
   const idOf = ({ metadata: { namespace, labels } }: KubeObject): string =>
     `${namespace}/${labels?.[Label.name]}/${labels?.[Label.instance]}/${labels?.[Label.component]}`;
@@ -66,7 +69,8 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
 
   function readSecretFile(namespace: string, file: string): string | undefined {
     const [secret = '', key = ''] = file.split('/');
-    return decodeSecretValue(findStoredObject(ctx, Builtin.Secret, namespace, secret), key);
+    const stored = findStoredObject(ctx, Builtin.Secret, namespace, secret);
+    return decodeSecretValue(stored ?? deletedSecrets.get(`${namespace}/${secret}`), key);
   }
 
   /**
@@ -139,6 +143,8 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
 
   return {
     onObjectChanged: ({ type, object, previous }, request) => {
+      if (object.kind === 'Secret' && type === 'DELETED')
+        deletedSecrets.set(`${object.metadata.namespace}/${object.metadata.name}`, object);
       if (object.kind === 'Pod') {
         if (type !== 'DELETED' && findManagingKind(ctx, object) !== undefined && controllerOf(object) === 'Job')
           recordPodStart(object);
@@ -152,6 +158,8 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
         ctx.reportViolation('I15', `${formatKindAndName(object)} reports Ready, but ${problem}`);
     },
     onRunEnd: () => {
+      // At the end of a run, the operator must have recreated each deleted Secret.
+      deletedSecrets.clear();
       for (const kind of ctx.kinds) {
         for (const cr of ctx.api.list(kind.type).items) {
           const problem = isReady(cr) ? (findMismatch(kind, cr) ?? findPasswordMismatch(kind, cr)) : undefined;
