@@ -27,7 +27,10 @@ class Driver:
         service.model_disconnected = not state["isHeartbeatStored"]
 service = Object(manager=Object(rt=Object(compute_nodes=state["nodes"])))
 sys.modules["nova.cmd.compute"] = Object(main=lambda: Driver()._report_state(service))
-sys.modules["nova"] = Object(service=Object(), utils=Object())
+class Service:
+    def start(self):
+        pass
+sys.modules["nova"] = Object(service=Object(Service=Service), utils=Object(), exception=Object(InstanceNotFound=KeyError))
 sys.modules["nova.servicegroup"] = Object(api=Object())
 sys.modules["nova.servicegroup.drivers"] = Object(db=Object(DbDriver=Driver), mc=Object(MemcachedDriver=Driver))
 `;
@@ -44,6 +47,39 @@ it.each([
     expect(await runLauncher(program, 'nova-compute', row)).toMatchObject({ code: 0, stderr: '', heartbeats });
   },
 );
+
+/**
+ * Extends the fake Nova with an unclaimed instance that Nova sets to ERROR at startup. Timers expire after the startup,
+ * and the instance then has the task state `later`.
+ */
+const unclaimedInstance = `import threading
+timers = []
+threading.Timer = lambda seconds, action, args: Object(start=lambda: timers.append(lambda: action(*args)))
+def refresh():
+    if state["later"] == "deleted":
+        raise KeyError()
+    instance.task_state = state["later"]
+instance = Object(host=None, task_state=state["atStart"], refresh=refresh)
+Service.manager = Object(_set_instance_obj_error_state=lambda instance, clean_task_state: print("ERROR"))
+Service.start = lambda self: self.manager._set_instance_obj_error_state(instance, clean_task_state=True)
+def main():
+    Service().start()
+    print("started")
+    for expire in timers:
+        expire()
+sys.modules["nova.cmd.compute"].main = main
+`;
+
+it.each([
+  { build: 'queued', atStart: 'scheduling', later: 'spawning', output: 'started\n' },
+  { build: 'lost', atStart: 'scheduling', later: 'scheduling', output: 'started\nERROR\n' },
+  { build: 'canceled', atStart: 'scheduling', later: 'deleted', output: 'started\n' },
+  { build: 'interrupted', atStart: null, later: null, output: 'ERROR\nstarted\n' },
+])('nova-compute sets ERROR after a restart only if the build cannot continue: $build build', async (row) => {
+  const program = fakeNova + unclaimedInstance + Object.values(computeLauncher.files).flat().join('');
+  const result = await runLauncher(program, 'nova-compute', { ...row, nodes: {} });
+  expect(result).toMatchObject({ code: 0, stderr: '', stdout: row.output });
+});
 
 /** Replaces Cinder with a service that sends two heartbeats. It prints each capability report and its readiness. */
 const fakeCinder = `import json, os, sys

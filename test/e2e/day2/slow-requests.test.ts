@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { getRunningContainerId } from '../support/cluster.ts';
+import { getRunningContainerId, killContainer } from '../support/cluster.ts';
 import { deployControlPlane } from '../support/control-plane.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { kubectl, waitFor } from '../support/kubectl.ts';
@@ -13,6 +13,8 @@ const [release = ''] = allTestedReleases.toSorted();
 useDeploymentFixture([controlPlaneNamespace], () =>
   deployControlPlane({ release, ovnNetwork: {}, nova: { virtType: 'fake', computeReplicas: 1 } }),
 );
+
+const cellDatabase = `${controlPlaneName}_nova__nova`;
 
 it('the Nova API serves other requests while one request waits for a frozen Glance', async () => {
   const nova = await connectToNova('slow');
@@ -36,16 +38,31 @@ it('the Nova API serves other requests while one request waits for a frozen Glan
   }
 });
 
+it('an instance that is scheduled while nova-compute restarts never has the status ERROR', async () => {
+  const nova = await connectToNova('queued');
+  const compute = await findComponent('nova compute', 'compute');
+  // A trigger records every state, because polling could miss a short one.
+  await runControlPlaneSql(
+    `USE ${cellDatabase};
+     CREATE TABLE test_states (name VARCHAR(255), state VARCHAR(255));
+     CREATE TRIGGER record_state AFTER UPDATE ON instances FOR EACH ROW
+       INSERT INTO test_states VALUES (NEW.display_name, NEW.vm_state)`,
+  );
+
+  freezeContainer(compute.container);
+  expect((await nova.createServer()).status).toBe(202);
+  await waitFor('the instance to be scheduled', 60, async () => (await readInstanceStates('queued')) !== '');
+  killContainer(compute.container);
+  await waitFor('the build to finish', 120, async () => (await readInstanceStates('queued')).startsWith('active'));
+  const query = `SELECT DISTINCT state FROM ${cellDatabase}.test_states WHERE name = 'queued' ORDER BY state`;
+  expect(await runControlPlaneSql(query)).toBe('active\nbuilding\n');
+});
+
 // Earlier releases have no graceful shutdown.
 it.runIf(release >= '2026.1')('nova-compute finishes a slow instance build before its Pod terminates', async () => {
   const nova = await connectToNova('interrupted');
   const [compute, placement] = [await findComponent('nova compute', 'compute'), await findComponent('placement api')];
-  const readStates = async () =>
-    (
-      await runControlPlaneSql(
-        `SELECT vm_state, task_state FROM ${controlPlaneName}_nova__nova.instances WHERE display_name = 'interrupted'`,
-      )
-    ).trim();
+  const readStates = () => readInstanceStates('interrupted');
 
   // Both the scheduler and nova-compute call Placement. Delay nova-compute, so that only its call hangs.
   freezeContainer(compute.container);
@@ -67,6 +84,12 @@ it.runIf(release >= '2026.1')('nova-compute finishes a slow instance build befor
   await waitFor('the build to end', 120, async () => !(await readStates()).startsWith('building'));
   expect(await readStates()).toBe('active\tNULL');
 });
+
+/** Returns the VM state and the task state of an instance, separated by a tab. The result is empty until it is scheduled. */
+async function readInstanceStates(name: string): Promise<string> {
+  const query = `SELECT vm_state, task_state FROM ${cellDatabase}.instances WHERE display_name = '${name}'`;
+  return (await runControlPlaneSql(query)).trim();
+}
 
 /**
  * Returns the Pod and the ID of the running container of a component, such as `nova api`.
