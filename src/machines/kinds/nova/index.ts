@@ -60,10 +60,10 @@ import {
 } from './consoles.ts';
 import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis.ts';
 import { computeLauncher } from './heartbeat.ts';
-import { shutdownEnv } from './shutdown.ts';
 import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
 import { novaHousekeepingTasks } from './housekeeping.ts';
 import { libvirtDaemonSet } from './libvirt.ts';
+import { shutdownEnv } from './shutdown.ts';
 import { nodeMaintenance, nodeMaintenanceResources } from './maintenance.ts';
 import { migrationCARollovers, migrationSecrets } from './migration-credentials.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
