@@ -5,6 +5,7 @@ from galera import Volume
 
 # detects-mutation: running-member-in-election
 # detects-mutation: last-member-never-restarts
+# detects-mutation: join-before-removal
 def kill_server(_, pod):
     pod.kill_server()
 

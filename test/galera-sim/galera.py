@@ -85,6 +85,7 @@ class Server:
         self.state, self.is_receiving_transfer, self.is_dropped, self.hung_until = JOINING, False, False, 0
         # The members that have left gracefully since the last primary view.
         self.departed = []
+        self.synced_at = self.exited_at = None
         self.clock.after(pod.start_operation("startup"), self.finish_startup)
 
     def __repr__(self):
@@ -147,15 +148,30 @@ class Server:
         if self.returncode is not None:
             return
         if any(other.pod.address in self.addresses and self.reaches(other) for other in self.cluster.servers):
+            self.check_predecessor_removed()
             self.cluster.servers.append(self)
             self.cluster.schedule_view_change(0.3)
         else:
             self.clock.after(1, self.connect)
 
+    def check_predecessor_removed(self):
+        """Raises InvariantViolation if the cluster has not yet removed the server that just crashed in this Pod.
+
+        A real cluster can lose quorum in that case. A server that crashed right after its start is exempt, because the
+        agents may never have observed it.
+        """
+        for other in self.cluster.servers:
+            if not (other.can_write() and self.reaches(other)):
+                continue
+            for old in other.view.members:
+                is_predecessor = old.pod is self.pod and old.exited_at and old.synced_at
+                if is_predecessor and old.exited_at > max(old.synced_at + 10, self.clock.now - 10):
+                    raise InvariantViolation(f"{self} joins while {other} still counts its crashed predecessor")
+
     def exit(self, code):
         if self.returncode is not None:
             return
-        self.returncode = code
+        self.returncode, self.exited_at = code, self.clock.now
         if self not in self.cluster.servers:
             return
         self.cluster.servers.remove(self)
@@ -222,7 +238,7 @@ class Cluster:
             server.volume.uuid = str(UUID(int=self.world.random.getrandbits(128)))
         self.uuid = server.volume.uuid
         self.servers.append(server)
-        server.state = SYNCED
+        server.state, server.synced_at = SYNCED, self.clock.now
         self.install_view(View(1, [server], True), [server])
 
     def schedule_view_change(self, seconds):
@@ -309,7 +325,7 @@ class Cluster:
                 return
             volume.remove(f"{DATA_DIR}/sst_in_progress")
             volume.store_data(DATA_DIR, donor.volume.uuid, donor.last_write)
-            joiner.last_write, joiner.state = donor.last_write, SYNCED
+            joiner.last_write, joiner.state, joiner.synced_at = donor.last_write, SYNCED, self.clock.now
             volume.save_grastate(-1, False)
 
         self.clock.after(joiner.pod.start_operation("sst" if is_sst else "ist"), finish)

@@ -62,6 +62,11 @@ export const galeraMutations: readonly Mutation[] = [
     edits: [{ before: 'len($MEMBERS) == 1 and', code: 'time.monotonic() < $DEADLINE', replacement: 'False' }],
   },
   {
+    id: 'join-before-removal',
+    description: 'A crashed member rejoins before the other members have removed it from the cluster.',
+    edits: [{ before: 'is_dropped() or', code: 'time.monotonic() >= $DEADLINE', replacement: 'True' }],
+  },
+  {
     id: 'different-cluster-joined',
     description: 'A member joins a cluster with a different UUID, which overwrites its data.',
     edits: [{ before: '$OWN is None or', code: '$RUNNING == {$OWN}', replacement: 'True' }],

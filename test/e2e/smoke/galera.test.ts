@@ -20,6 +20,13 @@ useDeploymentFixture([galeraNamespace], async () => {
   await scaleToGaleraCluster();
 });
 
+/** Returns the number of the current cluster view. Each membership change increments it. */
+async function readViewNumber(): Promise<number> {
+  const query =
+    "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'wsrep_cluster_conf_id'";
+  return Number(await runSqlAsRoot(galeraNamespace, 'm-2', query));
+}
+
 it('keeps all rows when a single server is scaled to a Galera cluster', async () => {
   const count = Number(await runSqlAsRoot(galeraNamespace, 'm-2', 'SELECT COUNT(*) FROM written.rows'));
   expect(count).toBeGreaterThanOrEqual(rowsBeforeScaling);
@@ -29,6 +36,9 @@ it('keeps all rows when a single server is scaled to a Galera cluster', async ()
 
 it('fails over to another member and loses no acknowledged row when the writer is killed', async () => {
   const writer = await findGaleraWriter();
+  const viewBefore = await readViewNumber();
   await injectFaultUnderWriteLoad(() => killMariaDBProcesses(writer));
   expect(await findGaleraWriter()).not.toBe(writer);
+  // One view removes the crashed server, and the next one adds its successor. Doing both in one view can end the quorum.
+  expect(await readViewNumber()).toBe(viewBefore + 2);
 });

@@ -255,6 +255,9 @@ def elect_bootstrap_node(position: Position) -> str | None:
     trust_count_at = time.monotonic() + (120 if was_outlived else 0)
     # A volume that was restored from a snapshot can wrongly claim to be the last, so the others get time to report.
     trust_last_at = time.monotonic() + 120
+    # After a crash, the running members need up to ten seconds to remove the old server from the cluster. Joining
+    # during that time prolongs the pause of all writes, and can make the running members lose quorum.
+    join_by = time.monotonic() + 15
     own_uuid = local_cluster_uuid(position)
     annotation = f"openstack.k8s.io/discard-cluster-data={own_uuid}"
     discard_hint = f". To overwrite the data on this member, annotate the MariaDB with {annotation}"
@@ -263,7 +266,8 @@ def elect_bootstrap_node(position: Position) -> str | None:
         poll_peers()
         running = {peer["uuid"] for peer in peers.values() if peer["synced"]}
         # Joining a different cluster replaces the local data through a state snapshot transfer (SST).
-        if running and (own_uuid is None or running == {own_uuid} or position["discarded"]):
+        can_join = running and (own_uuid is None or running == {own_uuid} or position["discarded"])
+        if can_join and (is_dropped() or time.monotonic() >= join_by):
             return "join"
         positions = {
             own_name: position,
@@ -273,7 +277,9 @@ def elect_bootstrap_node(position: Position) -> str | None:
         missing = [name for name in members if name not in positions]
         winner = newest_member(without_discarded(positions))
         incomplete = [name for name, each in positions.items() if each.get("incomplete")]
-        if running:
+        if can_join:
+            status = "Waiting for the running members to complete a membership change"
+        elif running:
             status = f"{OTHER_CLUSTER} ({own_uuid}) than the running members ({', '.join(running)}){discard_hint}"
         elif missing and not (position.get("last") and winner == own_name and time.monotonic() >= trust_last_at):
             is_starting = any(name in peers for name in missing)
