@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { computeLauncher } from '../../src/machines/kinds/nova/heartbeat.ts';
+import { computeLauncher } from '../../src/machines/kinds/nova/compute-launcher.ts';
 import { runSubprocess } from './subprocess.ts';
 
 /** Runs the launcher `program` with `state` as JSON in `$STATE`. Returns its output and its heartbeat files. */

@@ -11,7 +11,7 @@ import { relatedServiceImage } from '../../openstack/images.ts';
 import { getNodeGroup, defaultGroupName, nodeGroupDaemonSets } from '../../openstack/node-groups.ts';
 import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
 import { policyMounts, withPolicyDigest, type PolicySpec } from '../../openstack/policy.ts';
-import { computeLauncher } from './heartbeat.ts';
+import { computeLauncher } from './compute-launcher.ts';
 import { computeGracePeriodSeconds, shutdownEnv } from './shutdown.ts';
 import { computeNodeSelector, hypervisorInitContainers, hypervisorMounts, sshClientConfig } from './libvirt.ts';
 import { computeConfigKey, computeNodeId, type ComputeGroupsSpec } from './node-groups.ts';

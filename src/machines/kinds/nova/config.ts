@@ -25,7 +25,7 @@ import { novaBrokerAccess } from './broker-access.ts';
 import { computeNodeConfigFiles, type ComputeNodeSpec } from './compute-node.ts';
 import { computeVncConfigSection, proxyVncConfigSection } from './consoles.ts';
 import { fakeChassisCertificateFiles } from './fake-chassis.ts';
-import { computeLauncher } from './heartbeat.ts';
+import { computeLauncher } from './compute-launcher.ts';
 import { deregisterComputeHostsScript } from './host-jobs.ts';
 import { libvirtConfigFiles, libvirtConfigSections } from './libvirt.ts';
 import { nodeMaintenanceScript } from './maintenance.ts';

@@ -59,7 +59,7 @@ import {
   noVncProxyPort,
 } from './consoles.ts';
 import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis.ts';
-import { computeLauncher } from './heartbeat.ts';
+import { computeLauncher } from './compute-launcher.ts';
 import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
 import { novaHousekeepingTasks } from './housekeeping.ts';
 import { libvirtDaemonSet } from './libvirt.ts';
