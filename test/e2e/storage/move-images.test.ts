@@ -20,7 +20,7 @@ it('moves an image from the volume of Glance to Ceph', async () => {
   );
   await patchControlPlaneSpec({ ceph: ceph.spec, glance: { rbd: { keepFileStore: true } } });
   await waitForReadyReason(namespace, controlPlaneRef, 'Ready');
-  await runAdminScript('openstack image import --method copy-image --store rbd moved');
+  await runAdminScript('openstack image import moved --method copy-image --store rbd');
   const isCopied = async () =>
     (await runAdminScript('openstack image show moved -c properties -f value')).join().includes('file,rbd');
   await waitFor('the image to be copied', 120, isCopied, 2000);
