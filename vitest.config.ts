@@ -58,7 +58,15 @@ const integration: ProjectOptions[] = [
     name: 'integration:config-escaping',
     // These files need a Python environment with all OpenStack services for each release.
     ...testFiles('config-escaping', {
-      nightlyOnly: ['clouds-yaml', 'housekeeping', 'options', 'policy', 'releases', 'upgrade-programs'],
+      nightlyOnly: [
+        'clouds-yaml',
+        'documented-commands',
+        'housekeeping',
+        'options',
+        'policy',
+        'releases',
+        'upgrade-programs',
+      ],
     }),
     globalSetup: ['test/config-escaping/setup.ts'],
     ...timeout(15),

@@ -39,6 +39,12 @@ export class RealCeph {
     this.run('ceph', 'osd', 'pool', 'set-quota', pool, 'max_objects', isFull ? '1' : '0');
   }
 
+  /** Returns the MD5 checksum of the contents of an RBD image. Throws if the image does not exist. */
+  checksumOf(pool: string, image: string): string {
+    const script = 'set -o pipefail; rbd --conf "$0" export --no-progress "$1" - | md5sum';
+    return execFileSync('bash', ['-c', script, this.#configPath, `${pool}/${image}`], { encoding: 'utf8' });
+  }
+
   /** Returns the RBD images of a pool, except for the temporary image of the operator's check. */
   listImages(pool: string): string[] {
     const names = JSON.parse(this.run('rbd', 'ls', '--format=json', pool)) as string[];

@@ -1,0 +1,77 @@
+/** Follows the steps of docs/operate/change-storage.md for Glance and Cinder. */
+import { expect, it } from 'vitest';
+import type { RealCeph } from '../../support/real-ceph.ts';
+import { confirmStorageChange, startCeph, waitForReadyReason } from '../support/ceph.ts';
+import { createRestrictedNamespace } from '../support/cluster.ts';
+import { deployControlPlane, patchControlPlaneSpec } from '../support/control-plane.ts';
+import { useDeploymentFixture } from '../support/fixture.ts';
+import { waitFor } from '../support/kubectl.ts';
+import {
+  controlPlaneNamespace as namespace,
+  controlPlaneRef,
+  runAdminScript,
+} from '../support/minimal-control-plane.ts';
+
+let ceph: RealCeph;
+useDeploymentFixture([namespace], async () => {
+  await createRestrictedNamespace(namespace);
+  ceph = await startCeph(namespace);
+  await deployControlPlane();
+});
+
+it('moves an image from the volume of Glance to Ceph', async () => {
+  const [id, checksum] = await runAdminScript(
+    `cd /tmp; head -c 1048576 /dev/urandom >data
+     openstack image create --disk-format raw --container-format bare --file data moved -f value -c id; sha256sum <data`,
+  );
+  await patchControlPlaneSpec({ ceph: ceph.spec, glance: { rbd: { keepFileStore: true } } });
+  await waitForReadyReason(namespace, controlPlaneRef, 'Ready');
+  await runAdminScript('openstack image import moved --method copy-image --store rbd');
+  const isCopied = async () =>
+    (await runAdminScript('openstack image show moved -c properties -f value')).join().includes('file,rbd');
+  await waitFor('the image to be copied', 120, isCopied, 2000);
+  await runAdminScript('openstack image delete --store file moved');
+
+  await patchControlPlaneSpec({ glance: { replicas: 2, rbd: { keepFileStore: false } } });
+  await confirmStorageChange(namespace, 'glance/cloud-glance');
+  await waitForReadyReason(namespace, controlPlaneRef, 'Ready');
+  expect(ceph.listImages('images')).toEqual([id]);
+  expect(await runAdminScript('openstack image save --file /tmp/data moved; sha256sum </tmp/data')).toEqual([checksum]);
+});
+
+it('moves a volume to another pool', async () => {
+  const [oldBackend, newBackend] = [
+    { name: 'old', pool: 'volumes' },
+    { name: 'new', pool: 'vms' },
+  ];
+  ceph.setCapabilities('cinder', 'profile rbd pool=volumes, profile rbd pool=vms, profile rbd-read-only pool=images');
+  const waitForVolume = (type: string) => {
+    const show = async () => (await runAdminScript('openstack volume show moved -f value -c status -c type')).join();
+    return waitFor(
+      `an available volume of type ${type}`,
+      120,
+      async () => (await show()) === `available,${type}`,
+      2000,
+    );
+  };
+  await patchControlPlaneSpec({ ceph: ceph.spec, cinder: { backends: [oldBackend] } });
+  await waitForReadyReason(namespace, controlPlaneRef, 'Ready', 400);
+  const [id] = await runAdminScript('openstack volume create --size 1 --type old moved -f value -c id');
+  await waitForVolume('old');
+  // Write data to the volume, as an instance would.
+  ceph.run('rbd', 'bench', '--io-type=write', '--io-total=1M', `volumes/volume-${id}`);
+  const checksum = ceph.checksumOf('volumes', `volume-${id}`);
+
+  await patchControlPlaneSpec({ cinder: { backends: [oldBackend, newBackend] } });
+  await waitForReadyReason(namespace, controlPlaneRef, 'Ready');
+  await runAdminScript('openstack volume set --type new --migration-policy on-demand moved');
+  await waitForVolume('new');
+  expect(ceph.listImages('vms').map((image) => ceph.checksumOf('vms', image))).toEqual([checksum]);
+  await waitFor('the old copy to be deleted', 60, async () => ceph.listImages('volumes').length === 0, 2000);
+
+  await patchControlPlaneSpec({ cinder: { backends: [newBackend] } });
+  await confirmStorageChange(namespace, 'cinder/cloud-cinder');
+  await waitForReadyReason(namespace, controlPlaneRef, 'Ready');
+  await runAdminScript('openstack volume type delete old; openstack volume delete moved');
+  await waitFor('the volume to be deleted', 60, async () => ceph.listImages('vms').length === 0, 2000);
+});
