@@ -27,9 +27,8 @@ def find_error(shell, line):
 
 shell = OpenStackShell()
 shell.options, _ = shell.parser.parse_known_args([])
+shell.command_options = []
 shell.configure_logging()
 shell.initialize_app([])
-# The network commands query the service catalog for their options, unless this method is replaced.
-shell.client_manager.is_network_endpoint_enabled = lambda: True
 errors = {line: find_error(shell, line) for line in json.load(sys.stdin)}
 json.dump({line: error for line, error in errors.items() if error}, sys.stdout)
