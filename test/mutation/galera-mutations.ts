@@ -64,7 +64,7 @@ export const galeraMutations: readonly Mutation[] = [
   {
     id: 'join-before-removal',
     description: 'A crashed member rejoins before the other members have removed it from the cluster.',
-    edits: [{ before: 'is_dropped() or', code: 'time.monotonic() >= $DEADLINE', replacement: 'True' }],
+    edits: [{ before: '$IS_DROPPED() or', code: 'time.monotonic() >= $DEADLINE', replacement: 'True' }],
   },
   {
     id: 'different-cluster-joined',

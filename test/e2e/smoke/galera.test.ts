@@ -39,6 +39,7 @@ it('fails over to another member and loses no acknowledged row when the writer i
   const viewBefore = await readViewNumber();
   await injectFaultUnderWriteLoad(() => killMariaDBProcesses(writer));
   expect(await findGaleraWriter()).not.toBe(writer);
-  // One view removes the crashed server, and the next one adds its successor. Doing both in one view can end the quorum.
+  // Galera must remove the crashed server and add the restarted server in two separate membership changes. A combined
+  // change can time out, and the cluster then loses quorum.
   expect(await readViewNumber()).toBe(viewBefore + 2);
 });

@@ -172,8 +172,9 @@ export function galeraConfigSections(providerTuning: Readonly<Record<string, str
     // when a member fails.
     'evs.suspect_timeout': 'PT3S',
     'evs.inactive_timeout': 'PT10S',
-    // The time limit for a membership change, which defaults to half of the previous option. If one member joins while
-    // another one fails, the change takes about five seconds. A limit that expires at that moment can end the quorum.
+    // The timeout for a change of the cluster membership. If one member joins while another member fails, the change
+    // takes about five seconds. The default, half of `evs.inactive_timeout`, is also five seconds. If the timeout
+    // expires during the change, the cluster can lose quorum.
     'evs.install_timeout': 'PT7.5S',
   };
   const options = Object.entries(provider).map((option) => option.join('='));
