@@ -12,9 +12,9 @@
 import { execFileSync } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { systemClock as clock } from '../src/runtime/system.ts';
 import { checkOutOperatorVersion } from '../test/operator-upgrade/version.ts';
+import { parseScriptArgs } from '../test/support/script-args.ts';
 import { loadProfiles } from './load-profiles.ts';
 import {
   createSimulatedNamespace,
@@ -25,7 +25,7 @@ import {
   startLoadWriter,
 } from './harness.ts';
 
-const { values } = parseArgs({ options: { before: { type: 'string' }, only: { type: 'string' } } });
+const { values } = parseScriptArgs({ options: { before: { type: 'string' }, only: { type: 'string' } } });
 
 const versions = [
   ...(values.before === undefined ? [] : [checkOutOperatorVersion(values.before, `before (${values.before})`)]),

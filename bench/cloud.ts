@@ -5,10 +5,10 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { openStackControlPlane } from '../src/machines/index.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
 import { isWriteRequest, OperatorProcess, readOperatorRequests } from '../test/api-server/operator.ts';
+import { parseScriptArgs } from '../test/support/script-args.ts';
 import { readCpuSeconds } from './cpu.ts';
 import { measureOperatorLatency, formatOperatorLatency } from './operator-latency.ts';
 import {
@@ -23,7 +23,7 @@ import {
   type BenchHarness,
 } from './harness.ts';
 
-const { values } = parseArgs({
+const { values } = parseScriptArgs({
   options: {
     clouds: { type: 'string', default: '20' },
     runs: { type: 'string', default: '3' },

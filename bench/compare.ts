@@ -11,10 +11,10 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { checkOutOperatorVersion } from '../test/operator-upgrade/version.ts';
+import { parseScriptArgs } from '../test/support/script-args.ts';
 
-const { values, positionals } = parseArgs({
+const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
   options: {
     on: { type: 'string', default: 'api' },

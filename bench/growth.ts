@@ -8,9 +8,9 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { memcached } from '../src/machines/kinds/memcached.ts';
 import { OperatorProcess } from '../test/api-server/operator.ts';
+import { parseScriptArgs } from '../test/support/script-args.ts';
 import { readCpuSeconds } from './cpu.ts';
 import { checkOutOperatorVersion } from '../test/operator-upgrade/version.ts';
 import {
@@ -25,7 +25,7 @@ import {
   type BenchHarness,
 } from './harness.ts';
 
-const { values, positionals } = parseArgs({
+const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
   options: { counts: { type: 'string', default: '200,2000' }, replicas: { type: 'string', default: '0' } },
 });

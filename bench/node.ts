@@ -11,7 +11,6 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { waitForCondition, installOperator, createRestrictedNamespace } from '../test/e2e/support/cluster.ts';
 import { applyObject, readClusterInfo, kubectl, listObjects, waitFor } from '../test/e2e/support/kubectl.ts';
 import { getContainerMemoryUsage } from '../test/e2e/support/containers.ts';
@@ -24,9 +23,10 @@ import {
   controlPlaneServices,
   formatStateTimeline,
 } from '../test/e2e/support/minimal-control-plane.ts';
+import { parseScriptArgs } from '../test/support/script-args.ts';
 import { measureOperatorLatency, formatOperatorLatency } from './operator-latency.ts';
 
-const { values } = parseArgs({
+const { values } = parseScriptArgs({
   options: {
     checkout: { type: 'string', default: '.' },
     release: { type: 'string', default: '2026.1' },

@@ -12,8 +12,8 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { systemClock as clock } from '../src/runtime/system.ts';
+import { parseScriptArgs } from '../test/support/script-args.ts';
 import { readCpuSeconds } from './cpu.ts';
 import { measureOperatorLatency } from './operator-latency.ts';
 import { loadProfiles, unwatchedApiGroup } from './load-profiles.ts';
@@ -28,7 +28,7 @@ import {
   type BenchHarness,
 } from './harness.ts';
 
-const { values } = parseArgs({ options: { only: { type: 'string' }, pairs: { type: 'string', default: '3' } } });
+const { values } = parseScriptArgs({ options: { only: { type: 'string' }, pairs: { type: 'string', default: '3' } } });
 const folder = join(import.meta.dirname, '..');
 execFileSync(process.execPath, ['scripts/build.ts'], { cwd: folder, stdio: 'ignore' });
 

@@ -7,11 +7,11 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { parseArgs } from 'node:util';
 import { openStackControlPlane } from '../src/machines/index.ts';
 import { loadKubeConfig } from '../src/runtime/client/kubeconfig.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
 import type { RealCluster } from '../test/support/real-cluster.ts';
+import { parseScriptArgs } from '../test/support/script-args.ts';
 import { readCpuSeconds } from './cpu.ts';
 import {
   buildOperatorBundle,
@@ -23,7 +23,7 @@ import {
   type BenchHarness,
 } from './harness.ts';
 
-const { values } = parseArgs({ options: { checkout: { type: 'string', default: '.' } } });
+const { values } = parseScriptArgs({ options: { checkout: { type: 'string', default: '.' } } });
 const checkout = resolve(values.checkout);
 const [operatorStarts, commandRuns] = [3, 7];
 /** The time between the readiness of the operator or the control plane and the measurement. */

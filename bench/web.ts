@@ -3,8 +3,8 @@
  * 10,000 resources, and the size of its compressed assets. `npm run bench:compare -- --on web` runs it for several commits.
  */
 import { resolve } from 'node:path';
-import { parseArgs } from 'node:util';
 import type { Browser } from 'playwright-core';
+import { parseScriptArgs } from '../test/support/script-args.ts';
 
 /** The part of `test/web-ui/harness.ts` that every compared commit must provide. */
 interface Harness {
@@ -24,7 +24,7 @@ const firstContentfulPaint = `new Promise((resolve) =>
   new PerformanceObserver((list) => list.getEntriesByName('first-contentful-paint').forEach(({ startTime }) => resolve(startTime)))
     .observe({ type: 'paint', buffered: true }))`;
 
-const { values } = parseArgs({ options: { checkout: { type: 'string', default: '.' } } });
+const { values } = parseScriptArgs({ options: { checkout: { type: 'string', default: '.' } } });
 const harness = (await import(resolve(values.checkout, 'test/web-ui/harness.ts'))) as Harness;
 const { http, pages } = await harness.serveWebUi(harness.fakeViewWithMemcacheds(10_000), 0, 'bench', () =>
   Promise.resolve({ canView: () => true, canList: () => Promise.resolve(true) }),

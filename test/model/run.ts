@@ -5,18 +5,18 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { cloudKinds } from '../../src/machines/index.ts';
 import { buildStateMachineGraph } from '../../src/web/diagram/graph.ts';
 import { findDiagramDirectory, hashTransitions, type TransitionCoverage } from '../../src/web/diagrams.ts';
 import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 import { startRealCluster } from '../support/real-cluster.ts';
+import { parseScriptArgs } from '../support/script-args.ts';
 import { openSandboxCluster } from './cluster.ts';
 import { realClusterOpener } from './kwok.ts';
 import { runModelTest } from './report.ts';
 import { threeMemberSpec } from './specs.ts';
 
-const { values, positionals } = parseArgs({
+const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
   options: {
     every: { type: 'string', default: '1' },

@@ -3,8 +3,8 @@
  * sandbox with the recording, and `check --real` compares a real API server with it. The script starts a cluster when
  * it needs one, unless `--kubeconfig` is set. Further arguments select suites by name.
  */
-import { parseArgs } from 'node:util';
 import { startRealCluster } from '../support/real-cluster.ts';
+import { exitWithHelp, parseScriptArgs } from '../support/script-args.ts';
 import type { ApiServerTarget } from './http.ts';
 import { NORMALIZATION_RULES } from './normalize.ts';
 import { conformanceSuites } from './scenarios/index.ts';
@@ -13,15 +13,12 @@ import { startSandboxTarget } from './sandbox-target.ts';
 import { connectToRealApiServer } from './real-target.ts';
 import { readTranscript, writeTranscript } from './transcript.ts';
 
-const { values, positionals } = parseArgs({
+const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
   options: { real: { type: 'boolean', default: false }, kubeconfig: { type: 'string' } },
 });
 const [command, ...names] = positionals;
-if (command !== 'record' && command !== 'check') {
-  console.error('usage: npx node test/sandbox-conformance/run.ts record|check [--real] [--kubeconfig FILE] [suite…]');
-  process.exit(2);
-}
+if (command !== 'record' && command !== 'check') exitWithHelp('The command must be record or check.');
 const selectedSuites = conformanceSuites.filter(({ name }) => names.length === 0 || names.includes(name));
 const isReal = command === 'record' || values.real;
 const cluster = isReal && values.kubeconfig === undefined ? startRealCluster('contract', { nodes: 1 }) : undefined;

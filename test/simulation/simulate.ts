@@ -1,8 +1,15 @@
 /**
  * A command-line tool for the simulation. It replays one run, or performs extra runs beyond the gate and nightly tests.
  * See docs/contributing/simulation.md.
+ *
+ * Usage: npx node test/simulation/simulate.ts MODE CAMPAIGN [--workload NAME] [--bug NAME] [OPTIONS]
+ *
+ * Modes:
+ *   fault-free    Run each workload once without faults.
+ *   random        Run random faults. Options: --seed N, --runs N.
+ *   exhaustive    Run single faults. Options: --every N, --seed N, --pair, --fault NAME, --at 'request N'.
  */
-import { parseArgs } from 'node:util';
+import { exitWithHelp, parseScriptArgs } from '../support/script-args.ts';
 import { simulationCampaigns, type CampaignName } from './campaigns.ts';
 import { injectedBugsByCampaign } from './injected-bugs/search.ts';
 import {
@@ -15,16 +22,7 @@ import {
   type SimulationTrial,
 } from './trials.ts';
 
-const usage = `Usage: npx node test/simulation/simulate.ts MODE CAMPAIGN [--workload NAME] [--bug NAME] [OPTIONS]
-
-Modes:
-  fault-free    Run each workload once without faults.
-  random        Run random faults. Options: --seed N, --runs N.
-  exhaustive    Run single faults. Options: --every N, --seed N, --pair, --fault NAME, --at 'request N'.
-
-Campaigns: ${Object.keys(simulationCampaigns).join(', ')}`;
-
-const { values, positionals } = parseArgs({
+const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
   options: {
     workload: { type: 'string' },
@@ -49,7 +47,8 @@ function findByName<T extends { readonly name: string }>(all: readonly T[], name
 }
 
 const [mode, name = ''] = positionals;
-if (!Object.hasOwn(simulationCampaigns, name)) exitWithError(usage);
+if (!Object.hasOwn(simulationCampaigns, name))
+  exitWithHelp(`CAMPAIGN must be one of: ${Object.keys(simulationCampaigns).join(', ')}`);
 const campaign = name as CampaignName;
 const all = simulationCampaigns[campaign].workloads;
 const workloads = values.workload === undefined ? all : [findByName(all, values.workload)];
@@ -59,7 +58,7 @@ const seed = Number(values.seed);
 async function selectTrials(): Promise<SimulationTrial[]> {
   if (mode === 'fault-free') return workloads.map((workload) => faultFreeTrial(campaign, workload));
   if (mode === 'random') return randomTrials(campaign, { seed, runs: Number(values.runs) }, workloads);
-  if (mode !== 'exhaustive') exitWithError(usage);
+  if (mode !== 'exhaustive') exitWithHelp('MODE must be fault-free, random or exhaustive.');
   const trials: SimulationTrial[] = [];
   for (const workload of workloads) {
     const singleFaults = (await listSingleFaults(workload, values.pair))

@@ -5,7 +5,7 @@
  * Usage: npx node test/model/workflows/run.ts [PATTERN] [--exhaustive] [--mutants] [--overlaps] [--write]
  */
 import { writeFileSync } from 'node:fs';
-import { parseArgs } from 'node:util';
+import { parseScriptArgs } from '../../support/script-args.ts';
 import { coveragePagePath, readCoverageRows, renderCoveragePage, type CoverageRow } from './coverage-page.ts';
 import { checkSurvivors, findSurvivingMutants, generateWorkflowMutants } from './mutants.ts';
 import { listPairs, replayPair } from './overlaps.ts';
@@ -13,7 +13,7 @@ import { replayWorkflow } from './replay.ts';
 import { registeredWorkflows } from './scenarios/index.ts';
 
 const flag = { type: 'boolean', default: false } as const;
-const { values, positionals } = parseArgs({
+const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
   options: { exhaustive: flag, mutants: flag, overlaps: flag, write: flag },
 });
