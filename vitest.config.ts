@@ -62,6 +62,7 @@ const integration: ProjectOptions[] = [
         'clouds-yaml',
         'documented-commands',
         'housekeeping',
+        'migrated-port',
         'options',
         'policy',
         'releases',

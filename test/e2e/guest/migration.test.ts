@@ -17,6 +17,7 @@ import {
   controlPlane,
   deleteInstance,
   ensureCloud,
+  find,
   guestExec,
   namespace,
   outsideCommand,
@@ -32,6 +33,7 @@ import {
 
 interface Guest {
   readonly id: string;
+  readonly portId: string;
   readonly floatingIP: string;
 }
 
@@ -216,6 +218,21 @@ describe('Instances on two compute nodes', () => {
       console.log(`longest round trip: ${Math.round(await measureConnection(first, () => liveMigrate(first)))} ms`);
     });
     await expectFileOnDisk(first);
+  });
+
+  it('have an ACTIVE port after a live migration, even if the source node does not report the port as down', async () => {
+    const onSource = ['--field-selector', `spec.nodeName=${await hostOf(first)}`];
+    const [pod] = await listObjects(namespace, 'pods', '-l', 'app.kubernetes.io/component=controller', ...onSource);
+    const inPod = ['exec', '-n', namespace, pod?.metadata.name ?? '', '-c', 'ovn-controller', '--'];
+    const control = (command: string) => kubectl([...inPod, 'ovn-appctl', '-t', 'ovn-controller', command]);
+    const isActive = async () => (await find<{ status: string }>('port', `id=${first.portId}`)).status === 'ACTIVE';
+    await control('debug/pause');
+    try {
+      await liveMigrate(first);
+      await waitFor('the port to be ACTIVE', 60, isActive, 1000);
+    } finally {
+      await control('debug/resume');
+    }
   });
 
   it('keep their disk during a cold migration', async () => {

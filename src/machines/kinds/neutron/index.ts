@@ -35,6 +35,8 @@ import { neutronRestrictedOptions } from './restricted-options.ts';
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 /** Python source that makes the API find a new OVN leader sooner. */
 export const reconnectQuicklyScript = asset(import.meta.url, 'scripts/reconnect_quickly.py');
+/** Python source that keeps a port from staying DOWN after a live migration. */
+export const activateMigratedPortScript = asset(import.meta.url, 'scripts/activate_migrated_port.py');
 const repeatOvnSyncScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
 
 const fields = {
@@ -106,7 +108,7 @@ export const neutron = defineOpenStackService({
     healthPath: '/healthcheck',
     needsStartTime: true,
     workers: apiWorkerProfile,
-    preload: `${loadPolicyScript}\n${reconnectQuicklyScript}`,
+    preload: [loadPolicyScript, reconnectQuicklyScript, activateMigratedPortScript].join('\n'),
     container: (scope, { liveness }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], liveness),
       env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
