@@ -1,13 +1,15 @@
+import type { V1PodSpec } from '@kubernetes/client-node';
 import type { TlsSpec } from '../tls/tls-spec.ts';
 import { Builtin, type Secret } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
 import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
 import { isSameInputValue } from '../engine/checkpoint.ts';
 import { buildManagedObject } from '../engine/ownership.ts';
-import { type RenderContext, secretContentDigest } from '../engine/render-context.ts';
+import { managedResourceName, type RenderContext, secretContentDigest } from '../engine/render-context.ts';
 import { listSecretRefs, type SecretValueRef, type SecretTemplate } from '../engine/secret-template.ts';
 import { serverSideAppliedResource, isLastApplied, type UndeterminedState } from '../resources/applied-resource.ts';
 import { removeForeignFields } from '../resources/drift.ts';
+import { listSecretMounts } from '../resources/pod-spec.ts';
 import { catalogCacheKey } from '../tls/api-tls.ts';
 import { apiCertificateSecretName } from '../tls/served-certificate.ts';
 import { caFileName, trustedCAFiles, isCAFileName } from '../tls/server-tls.ts';
@@ -84,21 +86,24 @@ function isDamagedPem<Spec>(
 
 /**
  * Returns a digest of the configuration templates and the Secret values that they reference. The digest changes when a
- * file or a referenced value changes. If `names` is given, it covers only those files and the CA files. For Keystone,
- * which calls no other API, it then omits the CA that signs the API certificates.
+ * file or a referenced value changes. If `pod` is given, it covers only the CA files and the files that the Pod mounts
+ * from the `-config` Secret. For Keystone, which calls no other API, it then omits the CA that signs the API
+ * certificates.
  */
 export function configSourceDigest<Spec>(
   scope: RenderContext<Spec>,
   buildFiles: (scope: RenderContext<Spec>) => FileTemplates,
-  ...names: readonly string[]
+  pod?: V1PodSpec,
 ): string {
+  const secret = managedResourceName(scope, 'config');
+  const names = pod && listSecretMounts(pod).flatMap((mount) => (mount.secret === secret ? (mount.keys ?? []) : []));
   const { files, sourceDigests } = getCachedConfig(scope, buildFiles);
-  const cacheKey = names.join('/');
+  const cacheKey = names?.join('/') ?? '*';
   let source = sourceDigests.get(cacheKey);
   if (source === undefined) {
-    const callsApis = names.length === 0 || scope.hasDependency('identity');
-    const isTrusted = (name: string): boolean => isCAFileName(name) && (callsApis || name !== caFileName('apis'));
-    const isIncluded = (name: string): boolean => names.length === 0 || names.includes(name) || isTrusted(name);
+    const callsApis = names === undefined || scope.hasDependency('identity');
+    const isIncluded = (name: string): boolean =>
+      isCAFileName(name) ? callsApis || name !== caFileName('apis') : (names?.includes(name) ?? true);
     const includedFiles = Object.entries(files).filter(([name]) => isIncluded(name));
     const withDigest = (segment: SecretTemplate[number]): unknown =>
       typeof segment === 'string'

@@ -339,11 +339,7 @@ function apiResources(options: Options, files: (scope: Scope) => FileTemplates):
     drainSeconds: drainTimeoutSeconds[api.hasLongTransfers ? 'transfers' : 'requests'],
     replicas: (cr) => cr.replicas,
     image: (scope) => imageFor(scope, options.image),
-    config: (scope) =>
-      withPolicyDigest(
-        scope,
-        configSourceDigest(scope, files, ...restartFiles(scope, options, { ...api, id }), 'uwsgi.ini'),
-      ),
+    config: (scope, pod) => withPolicyDigest(scope, configSourceDigest(scope, files, pod)),
     pod: (scope) => {
       const base = serviceContainer(options, scope, options.kind.toLowerCase(), ['uwsgi'], { ...api, id });
       const server = uwsgiContainerOptions(scope, {
@@ -384,8 +380,7 @@ function workerResources(options: Options, files: (scope: Scope) => FileTemplate
       image,
       strategy: scaling === 'exclusive' ? 'Recreate' : undefined,
       ...(worker.isEssential ? {} : { isAuxiliary: true }),
-      config: (scope) =>
-        withPolicyDigest(scope, configSourceDigest(scope, files, ...restartFiles(scope, options, { ...worker, id }))),
+      config: (scope, pod) => withPolicyDigest(scope, configSourceDigest(scope, files, pod)),
       pod: (scope) => {
         const base = serviceContainer(options, scope, 'worker', command, { ...worker, id });
         const probes = connectsTo && tcpConnectedProbes(...connectsTo);
@@ -405,11 +400,6 @@ function workerResources(options: Options, files: (scope: Scope) => FileTemplate
       isEnabled === undefined ? deployment : optionalWorkload(deployment, isEnabled),
     ];
   });
-}
-
-/** Returns the keys of the `-config` Secret whose change restarts a workload. */
-function restartFiles(scope: Scope, options: Options, { id, mountedFiles }: Component): string[] {
-  return Object.values({ ...configKeysByPath(scope, options, id), ...mountedFiles?.(scope) });
 }
 
 function buildPodSpec(scope: Scope, defaults: ContainerOptions, overrides?: ContainerOverrides<BaseServiceSpec>) {

@@ -3,6 +3,7 @@ import { Builtin, type KubeObject, type WithPodTemplate, type StatefulSet, type 
 import { Annotation, KubernetesLabel } from '../engine/annotations.ts';
 import { parseCertificateIDs, type CertificateIDs } from '../engine/certificates.ts';
 import type { RenderContext, CachedPod } from '../engine/render-context.ts';
+import { listSecretMounts } from './pod-spec.ts';
 
 /**
  * An annotation in every Pod template lists the certificates that the Pods mount. A renewal changes the annotation and
@@ -23,13 +24,9 @@ export function mountedCertificatesAnnotation<Spec>(
   pod: V1PodSpec,
   live: KubeObject | undefined,
 ): Readonly<Record<string, string>> {
-  const mounts = [...(pod.initContainers ?? []), ...pod.containers].flatMap(({ volumeMounts = [] }) => volumeMounts);
-  const ids = mounts.flatMap(({ name, subPath }) => {
-    const { secretName, items } = pod.volumes?.find((volume) => volume.name === name)?.secret ?? {};
-    if (secretName === undefined) return [];
-    const secret = lookup.get(Builtin.Secret, { namespace, name: secretName });
+  const ids = listSecretMounts(pod).flatMap(({ secret: name, keys: mounted }) => {
+    const secret = lookup.get(Builtin.Secret, { namespace, name });
     if (secret === undefined) return [undefined];
-    const mounted = items?.map(({ key }) => key) ?? (subPath === undefined ? undefined : [subPath]);
     return Object.entries(secret.certificateIDs ?? {}).flatMap(([key, keyIDs]) =>
       mounted?.includes(key) === false ? [] : keyIDs,
     );

@@ -315,3 +315,13 @@ export function httpProbes(
     ),
   };
 }
+
+/** Returns the Secret mounts of all containers of a Pod. `keys` is undefined if a mount contains the whole Secret. */
+export function listSecretMounts(pod: V1PodSpec): { readonly secret: string; readonly keys: string[] | undefined }[] {
+  const mounts = [...(pod.initContainers ?? []), ...pod.containers].flatMap(({ volumeMounts = [] }) => volumeMounts);
+  return mounts.flatMap(({ name, subPath }) => {
+    const { secretName, items } = pod.volumes?.find((volume) => volume.name === name)?.secret ?? {};
+    const keys = items?.map(({ key }) => key) ?? (subPath === undefined ? undefined : [subPath]);
+    return secretName === undefined ? [] : [{ secret: secretName, keys }];
+  });
+}

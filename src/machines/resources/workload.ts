@@ -47,7 +47,7 @@ export interface WorkloadOptions<Spec> {
   readonly image: (scope: RenderContext<Spec>) => string;
   readonly pod: (scope: RenderContext<Spec>) => V1PodSpec;
   /** The digest of the configuration that the Pods read at startup. A new digest restarts them. */
-  readonly config?: (scope: RenderContext<Spec>) => string | undefined;
+  readonly config?: (scope: RenderContext<Spec>, pod: V1PodSpec) => string | undefined;
   /** Labels that extend or override the standard labels of the Pods and of the selector. */
   readonly podLabels?: Readonly<Record<string, string>>;
   /** Set if the custom resource stays available while this workload is down. */
@@ -181,8 +181,8 @@ function buildWorkloadManifest<Spec>(
   const live = scope.lookup.get(self.type, { namespace: scope.namespace, name: self.name(scope) });
   const matchLabels = { ...selectorLabels(scope, options.id), ...options.podLabels };
   const labels = { ...matchLabels, [Label.managedBy]: MANAGED_BY };
-  const { podDigest, equivalentDigest } = getConfigDigests(scope, options, live);
   const pod = options.pod(scope);
+  const { podDigest, equivalentDigest } = getConfigDigests(options.config?.(scope, pod), live);
   const annotations = {
     ...configDigestMetadata(podDigest).annotations,
     ...mountedCertificatesAnnotation(scope, pod, live),
@@ -212,12 +212,7 @@ interface ConfigDigests {
  * old digest, so that the Pods do not restart. The workload also stores the digest under the new key, which is used to
  * detect the next configuration change.
  */
-function getConfigDigests<Spec>(
-  scope: RenderContext<Spec>,
-  options: WorkloadOptions<Spec>,
-  live: WithPodTemplate | undefined,
-): ConfigDigests {
-  const desired = options.config?.(scope);
+function getConfigDigests(desired: string | undefined, live: WithPodTemplate | undefined): ConfigDigests {
   const templateDigest = live?.spec?.template?.metadata?.annotations?.[Annotation.config];
   if (desired === undefined || templateDigest === undefined || templateDigest === desired)
     return { podDigest: desired };

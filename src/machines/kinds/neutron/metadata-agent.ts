@@ -4,7 +4,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { iniTemplate } from '../../engine/secret-template.ts';
 import { configSourceDigest } from '../../openstack/config-secret.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
-import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
+import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
 import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '../../openstack/kolla-pod.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import {
@@ -67,6 +67,7 @@ export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: 
       ovn: ovnConfigSection(getOvnConnectionInfo(scope), 'sb'),
       oslo_concurrency: { lock_path: '/tmp/locks' },
     }),
+    ...opensslErrorWorkaroundFiles,
   };
 }
 
@@ -83,7 +84,7 @@ export function metadataAgentDaemonSet<Spec extends MetadataAgentSpec>(options: 
       id: metadataAgentId,
       image: agentImage,
       blockedBy: options.blockedBy,
-      config: (scope) => configSourceDigest(scope, options.files, agentConfigKey, `${agentContainer(scope).name}.json`),
+      config: (scope, pod) => configSourceDigest(scope, options.files, pod),
       pod: (scope) =>
         kollaPodSpec(scope, {
           nodeSelector: networkNodeSelector(scope),

@@ -60,16 +60,7 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
       privilegedNodeAgent(resource, { displayName: 'nova-compute', nodeSelector: computeNodeSelector }),
     daemonSet: (group) => ({
       image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-compute'),
-      config: (scope) =>
-        withComputePolicyDigest(
-          scope,
-          configSourceDigest(
-            scope,
-            options.files,
-            computeConfigKey(group),
-            ...Object.keys(computeNodeConfigFiles(scope)),
-          ),
-        ),
+      config: (scope, pod) => withComputePolicyDigest(scope, configSourceDigest(scope, options.files, pod)),
       pod: (scope) =>
         kollaPodSpec(scope, {
           nodeSelector: computeNodeSelector(scope),

@@ -124,8 +124,7 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
   image: (scope) => novaImage(scope, 'nova-compute'),
   storage: () => ({ size: '1Gi' }),
   isAuxiliary: true,
-  config: (scope) =>
-    withComputePolicyDigest(scope, configSourceDigest(scope, renderNovaConfigFiles, 'nova-compute.conf')),
+  config: (scope, pod) => withComputePolicyDigest(scope, configSourceDigest(scope, renderNovaConfigFiles, pod)),
   pod: (scope) => {
     const baseContainer = { image: novaImage(scope, 'nova-compute'), user: novaUid };
     const mounts = [
@@ -455,7 +454,6 @@ function novaManageContainer(
 function controlServiceDeployment(
   id: keyof typeof controlServiceImages,
   buildContainer: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'image' | 'user'>,
-  ...extraConfigFiles: readonly string[]
 ): ManagedResource<Spec> {
   return deploymentResource<Spec>({
     id,
@@ -463,13 +461,8 @@ function controlServiceDeployment(
     replicas: (cr) => cr.replicas,
     image: (scope) => novaImage(scope, controlServiceImages[id]),
     ...(id === 'novncproxy' ? { isAuxiliary: true } : {}),
-    config: (scope) => {
-      const digest = configSourceDigest(
-        scope,
-        renderNovaConfigFiles,
-        novaConfigKey(scope.cr.spec, id),
-        ...extraConfigFiles,
-      );
+    config: (scope, pod) => {
+      const digest = configSourceDigest(scope, renderNovaConfigFiles, pod);
       return id === 'api' ? withPolicyDigest(scope, digest) : digest;
     },
     pod: (scope) => {
@@ -533,5 +526,5 @@ function apiDeployment(id: 'api' | 'metadata', port: number): ManagedResource<Sp
       mounts: [...serviceMounts(scope, id), ...server.mounts],
     };
   };
-  return controlServiceDeployment(id, buildContainer, novaUwsgiFileName(id));
+  return controlServiceDeployment(id, buildContainer);
 }

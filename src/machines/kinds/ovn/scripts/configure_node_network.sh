@@ -132,7 +132,7 @@ repair_taps() {
   { ip -o link show; ip -o monitor link; } | while read -r _ name flags _; do
     case $name$flags in
       *,UP*) ;;
-      tap????????-??:*PROMISC*) ip link set dev "${name%:}" up || true ;;
+      tap????????-??:*PROMISC*) ip link set dev "${name%:}" up 2>/dev/null || true ;; # deleted devices also match
     esac
   done
 }
