@@ -142,7 +142,12 @@ def build_config(cloud: Cloud, fixtures: Fixtures, args: argparse.Namespace) -> 
     interface = connection.config.get_interface() or "public"
     endpoint = {"endpoint_type": interface}
     return {
-        "DEFAULT": {"log_file": "tempest.log", "use_stderr": False},
+        "DEFAULT": {
+            "log_file": "tempest.log",
+            "use_stderr": False,
+            # At this level, Tempest logs the console output of an instance that it cannot reach.
+            "default_log_levels": "tempest.scenario.manager=DEBUG",
+        },
         "oslo_concurrency": {"lock_path": args.output / "locks"},
         "auth": {
             "admin_username": auth["username"],

@@ -9,6 +9,8 @@ const exclusions = parse(readFileSync('scripts/tempest/exclusions.yaml', 'utf8')
   readonly tests: readonly string[];
 }[];
 
+const crossTenantTest = 'test_cross_tenant_traffic';
+
 beforeAll(() => ensureCloud());
 beforeEach(connectHostToExternalNetwork);
 
@@ -16,13 +18,21 @@ describe('A control plane with real compute nodes', { timeout: 3_600_000 }, () =
   it('passes the Tempest API tests that the fake driver cannot run', async () => {
     const filter = exclusions.flatMap(({ fakeDriverOnly, tests }) => (fakeDriverOnly === true ? tests : [])).join('|');
     const results = await runTempest(namespace, 'api', '--filter', filter, ...guest);
-    expect(results).toMatchObject({ failed: [], excluded: [] });
+    // Tempest reports the failure of a test that is marked as unstable as a skip.
+    expect(results).toMatchObject({ failed: [], excluded: [], skipped: [] });
   });
 
   it('passes the Tempest network scenarios', async () => {
     // The other scenario, test_server_basic_ops, needs curl and a CD-ROM driver, which the test guest does not have.
-    const filter = 'test_(network|security_groups)_basic_ops';
+    const filter = `test_(network|security_groups)_basic_ops(?!.*${crossTenantTest})`;
     const { failed } = await runTempest(namespace, 'scenario', '--filter', filter, ...guest);
+    expect(failed).toEqual([]);
+  });
+
+  // The userspace datapath can drop traffic between two routers that use the same gateway node. Without concurrent
+  // tests, Neutron schedules the two routers of this test to different nodes.
+  it('passes the Tempest scenario with traffic between two routers', async () => {
+    const { failed } = await runTempest(namespace, 'scenario', '--filter', crossTenantTest, ...guest);
     expect(failed).toEqual([]);
   });
 });
