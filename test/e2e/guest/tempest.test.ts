@@ -2,7 +2,13 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { runTempest } from '../support/tempest.ts';
-import { connectHostToExternalNetwork, ensureCloud, namespace, tempestGuestFlags as guest } from './cloud.ts';
+import {
+  connectHostToExternalNetwork,
+  ensureCloud,
+  namespace,
+  nodeGroups,
+  tempestGuestFlags as guest,
+} from './cloud.ts';
 
 const exclusions = parse(readFileSync('scripts/tempest/exclusions.yaml', 'utf8')) as {
   readonly fakeDriverOnly?: boolean;
@@ -11,7 +17,10 @@ const exclusions = parse(readFileSync('scripts/tempest/exclusions.yaml', 'utf8')
 
 const crossTenantTest = 'test_cross_tenant_traffic';
 
-beforeAll(() => ensureCloud());
+// Neutron balances routers evenly only if every gateway node has an availability zone, or if none has.
+const zonedNodeGroups = nodeGroups.map((group) => ({ ...group, availabilityZone: 'zone-a' }));
+
+beforeAll(() => ensureCloud(() => Promise.resolve({ nodeGroups: zonedNodeGroups })));
 beforeEach(connectHostToExternalNetwork);
 
 describe('A control plane with real compute nodes', { timeout: 3_600_000 }, () => {
