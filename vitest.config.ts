@@ -61,6 +61,7 @@ const integration: ProjectOptions[] = [
       nightlyOnly: [
         'clouds-yaml',
         'documented-commands',
+        'hash-ring',
         'housekeeping',
         'migrated-port',
         'options',

@@ -5,6 +5,7 @@ import re
 import sys
 from contextlib import suppress
 from importlib.metadata import PackageNotFoundError, entry_points, requires
+from unittest.mock import MagicMock
 
 
 def normalize_name(requirement):
@@ -24,6 +25,17 @@ def collect_dependencies(package, found):
 packages = collect_dependencies(sys.argv[1], set())
 
 
+def load_options(entry):
+    """Calls an entry point. Cinder's imports all of its drivers, so missing driver libraries are replaced with mocks."""
+    while True:
+        try:
+            return entry.load()()
+        except ModuleNotFoundError as missing:
+            if entry.name != "cinder" or missing.name in sys.modules:
+                raise
+            sys.modules[missing.name] = MagicMock(__path__=[], __spec__=None)
+
+
 def list_declared_options():
     for entry in sorted(entry_points(group="oslo.config.opts"), key=lambda entry: entry.name):
         # Client libraries declare these options only for their own tests.
@@ -34,7 +46,7 @@ def list_declared_options():
         ):
             continue
         try:
-            groups = entry.load()()
+            groups = load_options(entry)
         except ModuleNotFoundError as missing:
             # The service does not depend on this plugin's library, so the plugin cannot be configured.
             print(f"skipping the options of {entry.name}: {missing}", file=sys.stderr)

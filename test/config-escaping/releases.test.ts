@@ -39,14 +39,31 @@ const requiredEtcFiles = [
 
 /**
  * Config options that the services read, but that are missing from every package's oslo.config option list. Each entry
- * gives the reason.
+ * gives the reason, and the affected releases if other releases list the option.
  */
-const unlistedOptions: readonly (readonly [option: string, reason: string])[] = [
+const unlistedOptions: readonly (readonly [option: string, reason: string, releases?: readonly string[]])[] = [
   ['service_user/region_name', 'a keystoneauth1 option for the called service'],
+  ['service_user/auth_type', 'a keystoneauth1 option that Cinder registers at runtime'],
+  ['glance/auth_type', 'older Cinder releases ignore it, and call Glance with the token of the user', ['2025.1']],
+  ['glance/region_name', 'older Cinder releases ignore it', ['2025.1', '2025.2']],
+  ['DEFAULT/api_workers', 'newer Neutron releases ignore it', ['2026.2']],
   ['manila/endpoint_override', 'a keystoneauth1 option for the called service'],
   ['os_glance_staging_store/filesystem_store_datadir', 'a section that Glance registers at runtime'],
   ['os_glance_tasks_store/filesystem_store_datadir', 'a section that Glance registers at runtime'],
 ];
+
+/**
+ * Cinder registers the options of these sections at runtime. Each entry names the listed section that has the same
+ * options.
+ */
+const cinderTemplateSections: Readonly<Record<string, string>> = {
+  'rbd-ceph': 'backend_defaults',
+  cinder_sys_admin: 'privsep',
+  privsep_osbrick: 'privsep',
+  // Both sections take the options of the keystoneauth1 password plugin.
+  glance: 'service_user',
+  nova: 'service_user',
+};
 
 /** Maps the release code names that Nova uses to version numbers. */
 const versionByCodename: Readonly<Record<string, string>> = { Caracal: '2024.1', Epoxy: '2025.1', Gazpacho: '2026.1' };
@@ -82,10 +99,15 @@ describe.each(Object.entries(supportedReleases))('OpenStack %s', (name, release)
     const known = new Map<string, Set<string>>();
     for (const service of new Set(Object.values(packageByConfigFile)))
       known.set(service, qualifiedNames(await listPackageOptions(name, service)));
+    const isListed = (service: string, [section, key]: OsloOptionName): boolean =>
+      [section, service === 'cinder' ? cinderTemplateSections[section] : section].some(
+        (each) => known.get(service)?.has(`${each}/${key}`) === true,
+      );
     const unknown = report.optionKeys.flatMap(([service, options]) =>
-      options.map((option) => option.join('/')).filter((option) => known.get(service)?.has(option) !== true),
+      options.filter((option) => !isListed(service, option)).map((option) => option.join('/')),
     );
-    expect([...new Set(unknown)].toSorted()).toEqual(unlistedOptions.map(([option]) => option).toSorted());
+    const expected = unlistedOptions.filter(([, , releases = [name]]) => releases.includes(name));
+    expect([...new Set(unknown)].toSorted()).toEqual(expected.map(([option]) => option).toSorted());
   });
 
   it('matches the Python version and the oldest compute release in the release table', () => {

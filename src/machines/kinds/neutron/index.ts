@@ -37,6 +37,8 @@ const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 export const reconnectQuicklyScript = asset(import.meta.url, 'scripts/reconnect_quickly.py');
 /** Python source that keeps a port from staying DOWN after a live migration. */
 export const activateMigratedPortScript = asset(import.meta.url, 'scripts/activate_migrated_port.py');
+/** Python source that keeps the API from losing the OVN events of a stopped process. */
+export const reloadHashRingScript = asset(import.meta.url, 'scripts/reload_hash_ring.py');
 const repeatOvnSyncScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
 
 const fields = {
@@ -108,7 +110,7 @@ export const neutron = defineOpenStackService({
     healthPath: '/healthcheck',
     needsStartTime: true,
     workers: apiWorkerProfile,
-    preload: [loadPolicyScript, reconnectQuicklyScript, activateMigratedPortScript].join('\n'),
+    preload: [loadPolicyScript, reconnectQuicklyScript, activateMigratedPortScript, reloadHashRingScript].join('\n'),
     container: (scope, { liveness }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], liveness),
       env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
@@ -215,9 +217,8 @@ function neutronSections(scope: RenderContext<Spec>): IniSections {
       core_plugin: 'ml2',
       ...networkDefaults(scope.cr.spec),
       state_path: '/tmp',
-      // Set `api_workers` higher than the real number of processes, which stops Neutron from caching its hash ring
-      // (neutron/common/ovn/hash_ring_manager.py). The ring assigns each OVN event to one API process. A cached ring
-      // would lose the events of a stopped process for up to 60 s. Under uWSGI, this option starts no processes.
+      // Under uWSGI, this option starts no processes. Until 2026.1, Neutron does not cache its hash ring while it has
+      // fewer processes than this number. Later releases ignore the option and need `reloadHashRingScript`.
       api_workers: sizeApiWorkers(scope.cr.spec, apiWorkerProfile).count + 1,
       // Disable the RPC workers, because no Neutron agent uses RPC with the OVN driver.
       rpc_workers: 0,
