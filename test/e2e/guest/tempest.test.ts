@@ -32,7 +32,7 @@ describe('A control plane with real compute nodes', { timeout: 3_600_000 }, () =
   });
 
   it('passes the Tempest network scenarios', async () => {
-    // The other scenario, test_server_basic_ops, needs curl and a CD-ROM driver, which the test guest does not have.
+    // Omit the scenario test_server_basic_ops, because the test VM image has no curl and no CD-ROM driver.
     const filter = `test_(network|security_groups)_basic_ops(?!.*${crossTenantTest})`;
     const { failed } = await runTempest(namespace, 'scenario', '--filter', filter, ...guest);
     expect(failed).toEqual([]);

@@ -37,7 +37,10 @@ const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 export const reconnectQuicklyScript = asset(import.meta.url, 'scripts/reconnect_quickly.py');
 /** Python source that keeps a port from staying DOWN after a live migration. */
 export const activateMigratedPortScript = asset(import.meta.url, 'scripts/activate_migrated_port.py');
-/** Python source that keeps the API from losing the OVN events of a stopped process. */
+/**
+ * Python source that disables the cache of Neutron's hash ring, which assigns each OVN event to one API process. With
+ * the cache, Neutron assigns events to a stopped process for up to 60 s, and those events are lost.
+ */
 export const reloadHashRingScript = asset(import.meta.url, 'scripts/reload_hash_ring.py');
 const repeatOvnSyncScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
 
@@ -217,8 +220,8 @@ function neutronSections(scope: RenderContext<Spec>): IniSections {
       core_plugin: 'ml2',
       ...networkDefaults(scope.cr.spec),
       state_path: '/tmp',
-      // Under uWSGI, this option starts no processes. Until 2026.1, Neutron does not cache its hash ring while it has
-      // fewer processes than this number. Later releases ignore the option and need `reloadHashRingScript`.
+      // Under uWSGI, `api_workers` starts no processes. On 2026.1 and older, a value above the real number of processes
+      // disables the same cache as `reloadHashRingScript`. Newer releases ignore `api_workers`.
       api_workers: sizeApiWorkers(scope.cr.spec, apiWorkerProfile).count + 1,
       // Disable the RPC workers, because no Neutron agent uses RPC with the OVN driver.
       rpc_workers: 0,
