@@ -92,7 +92,8 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
   });
 
   it("uses Neutron's own checks", async () => {
-    const overrides = { get_port: 'field:port:shared=True', get_network: 'field:shared', get_subnet: 'project_id:1' };
+    // Neutron parses `field` and `tenant_id` in every release, but `project_id` only in 2026.1 and later.
+    const overrides = { get_port: 'field:port:shared=True', get_network: 'field:shared', get_subnet: 'tenant_id:1' };
     expect((await check('neutron', overrides)).rejected).toEqual(['get_network', 'get_subnet']);
   });
 
