@@ -181,8 +181,13 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
       'container-security-context-readonlyrootfilesystem: Container has no configured security context',
       'CKV_K8S_30',
     ],
-    objects: ['DaemonSet/cloud-nova-libvirt', 'DaemonSet/cloud-ovn-controller', 'DaemonSet/cloud-ovn-ovs'],
+    objects: ['DaemonSet/cloud-ovn-controller', 'DaemonSet/cloud-ovn-ovs'],
     reason: 'Kolla images become root through sudo, which needs every privilege that could be dropped.',
+  },
+  {
+    checks: ['CKV_K8S_25'],
+    objects: ['DaemonSet/cloud-nova-libvirt'],
+    reason: 'The SSH server for migrations needs AUDIT_WRITE and SYS_CHROOT, which not every container runtime grants.',
   },
   { checks: ['CKV_K8S_38'], objects: [operator], reason: 'The operator needs the Kubernetes API.' },
   {
@@ -197,7 +202,7 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
   },
   {
     checks: ['CKV_SECRET_4'],
-    objects: ['neutrons.yaml', 'novas.yaml'],
+    objects: ['cinders.yaml', 'heats.yaml', 'neutrons.yaml', 'novas.yaml', 'openstackcontrolplanes.yaml'],
     reason: 'The match is a URL format in a field description.',
   },
 ];
