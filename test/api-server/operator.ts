@@ -93,9 +93,15 @@ export class OperatorProcess {
     return this.#url;
   }
 
-  /** Returns true if the caches are synced and no reconcile is queued or running. */
+  /**
+   * Returns true if the caches are synced and no reconcile is queued or running. The operator is also idle after
+   * `stop()`, and while it waits for its CRDs.
+   */
   async isIdle(): Promise<boolean> {
-    if (!(await fetch(`${this.#url}/readyz`, { method: 'HEAD' })).ok) return false;
+    if (this.#child?.killed === true) return true;
+    const readiness = await fetch(`${this.#url}/readyz`);
+    const lacksCrds = (await readiness.text()).includes('CRDs are not installed');
+    if (!readiness.ok && !lacksCrds) return false;
     const metrics = await (await fetch(`${this.#url}/metrics`)).text();
     return ['depth', 'unfinished_work_seconds'].every((name) =>
       new RegExp(`^workqueue_${name}\\{.*\\} 0$`, 'm').test(metrics),

@@ -164,7 +164,7 @@ export function registerDeletionScenarios(
       );
     });
 
-    describe.each(selection === 'all' ? clusterWideCases : [])('resources that are deleted $method', (row) => {
+    describe.each(selection === 'all' ? clusterWideCases : [])('$method', (row) => {
       let stacks: readonly Stack[];
       const stackFor = (policy: Policy): Stack => stacks.find((stack) => stack.policy === policy)!;
       it('completes with one Ready stack for each policy', async () => {
