@@ -45,7 +45,9 @@ it.concurrent.each(reportedFaults.filter(({ fault }) => isSelected(fault)))(
   '$fault is reported, and the resource recovers when it is removed',
   async ({ fault, kind, reason, object, data }) => {
     const needsRunningPods = /^(volume|node)/.test(fault);
-    const sandbox = await SandboxProcess.start(...(needsRunningPods ? [] : ['--fault', fault]));
+    // Slow Jobs complete without intervention. At the usual test speed, they can finish before kubectl observes them.
+    const speedArgs = fault.startsWith('slow') ? ['--speed', '1'] : [];
+    const sandbox = await SandboxProcess.start(...speedArgs, ...(needsRunningPods ? [] : ['--fault', fault]));
     try {
       if (needsRunningPods) {
         await sandbox.waitForAllReady();
