@@ -36,6 +36,17 @@ export function registerControlPlaneScenarios(
     const readyControlPlane = (spec: object = {}): Promise<ScenarioContext> =>
       createReadyScenario(harness, [['OpenStackControlPlane', 'cloud', { ...minimalControlPlaneSpec, ...spec }]]);
 
+    itInSample('removes the last entry of a map or list from its components', async () => {
+      const extraConfig = [{ file: 'placement.conf', ...debugConfigOption }];
+      const ctx = await readyControlPlane({ podLabels: { team: 'cloud' }, placement: { extraConfig } });
+      const spec = { podLabels: { team: null }, placement: { extraConfig: [] } };
+      await ctx.patch('OpenStackControlPlane', 'cloud', { spec });
+      await waitForControlPlaneReady(ctx);
+      const placement = await ctx.getOrThrow('Placement', 'cloud-placement');
+      expect(valueAtPath(placement, 'spec.podLabels')).toEqual({});
+      expect(valueAtPath(placement, 'spec.extraConfig') ?? []).toEqual([]);
+    });
+
     it('creates the resources of a phase only after all resources of the previous phase are Ready', async () => {
       const ctx = await createControlPlane();
       await waitForControlPlaneReady(ctx);

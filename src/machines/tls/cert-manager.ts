@@ -46,7 +46,8 @@ function optionalFields({ cr }: RenderContext<TlsSpec>): object {
   const { subject, durationHours, renewBeforeHours, keyType } = cr.spec.tls?.certificate ?? {};
   const [, algorithm, size] = /^(\w+)-P?(\d+)$/.exec(keyType ?? '') ?? [];
   return {
-    ...(subject === undefined ? {} : { subject }),
+    // Omit an empty subject, because server-side apply fails if it removes the last key of a map that stays.
+    ...(Object.keys(subject ?? {}).length === 0 ? {} : { subject }),
     // Write durations in Go's canonical form. cert-manager's webhook can rewrite other forms, which the operator would
     // treat as drift.
     ...(durationHours === undefined ? {} : { duration: `${durationHours}h0m0s` }),

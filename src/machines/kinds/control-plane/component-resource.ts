@@ -8,8 +8,9 @@ import { managedResourceName, type RenderContext } from '../../engine/render-con
 import { dependencyNotReady, dependencyUnavailable } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, readStoredStatus } from '../../engine/status/stored-status.ts';
 import { specRelease } from '../../openstack/releases.ts';
-import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
+import { isLastApplied, serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
+import { clearEmptiedMaps } from './emptied-maps.ts';
 
 /** A custom resource that the control plane creates and owns, such as its Keystone or MariaDB. */
 export interface ControlPlaneComponent<Spec> {
@@ -58,7 +59,10 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
     }),
     withDefaults: (desired, live) =>
       withSpecDefaults(component.kind, desired as ScalableSpec, live as ScalableSpec | undefined),
-    assessHealth: (scope, live) => assessComponentHealth(scope, component, live),
+    assessHealth: (scope, live, desired) => {
+      const action = isLastApplied(live, desired) ? undefined : clearEmptiedMaps(component.kind, live, desired.object);
+      return { ...assessComponentHealth(scope, component, live), ...(action && { action }) };
+    },
   });
   const conditional = optionalResource(managed, (scope) => {
     if (component.isEnabled(scope.cr.spec)) return undefined;
