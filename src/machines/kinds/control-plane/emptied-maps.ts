@@ -3,8 +3,7 @@
  * map to null, and then rejects the custom resource. The operator therefore removes such keys with a merge patch first.
  */
 
-import { isDeepStrictEqual } from 'node:util';
-import { isObject } from '../../../kube/difference.ts';
+import { isObject, isSemanticallyEqual } from '../../../kube/difference.ts';
 import { refOf, type KubeObject } from '../../../kube/object.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
 import type { Action } from '../../engine/managed-resource.ts';
@@ -29,7 +28,7 @@ function findRemovals(live: unknown, desired: unknown, defaulted: unknown): obje
   if (!isObject(live) || !isObject(desired) || !isObject(defaulted)) return undefined;
   const isEmptied = Object.keys(desired).length === 0;
   const removals = Object.entries(live).flatMap(([key, value]): [string, object | null][] => {
-    if (isEmptied) return isDeepStrictEqual(value, defaulted[key]) ? [] : [[key, null]];
+    if (isEmptied) return key in defaulted && isSemanticallyEqual(value, defaulted[key]) ? [] : [[key, null]];
     const nested = findRemovals(value, desired[key], defaulted[key]);
     return nested === undefined ? [] : [[key, nested]];
   });
