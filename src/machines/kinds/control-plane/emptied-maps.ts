@@ -23,7 +23,10 @@ export function clearEmptiedMaps(kind: KindDefinition, live: KubeObject, desired
   };
 }
 
-/** Keys that have their default value are kept, because the API server would add them again after each patch. */
+/**
+ * Returns a merge patch that removes the live keys of each map that is empty in `desired`. The patch skips a key that
+ * has its default value, because the API server would add that key again.
+ */
 function findRemovals(live: unknown, desired: unknown, defaulted: unknown): object | undefined {
   if (!isObject(live) || !isObject(desired) || !isObject(defaulted)) return undefined;
   const isEmptied = Object.keys(desired).length === 0;
