@@ -41,6 +41,8 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+          # The operator upgrade tests check out the latest release.
+          fetch-depth: 0
       - uses: ./.github/actions/setup
       - run: npm run test:nightly -- "$STEP"
         env:

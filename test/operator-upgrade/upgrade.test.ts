@@ -17,8 +17,8 @@ import { checkOutBaselineVersion, currentOperatorVersion, type OperatorVersion }
 
 const baseline = checkOutBaselineVersion();
 
-/** The versions that the current one replaces. If both versions are the same, no Pod may restart. */
-const oldVersions = [...new Set([baseline, currentOperatorVersion])];
+/** The versions that the current one replaces. When the current version replaces itself, no Pod may restart. */
+const oldVersions = [baseline, currentOperatorVersion];
 
 const disruptionsExceptReadiness = (events: readonly StoreEvent[], old: OperatorVersion): string[] =>
   findUpgradeDisruptions(events, old, currentOperatorVersion).filter(

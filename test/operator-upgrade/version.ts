@@ -25,12 +25,30 @@ const repositoryRoot = join(import.meta.dirname, '..', '..');
 export const currentOperatorVersion: OperatorVersion = { name: 'this version', folder: repositoryRoot };
 
 /**
- * Returns the operator version before the upgrade. `UPGRADE_FROM` selects it by Git tag, such as `v0.1.0`. Defaults to
- * the current build. Throws if the tag is missing from the clone.
+ * Returns the operator version before the upgrade. Defaults to the latest release. `UPGRADE_FROM` selects another Git
+ * revision. Throws if the clone does not contain the version.
  */
 export function checkOutBaselineVersion(): OperatorVersion {
   const revision = process.env['UPGRADE_FROM'];
-  return revision === undefined ? currentOperatorVersion : checkOutOperatorVersion(revision, revision);
+  if (revision !== undefined) return checkOutOperatorVersion(git('rev-parse', `${revision}^{commit}`), revision);
+  const { version, commit } = findLatestRelease();
+  return checkOutOperatorVersion(commit, `version ${version}`);
+}
+
+/** Returns the newest version in the committed changelog, and the commit that added its heading. */
+function findLatestRelease(): { version: string; commit: string } {
+  // In a shallow clone, the oldest available commit appears to add every heading.
+  if (git('rev-parse', '--is-shallow-repository') === 'true') {
+    throw new Error('The operator upgrade tests need the full Git history. Run: git fetch --unshallow');
+  }
+  const version = /^## (\d\S*) /m.exec(git('show', 'HEAD:CHANGELOG.md'))?.[1];
+  if (version === undefined) throw new Error('CHANGELOG.md must have a heading of the form "## VERSION (DATE)".');
+  const [commit = ''] = git('log', '--reverse', '--format=%H', `-S## ${version} `, '--', 'CHANGELOG.md').split('\n');
+  return { version, commit };
+}
+
+function git(...args: string[]): string {
+  return execFileSync('git', args, { cwd: repositoryRoot, encoding: 'utf8' }).trim();
 }
 
 /** Extracts a commit into the cache and installs its dependencies. Throws if the clone does not contain the commit. */
