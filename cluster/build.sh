@@ -1,44 +1,65 @@
 #!/usr/bin/env bash
 # Usage: build.sh [cluster|node]...
 # Finds or builds the Kubernetes control plane binaries (cluster) or node binaries (node), and stores them in the cache.
-# Reuses a control plane binary from $KUBEBUILDER_ASSETS or PATH if its version is compatible. Builds all other binaries
-# from the pinned modules in go/. A stamp file records the hash of each binary's inputs, so unchanged binaries are skipped.
+# Uses the binaries in $KUBEBUILDER_ASSETS or PATH if they belong to one usable Kubernetes version. Builds the others from
+# the pinned modules in go/. A stamp file records the hash of each binary's inputs, so unchanged binaries are skipped.
 original_path=$PATH
 . "$(dirname "$0")/env.sh"
 control_plane="etcd kube-apiserver kube-controller-manager kube-scheduler kubectl kwok"
 node="kubelet kube-proxy coredns"
 version=$(awk '$1 == "require" {sub(/^require /, "")} $1 == "k8s.io/kubernetes" {print $2; exit}' "$here/go/kubernetes/go.mod")
 minor=${version#v1.}; minor=${minor%%.*}
+oldest_minor=34   # fault injection needs MutatingAdmissionPolicy, which is beta since Kubernetes 1.34
 go_version=1.26.8
 
 # Sets the module directory, package and linker flags for a binary.
 set_build_options() {
   local p=k8s.io/component-base/version
-  module=$here/go/kubernetes flags="-s -w"
+  module=$here/go/kubernetes flags="-s -w" gcflags=
   case $1 in
     etcd) package=go.etcd.io/etcd/server/v3;;
-    kwok) module=$here/go/kwok package=sigs.k8s.io/kwok/cmd/kwok;;
-    coredns) module=$here/go/coredns package=.;;
+    kwok) module=$here/go/kwok package=sigs.k8s.io/kwok/cmd/kwok gcflags=$unoptimized_client;;
+    coredns) module=$here/go/coredns package=. gcflags=$unoptimized_client;;
     *) package=k8s.io/kubernetes/cmd/$1
       flags="-s -w -X $p.gitVersion=$version -X $p.gitMajor=1 -X $p.gitMinor=$minor -X $p.gitTreeState=clean -X $p.gitCommit=unknown -X $p.buildDate=1970-01-01T00:00:00Z";;
   esac
 }
 
-# Prints the path of a compatible preinstalled binary. etcd is versioned separately. kwok and the node binaries are always built.
-find_preinstalled() {
+# list_installed NAME: prints "MINOR_VERSION PATH" for each installed copy of a binary.
+list_installed() {
   local dir out
   while read -r -d: dir; do
     if [ ! -x "$dir/$1" ] || [ "$dir" = "$bin" ]; then continue; fi
     out=$("$dir/$1" --version 2>/dev/null || "$dir/$1" version --client 2>/dev/null) || continue
-    case $1 in
-      kwok | coredns | kubelet | kube-proxy) continue;;
-      etcd) [[ $out =~ Version:\ 3\.([0-9]+) ]] || continue; [ "${BASH_REMATCH[1]}" -ge 6 ] || continue;;
-      kubectl) [[ $out =~ v1\.([0-9]+) ]] || continue; [ "${BASH_REMATCH[1]}" -ge "$minor" ] || continue;;
-      *) [[ $out =~ v1\.([0-9]+) ]] || continue; [ "${BASH_REMATCH[1]}" -eq "$minor" ] || continue;;
-    esac
-    echo "$dir/$1"; return 0
+    if [[ $out =~ [0-9]+\.([0-9]+)\.[0-9]+ ]]; then echo "${BASH_REMATCH[1]} $dir/$1"; fi
   done <<<"${KUBEBUILDER_ASSETS:+$KUBEBUILDER_ASSETS:}$original_path:"
+}
+
+# find_installed NAME MINOR: prints the path of an installed binary that suits Kubernetes 1.MINOR, or fails.
+find_installed() {
+  local found path
+  while read -r found path; do
+    case $1 in
+      kwok | coredns) continue;;
+      etcd) [ "$found" -ge 6 ] || continue;;
+      kubectl) [ "$found" -ge "$2" ] || continue;;
+      *) [ "$found" -eq "$2" ] || continue;;
+    esac
+    echo "$path"; return 0
+  done < <(list_installed "$1")
   return 1
+}
+
+# Prints the minor version of the first complete and usable control plane that is installed, or else the pinned version.
+select_minor() {
+  local found
+  while read -r found _; do
+    [ "$found" -ge "$oldest_minor" ] || continue
+    if { find_installed kube-controller-manager "$found" && find_installed kube-scheduler "$found"; } >/dev/null; then
+      echo "$found"; return
+    fi
+  done < <(list_installed kube-apiserver)
+  echo "$minor"
 }
 
 # Ensures that Go 1.26 or later is available. The toolchain is a Go module, so an older Go can download it.
@@ -63,7 +84,7 @@ build() {
     [ "$attempt" -lt 3 ] || die "could not fetch the modules of $1"
     sleep $((attempt * 5))
   done
-  (cd "$module" && go build -trimpath -ldflags "$flags" -o "$bin/.$1.new" "$package") || die "could not build $1"
+  (cd "$module" && go build -trimpath -gcflags "$gcflags" -ldflags "$flags" -o "$bin/.$1.new" "$package") || die "could not build $1"
   mv "$bin/.$1.new" "$bin/$1"
   awk -v n="$1" -v s="$start" -v e="$EPOCHREALTIME" -v b="$(stat -c %s "$bin/$1")" 'BEGIN{printf "built %-24s %6.1f s %6.1f MiB\n", n, e - s, b / 1048576}'
 }
@@ -76,14 +97,19 @@ done
 mkdir -p "$bin"
 exec 8>"$bin/.lock"; flock 8   # concurrent builds would only compete for the CPU
 export CGO_ENABLED=0
+selected_minor=$(select_minor)
 for command in $commands; do
   set_build_options "$command"
-  preinstalled=$(find_preinstalled "$command") || preinstalled=
+  preinstalled=$(find_installed "$command" "$selected_minor") || preinstalled=
   if [ -n "$preinstalled" ]; then
     [ "$(readlink "$bin/$command" || true)" = "$preinstalled" ] || { ln -sfn "$preinstalled" "$bin/$command"; echo "using $preinstalled"; }
     rm -f "$bin/.$command.stamp"; continue
   fi
-  stamp=$({ echo "$flags $package"; cat "$module/go.mod" "$module/go.sum" "$0"; cat "$module"/*.go 2>/dev/null || true; } | sha256sum)
+  # A node component must not be newer than the API server.
+  if [[ $command =~ ^(kubelet|kube-proxy)$ ]] && [ "$selected_minor" -lt "$minor" ]; then
+    die "the installed control plane has version 1.$selected_minor: also install $command 1.$selected_minor"
+  fi
+  stamp=$({ echo "$flags $gcflags $package"; cat "$module/go.mod" "$module/go.sum"; cat "$module"/*.go 2>/dev/null || true; } | sha256sum)
   [ -x "$bin/$command" ] && [ "$(cat "$bin/.$command.stamp" 2>/dev/null)" = "$stamp" ] && continue
   [ ! -L "$bin/$command" ] || rm "$bin/$command"
   build "$command"

@@ -7,9 +7,9 @@ list_packages() {
   case $1 in
     browser) echo chromium fonts-dejavu-core;;
     cluster) echo openssl curl jq util-linux iproute2 ca-certificates;;
-    node) echo openssl curl jq iproute2 runc containerd containernetworking-plugins iptables conntrack;;
+    node) echo openssl curl jq iproute2 runc containerd containernetworking-plugins iptables ipset conntrack;;
     images) echo mmdebstrap debian-archive-keyring gcc libc6-dev python3 jq util-linux;;
-    ceph) echo ceph-mon ceph-mgr ceph-osd ceph-common python3-rados python3-rbd jq;;
+    ceph) echo ceph-mon ceph-mgr ceph-osd ceph-common python3-rados python3-rbd qemu-utils qemu-block-extra jq;;
     capture) echo tcpdump;;
     physical-network) echo ethtool iputils-ping;;
     ldap) echo slapd openssl;;

@@ -26,6 +26,8 @@ node_state_paths=(/var/lib/nova /var/lib/libvirt /var/log/libvirt /etc/libvirt/q
 containerd_run=/run/openstack-operator
 containerd_sock=$containerd_run/containerd.sock
 image_home=$oso_home/images
+# Each Go tool pins its own version of the Kubernetes client, which takes minutes to compile with optimizations.
+unoptimized_client='k8s.io/...=-N -l -dwarf=false'
 export PATH=$bin:$PATH
 
 start_time=${EPOCHREALTIME/,/.}

@@ -11,7 +11,7 @@ is_running "$dir/run/kubelet.pid" || die "the node is not running: run node-star
 export KUBECONFIG=$dir/kubeconfigs/admin.kubeconfig
 {
   traefik=$("$here/tool.sh" traefik)
-  crds=$(module_dir traefik sigs.k8s.io/gateway-api)/config/crd/standard
+  crds=$(module_dir gateway-api sigs.k8s.io/gateway-api)/config/crd/standard
   kubectl apply --server-side -f "$crds"
 
   client_netns=oso-external; address=10.90.0.1

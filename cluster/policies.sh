@@ -5,8 +5,6 @@
 require_root
 dir=$(cluster_dir "$node_cluster")
 is_running "$dir/run/kubelet.pid" || die "the node is not running: run node-start.sh first"
-export DEBIAN_FRONTEND=noninteractive
-command -v ipset >/dev/null || apt-get install -qq -y ipset >/dev/null
 router=$("$here/tool.sh" kube-router)
 sysctl -qw net.bridge.bridge-nf-call-iptables=1   # traffic between Pods on the same node crosses only the bridge
 spawn policies "$router" --run-firewall=true --run-router=false --run-service-proxy=false --run-loadbalancer=false \

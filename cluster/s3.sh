@@ -6,8 +6,8 @@
 #   wipe   stops the server and deletes the data
 # The access key ID is `test-access-key`, and the secret access key is `test-secret-key`.
 . "$(dirname "$0")/env.sh"
-version=4.18 action=${1:-up}
-dir=$(cluster_dir s3) prefix=$oso_home/seaweedfs/$version url=http://$node_ip:8333
+action=${1:-up}
+dir=$(cluster_dir s3) url=http://$node_ip:8333
 
 if [ "$action" != up ]; then
   stop_daemons 3 weed >&2
@@ -15,11 +15,11 @@ if [ "$action" != up ]; then
   exit
 fi
 
-[ -x "$prefix/bin/weed" ] || micromamba create -q -y -p "$prefix" -c conda-forge "seaweedfs=$version" >&2
+weed=$("$here/tool.sh" weed)
 mkdir -p "$dir/data"
 jq -n '{identities: [{name: "test", actions: ["Admin", "Read", "Write", "List"],
   credentials: [{accessKey: "test-access-key", secretKey: "test-secret-key"}]}]}' >"$dir/s3.json"
-spawn weed "$prefix/bin/weed" server -dir "$dir/data" -ip "$node_ip" -ip.bind "$node_ip" -volume.port 8334 \
+spawn weed "$weed" server -dir "$dir/data" -ip "$node_ip" -ip.bind "$node_ip" -volume.port 8334 \
   -master.volumeSizeLimitMB 256 -master.telemetry=false -volume.max 100 -volume.minFreeSpace 0 -s3 -s3.config "$dir/s3.json"
 s3() { curl -fs --noproxy '*' --aws-sigv4 aws:amz:us-east-1:s3 -u test-access-key:test-secret-key -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@"; }
 ensure_bucket() { s3 "$url/backups" || s3 -X PUT "$url/backups"; }

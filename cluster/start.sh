@@ -72,7 +72,13 @@ create_user kube-apiserver system:masters     # client certificate for kubelet l
 wait_for 20 "etcd ready" etcd curl -fs --max-time 2 "$etcd/health"
 reconciler=lease; [ "$address" != 127.0.0.1 ] || reconciler=none     # Endpoints must not contain a loopback address
 is_running "$dir/run/kube-apiserver.pid" || rm -f "$dir"/audit*.log       # start a new audit log for each run
-spawn kube-apiserver "$bin/kube-apiserver" --etcd-servers "$etcd" --bind-address "$address" --secure-port "$server_port" \
+# MutatingAdmissionPolicy is a beta API before Kubernetes 1.36, and is disabled by default.
+policy_api=admissionregistration.k8s.io/v1 policy_flags=()
+if [ "$("$bin/kube-apiserver" --version | cut -d. -f2)" -lt 36 ]; then
+  policy_api+=beta1
+  policy_flags=(--feature-gates MutatingAdmissionPolicy=true --runtime-config "$policy_api=true")
+fi
+spawn kube-apiserver "$bin/kube-apiserver" "${policy_flags[@]}" --etcd-servers "$etcd" --bind-address "$address" --secure-port "$server_port" \
   --endpoint-reconciler-type "$reconciler" --tls-cert-file "$pki/apiserver.crt" --tls-private-key-file "$pki/apiserver.key" \
   --client-ca-file "$pki/ca.crt" --authorization-mode Node,RBAC --enable-admission-plugins NodeRestriction --allow-privileged=true \
   --service-cluster-ip-range "$service_cidr" --service-account-issuer https://kubernetes.default.svc \
@@ -97,7 +103,7 @@ if [ "$kwok_nodes" -gt 0 ]; then
   spawn kwok "$bin/kwok" --kubeconfig "$dir/kubeconfigs/kwok.kubeconfig" --manage-all-nodes=false --manage-nodes-with-label-selector type=kwok \
     --cidr 10.77.0.0/16 --node-ip 10.76.0.1 --node-lease-duration-seconds 40 --server-address "127.0.0.1:$kwok_port" --config "$here/kwok/stages.yaml"
   {
-    cat "$here/kwok/storage.yaml" "$here/kwok/faults.yaml"
+    sed "s|admissionregistration.k8s.io/v1\$|$policy_api|" "$here/kwok/storage.yaml" "$here/kwok/faults.yaml"
     for ((i = 0; i < kwok_nodes; i++)); do echo ---; sed "s/NODE_NAME/kwok-$i/g" "$here/kwok/node.yaml"; done
   } | kubectl apply --server-side --force-conflicts -f - >/dev/null
 fi
