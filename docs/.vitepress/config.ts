@@ -84,6 +84,7 @@ export default defineConfig({
           page('Tune MariaDB, RabbitMQ and OVN', '/configure/tuning'),
           page('Scale services', '/configure/scaling'),
           page('Configure storage and Pod scheduling', '/configure/storage-and-scheduling'),
+          page('Deploy the reference cloud', '/configure/reference-cloud'),
           page('Use Ceph', '/configure/ceph'),
           page('Override OpenStack configuration', '/configure/openstack-configuration'),
           page('Override API policies', '/configure/policy'),

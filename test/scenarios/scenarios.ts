@@ -19,7 +19,9 @@ import { testRegistrarsFor, type ScenarioSelection } from './selection.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'samples');
 const isControlPlaneSample = (file: string): boolean => file.startsWith('controlplane-');
-const files = readdirSync(folder).filter((file) => file.endsWith('.yaml') && file !== 'kustomization.yaml');
+// The production sample needs a Gateway controller. The e2e tests deploy it in real Pods.
+const omittedFiles = ['kustomization.yaml', 'controlplane-production.yaml'];
+const files = readdirSync(folder).filter((file) => file.endsWith('.yaml') && !omittedFiles.includes(file));
 /** Each control plane sample is tested separately. The samples of the standalone kinds are tested together. */
 const samples = [
   ...files.filter(isControlPlaneSample).map((file) => ({ name: file, files: [file] })),

@@ -45,6 +45,20 @@ export class RealCeph {
     return execFileSync('bash', ['-c', script, this.#configPath, `${pool}/${image}`], { encoding: 'utf8' });
   }
 
+  /** Returns the first `length` bytes of an RBD image. The result is empty if the image does not exist. */
+  read(pool: string, image: string, length: number): Buffer {
+    const script = 'rbd --conf "$0" export --no-progress "$1" - 2>/dev/null | head -c "$2"';
+    const args = [this.#configPath, `${pool}/${image}`, String(length)];
+    return execFileSync('bash', ['-c', script, ...args], { maxBuffer: Infinity });
+  }
+
+  /** Opens a LUKS volume as QEMU does for an instance, and runs one `qemu-io` command. Throws if the command fails. */
+  runOnEncryptedVolume(image: string, passphrase: string, command: string): void {
+    const rbd = `file.driver=rbd,file.conf=${this.#configPath},file.pool=volumes,file.image=${image}`;
+    const script = 'cat | qemu-io --object secret,id=key,file=/dev/stdin --image-opts "$0" -c "$1"';
+    execFileSync('bash', ['-c', script, `driver=luks,key-secret=key,${rbd}`, command], { input: passphrase });
+  }
+
   /** Returns the RBD images of a pool, except for the temporary image of the operator's check. */
   listImages(pool: string): string[] {
     const names = JSON.parse(this.run('rbd', 'ls', '--format=json', pool)) as string[];

@@ -10,6 +10,7 @@ import { onTestFinished } from 'vitest';
 import { toolCacheDir } from '../../support/tools.ts';
 import { allowPrivilegedPods, installOperator, readSecretData, waitForCondition } from '../support/cluster.ts';
 import { applyObject, getObject, kubectl, waitFor } from '../support/kubectl.ts';
+import { runClusterScript } from '../support/node.ts';
 import { runOpenStackScript } from '../support/openstack.ts';
 import { allTestedReleases } from '../support/releases.ts';
 
@@ -76,11 +77,6 @@ export async function ensureCloud(prepare?: () => Promise<object>): Promise<void
 /** Starts nodes that are not running, and connects them to the physical network. */
 export function powerOn(...nodes: readonly string[]): void {
   for (const script of ['node-join.sh', 'physical-network.sh']) runClusterScript(script, ...nodes.map(numberOf));
-}
-
-/** Runs a script from the folder `cluster`, and returns its output. */
-export function runClusterScript(script: string, ...args: string[]): string {
-  return execFileSync('bash', [`cluster/${script}`, ...args], { stdio: ['ignore', 'pipe', 'inherit'] }).toString();
 }
 
 async function deployControlPlane(prepare?: () => Promise<object>): Promise<void> {

@@ -13,8 +13,8 @@ import {
   find,
   namespace,
   resetApiClient,
-  runClusterScript,
 } from '../guest/cloud.ts';
+import { runClusterScript } from '../support/node.ts';
 import { applyServicesCloud } from '../services/cloud.ts';
 import { waitForReadyReason } from '../support/ceph.ts';
 import { runSqlAsRoot, waitForCondition } from '../support/cluster.ts';

@@ -8,7 +8,8 @@ import { promisify } from 'node:util';
 import { afterAll } from 'vitest';
 import { parse } from 'yaml';
 import type { KubeObject } from '../../../src/kube/object.ts';
-import { namespace, runClusterScript } from '../guest/cloud.ts';
+import { namespace } from '../guest/cloud.ts';
+import { runClusterScript } from '../support/node.ts';
 import { commandsUnderHeadings } from '../support/docs-shell.ts';
 import { readClusterInfo } from '../support/kubectl.ts';
 

@@ -5,7 +5,8 @@ import { onTestFinished } from 'vitest';
 import { namespace, cloudName } from '../guest/cloud.ts';
 import { waitForCondition } from '../support/cluster.ts';
 import { kubectl, waitFor } from '../support/kubectl.ts';
-import { gatewayAddress, patchCloud, publicDomain } from './cloud.ts';
+import { patchCloud, publicDomain } from './cloud.ts';
+import { gatewayAddress } from '../support/gateway.ts';
 
 export const dashboardUrl = `https://horizon.${publicDomain}`;
 export const horizonName = `${cloudName}-horizon`;
@@ -45,6 +46,11 @@ export async function openPage(...hostRules: readonly string[]): Promise<Page> {
 /** Signs in with a password. Throws the message of the sign-in page if Horizon rejects the credentials. */
 export async function signIn(page: Page, user: string, password: string, domain = 'Default'): Promise<void> {
   await page.goto(`${dashboardUrl}/auth/login/`);
+  await submitPassword(page, user, password, domain);
+}
+
+/** Like `signIn`, for a browser that already shows the sign-in page. */
+export async function submitPassword(page: Page, user: string, password: string, domain = 'Default'): Promise<void> {
   await page.locator('#id_username').fill(user);
   await page.locator('#id_password').fill(password);
   await page.locator('#id_domain').fill(domain);

@@ -2,26 +2,14 @@
  * A cloud on one node with QEMU, Ceph, Cinder and a Gateway. The tests of the optional services share it, and each adds
  * its own section to the spec. It has the image `guest`, the flavor `tiny` and the network `private`.
  */
-import { join } from 'node:path';
-import { toolCacheDir } from '../../support/tools.ts';
-import {
-  cloudName,
-  controlPlane,
-  createGuestImageAndFlavor,
-  createNetwork,
-  namespace,
-  runClusterScript,
-} from '../guest/cloud.ts';
+import { cloudName, controlPlane, createGuestImageAndFlavor, createNetwork, namespace } from '../guest/cloud.ts';
+import { runClusterScript } from '../support/node.ts';
 import { startCeph } from '../support/ceph.ts';
 import { allowPrivilegedPods, installOperator, waitForCondition } from '../support/cluster.ts';
 import { applyObject, getObject, kubectl } from '../support/kubectl.ts';
 
 /** The public endpoints are subdomains of this domain, such as `keystone.example.org`. */
 export const publicDomain = 'example.org';
-/** The address of the Gateway. The host and the Pods can reach it, but they cannot resolve the public names. */
-export const gatewayAddress = '10.90.0.1';
-/** The CA certificate that signed the certificate of the Gateway. */
-export const gatewayCaFile = join(toolCacheDir, 'clusters/node/gateway/ca.crt');
 
 /** Deploys the cloud, unless it exists. */
 export async function ensureServicesCloud(spec: object = {}): Promise<void> {

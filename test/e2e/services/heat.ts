@@ -4,7 +4,8 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { api, find, namespace } from '../guest/cloud.ts';
 import { waitFor } from '../support/kubectl.ts';
 import { runVerifyCommand } from '../support/minimal-control-plane.ts';
-import { gatewayAddress, gatewayCaFile, publicDomain } from './cloud.ts';
+import { publicDomain } from './cloud.ts';
+import { gatewayAddress, gatewayCaFile } from '../support/gateway.ts';
 import { enableService, rotateAndWait } from './optional-service.ts';
 
 interface Stack {

@@ -6,7 +6,8 @@ import { api, cloudName, controlPlane, namespace } from '../guest/cloud.ts';
 import { applyObject, getObject, waitFor } from '../support/kubectl.ts';
 import { runOpenStackScript } from '../support/openstack.ts';
 import { ensureHorizon, openPage, signIn, signOut, startSingleSignOn, waitForSession } from './browser.ts';
-import { gatewayAddress, patchCloud, publicDomain } from './cloud.ts';
+import { patchCloud, publicDomain } from './cloud.ts';
+import { gatewayAddress } from '../support/gateway.ts';
 
 /** The address of the host on the Pod network. */
 const hostAddress = '10.88.0.1';

@@ -10,9 +10,9 @@ export const shouldKeepNode = process.env['KEEP_NODE'] !== undefined;
 export function buildOperatorImage(checkout: string): void {
   // Make the build output world-readable, because the operator runs as a non-root user in the image.
   process.umask(0o022);
-  runScript('cluster/deps.sh', 'cluster', 'node', 'images');
+  runClusterScript('deps.sh', 'cluster', 'node', 'images');
   execFileSync(process.execPath, ['scripts/build.ts'], { cwd: checkout, stdio: 'inherit' });
-  runScript('cluster/images/operator.sh', join(checkout, 'dist'));
+  runClusterScript('images/operator.sh', join(checkout, 'dist'));
 }
 
 /**
@@ -22,19 +22,25 @@ export function buildOperatorImage(checkout: string): void {
 export function startNode(releases: readonly string[]): void {
   stopNode();
   if (!shouldKeepNode) {
-    runScript('cluster/stop.sh', '--name', 'node', '--wipe');
-    runScript('cluster/ceph.sh', 'wipe');
+    runClusterScript('stop.sh', '--name', 'node', '--wipe');
+    runClusterScript('ceph.sh', 'wipe');
+    runClusterScript('s3.sh', 'wipe');
     // nova-compute does not start on a node that has the instances of another cloud.
     rmSync(join(toolCacheDir, 'node/host'), { recursive: true, force: true });
   }
-  runScript('cluster/node-start.sh', ...releases);
+  runClusterScript('node-start.sh', ...releases);
 }
 
 /** Stops the node, its containers and its control plane. */
 export function stopNode(): void {
-  if (!shouldKeepNode) runScript('cluster/node-stop.sh');
+  if (!shouldKeepNode) runClusterScript('node-stop.sh');
 }
 
-function runScript(script: string, ...args: string[]): void {
-  execFileSync('bash', [script, ...args], { stdio: ['ignore', 'ignore', 'inherit'] });
+/** Runs a script of the folder `cluster`, and returns its output. Throws if it fails. */
+export function runClusterScript(script: string, ...args: string[]): string {
+  return execFileSync('bash', [`cluster/${script}`, ...args], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    encoding: 'utf8',
+    maxBuffer: Infinity,
+  });
 }

@@ -1,14 +1,9 @@
 import type { KubeObject } from '../../../src/kube/object.ts';
+import { cloudKinds } from '../../../src/machines/index.ts';
 import { listObjects } from './kubectl.ts';
-import { controlPlaneNamespace, controlPlaneServices } from './minimal-control-plane.ts';
+import { controlPlaneNamespace } from './minimal-control-plane.ts';
 
-const types = [
-  'openstackcontrolplanes',
-  ...controlPlaneServices.map(([type]) => type),
-  'deployments',
-  'statefulsets',
-  'jobs',
-];
+const types = [...cloudKinds.map(({ type }) => type.plural), 'deployments', 'statefulsets', 'jobs'];
 
 /**
  * Lists everything that is not ready, as `Kind/name`: custom resources that are unready or still changing,

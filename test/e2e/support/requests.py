@@ -15,7 +15,8 @@ import time
 
 import requests
 
-IDENTITY = os.environ["OS_AUTH_URL"]
+IDENTITY = os.environ.get("PUBLIC_AUTH_URL", os.environ["OS_AUTH_URL"])
+INTERFACE, ROLE = ("public", "member") if "PUBLIC_AUTH_URL" in os.environ else ("internal", "admin")
 # Connect and read timeouts in seconds. With TLS, connecting includes the handshake, which a busy worker can delay.
 TIMEOUTS = (int(sys.argv[1]) if "CA_BUNDLE" in os.environ else 3, int(sys.argv[1]))
 NAME = "requests"
@@ -67,13 +68,13 @@ def authenticate(user, password):
         item["type"]: endpoint["url"]
         for item in response.json()["token"]["catalog"]
         for endpoint in item["endpoints"]
-        if endpoint["interface"] == "internal"
+        if endpoint["interface"] == INTERFACE
     }
     return response.headers["X-Subject-Token"], urls
 
 
 def ensure_user():
-    """Creates the admin user for the probes. If the user exists from an earlier run, resets its password."""
+    """Creates the user for the probes. If the user exists from an earlier run, resets its password."""
     token, _ = authenticate(os.environ["OS_USERNAME"], os.environ["OS_PASSWORD"])
     found = call("GET", f"{IDENTITY}/users?name={NAME}", [200], token).json()["users"]
     if found:
@@ -84,9 +85,10 @@ def ensure_user():
                 "user"
             ]
         ]
-    role = call("GET", f"{IDENTITY}/roles?name=admin", [200], token).json()["roles"][0]["id"]
+    role = call("GET", f"{IDENTITY}/roles?name={ROLE}", [200], token).json()["roles"][0]["id"]
     project = call("GET", f"{IDENTITY}/projects?name=admin", [200], token).json()["projects"][0]["id"]
     call("PUT", f"{IDENTITY}/projects/{project}/users/{found[0]['id']}/roles/{role}", [204], token)
+    session["project"] = project
 
 
 def login():
@@ -105,9 +107,9 @@ def validate_token():
     )
 
 
-def create_list_probe(service, path, key):
+def create_list_probe(service, path, key, **headers):
     def probe():
-        if key not in call("GET", session["urls"][service] + path, [200], session["token"]).json():
+        if key not in call("GET", session["urls"][service] + path, [200], session["token"], headers=headers).json():
             raise UnexpectedResponse(f"no {key}")
 
     return probe
@@ -196,17 +198,21 @@ while True:
         del session["first"]
         time.sleep(0.5)
 session["timeout"] = TIMEOUTS
+placement_version = {"OpenStack-API-Version": "placement 1.9"}
+usages_path = f"/usages?project_id={session['project']}"
 probes = [
     ("login", 5, login),
     ("keystone", 0.5, validate_token),
     ("glance", 0.5, create_list_probe("image", "/v2/images", "images")),
     ("image download", 5, verify_image),
-    ("placement", 0.5, create_list_probe("placement", "/resource_providers", "resource_providers")),
+    ("placement", 0.5, create_list_probe("placement", usages_path, "usages", **placement_version)),
     ("neutron", 0.5, create_list_probe("network", "/v2.0/networks", "networks")),
     ("nova", 0.5, create_list_probe("compute", "/servers", "servers")),
 ]
 if "orchestration" in session["urls"]:
     probes.append(("heat", 0.5, create_list_probe("orchestration", "/stacks", "stacks")))
+if "block-storage" in session["urls"]:
+    probes.append(("cinder", 0.5, create_list_probe("block-storage", "/volumes", "volumes")))
 if "key-manager" in session["urls"]:
     probes.append(("barbican", 0.5, create_list_probe("key-manager", "/v1/secrets", "secrets")))
 if "writes" in sys.argv:

@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { V1PodSpec } from '@kubernetes/client-node';
+import { cloudKinds } from '../../../src/machines/index.ts';
+import { gatewayAddress, gatewayCaFile } from './gateway.ts';
 import { applyObject, getObject, kubectl, waitFor } from './kubectl.ts';
 import { openStackClientPod } from './openstack.ts';
 
@@ -18,7 +20,9 @@ export const readOnlyApiChecks = [
  * option is set.
  */
 export const mutatingApiChecks = ['network', 'server'] as const;
-export type ApiCheckName = (typeof readOnlyApiChecks | typeof mutatingApiChecks)[number];
+/** The names of the read-only API checks that run only if the service is in the catalog. */
+type OptionalApiCheck = 'barbican' | 'cinder' | 'heat';
+export type ApiCheckName = (typeof readOnlyApiChecks | typeof mutatingApiChecks)[number] | OptionalApiCheck;
 
 /** The result of one API request by the traffic generator `requests.py`, with its times converted to milliseconds. */
 interface ApiCheckResult {
@@ -76,6 +80,7 @@ export async function startTrafficGenerator(
     timeoutSeconds = 60,
     caBundle,
     tls,
+    publicDomain,
   }: {
     readonly nodeName?: string;
     readonly writes?: boolean;
@@ -83,6 +88,8 @@ export async function startTrafficGenerator(
     readonly caBundle?: string;
     /** Set if Keystone serves only TLS. */
     readonly tls?: { readonly mode: 'Required' };
+    /** If set, the requests go through the Gateway, as a user with the role `member`. */
+    readonly publicDomain?: string;
   } = {},
 ): Promise<void> {
   const podStatus = (await getObject(namespace, 'pod', pod))?.['status'] as { phase?: string } | undefined;
@@ -96,9 +103,19 @@ export async function startTrafficGenerator(
     );
     const spec = manifest['spec'] as V1PodSpec;
     if (caBundle !== undefined) spec.containers[0]?.env?.push({ name: 'CA_BUNDLE', value: caBundle });
+    if (publicDomain !== undefined) usePublicEndpoints(spec, publicDomain);
     await applyObject({ ...manifest, spec: { ...spec, ...(nodeName === undefined ? {} : { nodeName }) } });
   }
   await waitForApisResponding(namespace, Date.now(), 180);
+}
+
+function usePublicEndpoints(spec: V1PodSpec, domain: string): void {
+  const hostnames = cloudKinds.map(({ type }) => `${type.kind.toLowerCase()}.${domain}`);
+  spec.hostAliases = [{ ip: gatewayAddress, hostnames }];
+  spec.containers[0]?.env?.push(
+    { name: 'PUBLIC_AUTH_URL', value: `https://keystone.${domain}/v3` },
+    { name: 'CA_BUNDLE', value: readFileSync(gatewayCaFile, 'utf8') },
+  );
 }
 
 export async function stopTrafficGenerator(namespace: string): Promise<void> {
@@ -154,7 +171,7 @@ export function findApiOutages(
   to = Infinity,
 ): Map<ApiCheckName, ApiOutage> {
   const outagesByCheck = new Map<ApiCheckName, ApiOutage>();
-  for (const service of [...readOnlyApiChecks, ...mutatingApiChecks]) {
+  for (const service of new Set(results.map((result) => result.service))) {
     const checkResults = results.filter((result) => result.service === service).toSorted((a, b) => a.at - b.at);
     const failed = checkResults.filter(
       ({ ok, at, durationMs }) => !ok && at + durationMs >= from && at + durationMs < to,

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import { runKubectlPlugin } from '../../support/plugin.ts';
 import { toolCacheDir } from '../../support/tools.ts';
+import { gatewayCaFile } from './gateway.ts';
 import { kubectl, readClusterInfo } from './kubectl.ts';
 
 /**
@@ -22,15 +23,19 @@ export type TempestResults = Readonly<
 >;
 
 /**
- * Runs the Tempest script with `args` against the in-cluster endpoints of the cloud in `namespace`. Needs root. Throws if
- * the script does not run all selected tests.
+ * Runs the Tempest script with `args` against the cloud in `namespace`. If the cloud has public endpoints, Tempest runs
+ * outside the cluster and can reach only the Gateway. Needs root. Throws if the script does not run all selected tests.
  */
 export async function runTempest(namespace: string, ...args: readonly string[]): Promise<TempestResults> {
   const directory = mkdtempSync(join(tmpdir(), 'tempest-'));
   const path = (name: string): string => join(directory, name);
-  const cloudsYaml = await runKubectlPlugin(readClusterInfo().kubeconfig, 'clouds-yaml', '-n', namespace, '--internal');
-  const [cloud = ''] = Object.keys((parse(cloudsYaml) as { clouds: object }).clouds);
-  writeFileSync(path('clouds.yaml'), cloudsYaml.replace(`"${cloud}.crt"`, path('ca.crt')));
+  const cloudsYaml = await runKubectlPlugin(readClusterInfo().kubeconfig, 'clouds-yaml', '-n', namespace);
+  const { clouds } = parse(cloudsYaml) as { clouds: Record<string, { interface: string }> };
+  const [cloud, config] = Object.entries(clouds)[0]!;
+  const isPublic = config.interface === 'public';
+  const cacert = isPublic ? gatewayCaFile : path('ca.crt');
+  const hasTls = isPublic || 'cacert' in config;
+  writeFileSync(path('clouds.yaml'), JSON.stringify({ clouds: { [cloud]: { ...config, ...(hasTls && { cacert }) } } }));
   const caBundlePath = 'jsonpath={.items[0].status.certificate.caBundle}';
   writeFileSync(path('ca.crt'), await kubectl(['get', '-n', namespace, 'keystones', '-o', caBundlePath]));
   const clusterDns = readFileSync(join(toolCacheDir, 'node', 'resolv.conf'), 'utf8');
@@ -40,7 +45,7 @@ export async function runTempest(namespace: string, ...args: readonly string[]):
   // Tempest is installed first, because that server cannot resolve the names of package registries.
   const script = `python=$(cluster/python.sh scripts/tempest/requirements.txt)
     mount --bind "$0" /etc/resolv.conf
-    no_proxy='*' exec "$python" scripts/tempest/run.py "$@"`;
+    no_proxy='*' exec ${isPublic ? 'ip netns exec oso-external' : ''} "$python" scripts/tempest/run.py "$@"`;
   const child = spawn(
     'unshare',
     ['--mount', 'bash', '-ec', script, path('resolv.conf'), ...args, '--output', path('output')],

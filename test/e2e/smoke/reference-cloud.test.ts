@@ -1,0 +1,291 @@
+import { randomUUID } from 'node:crypto';
+import { describe, expect, it } from 'vitest';
+import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/releases.ts';
+import { isNightly } from '../../support/tier.ts';
+import { openPage, submitPassword } from '../services/browser.ts';
+import { listStartedJobNames, waitForCondition } from '../support/cluster.ts';
+import { patchControlPlaneSpec, showOvnNorthbound } from '../support/control-plane.ts';
+import { expectRecoveryFrom, rotateSecretAndWait, waitForStableReady } from '../support/disruption.ts';
+import { useDeploymentFixture } from '../support/fixture.ts';
+import { requestThroughGateway, type OpenStackResource } from '../support/gateway.ts';
+import { applyObject, getObject, kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
+import {
+  controlPlaneName,
+  controlPlaneNamespace as namespace,
+  expectedJobNames,
+  expectedVerifyResultsWithCinder,
+  fakeComputeHostName,
+  listRestartedPods,
+  rerunJobPod,
+  runVerifyCommand,
+} from '../support/minimal-control-plane.ts';
+import {
+  dailyScheduleAt,
+  deployReferenceCloud,
+  referenceDomain,
+  type ReferenceCloud,
+} from '../support/reference-cloud.ts';
+import { startTrafficGenerator, stopTrafficGenerator } from '../support/requests.ts';
+import { runTempest } from '../support/tempest.ts';
+import { expectOnlyDeclaredConnections } from './port-scan.ts';
+import { createImage, createServer, createWorkload, readSecret } from './workloads.ts';
+
+let cloud: ReferenceCloud;
+const fixture = useDeploymentFixture([namespace], async () => (cloud = await deployReferenceCloud()));
+
+const servicesByType = {
+  'block-storage': 'cinder',
+  cloudformation: 'heat',
+  compute: 'nova',
+  identity: 'keystone',
+  image: 'glance',
+  'key-manager': 'barbican',
+  network: 'neutron',
+  orchestration: 'heat',
+  placement: 'placement',
+  volumev3: 'cinder',
+};
+const services = [...new Set(Object.values(servicesByType))];
+
+describe('A new reference cloud', () => {
+  it('becomes Ready with no failed Job attempt, rejected Pod or restarted container', async () => {
+    await expectNoPodFailures();
+  });
+
+  it('runs each Job once, and rolls out each Deployment once', async () => {
+    const jobs = await listStartedJobNames(namespace);
+    expect(jobs).toEqual(expect.arrayContaining(expectedJobNames));
+    expect(jobs).toEqual([...new Set(jobs)]);
+    const replicaSets = await listObjects(namespace, 'replicasets');
+    const deployments = replicaSets.map(({ metadata }) => metadata.ownerReferences?.[0]?.name);
+    expect(deployments).toEqual([...new Set(deployments)]);
+  });
+
+  it('registers one internal and one public TLS endpoint for each service', () => {
+    const endpoints = cloud.member.token.catalog.map(({ type, endpoints }) => [
+      type,
+      endpoints.map((endpoint) => `${endpoint.interface} ${new URL(endpoint.url).origin}`).toSorted(),
+    ]);
+    const expected = Object.entries(servicesByType).map(([type, service]) => [
+      type,
+      [
+        expect.stringMatching(`^internal https://${controlPlaneName}-${service}-\\w+\\.${namespace}\\.svc:13\\d{3}$`),
+        `public https://${service}.${referenceDomain}`,
+      ],
+    ]);
+    expect(Object.fromEntries(endpoints)).toEqual(Object.fromEntries(expected));
+  });
+
+  it('changes nothing when the catalog Jobs run again', async () => {
+    const clients = services.filter((service) => service !== 'keystone');
+    const results = await Promise.all(
+      clients.map((name) => rerunJobPod(`${controlPlaneName}-${name}-endpoint-create`)),
+    );
+    expect(results).toEqual(clients.map(() => ({ ok: true, text: '' })));
+  });
+
+  it('lets unrelated Pods reach only the APIs, and each service only its dependencies', expectOnlyDeclaredConnections);
+
+  it('registers the compute node in Placement and reports all Nova services as up', async () => {
+    const providers = await cloud.admin.json('GET', 'placement/resource_providers');
+    expect(providers).toMatchObject([{ name: fakeComputeHostName(0) }]);
+    const nova = await cloud.admin.json<{ binary: string; state: string }[]>('GET', 'compute/os-services');
+    const states = nova.map(({ binary, state }) => `${binary} ${state}`).toSorted();
+    expect(states).toEqual(['nova-compute up', 'nova-conductor up', 'nova-scheduler up']);
+  });
+});
+
+describe('A project member', () => {
+  it('has no administrative access', async () => {
+    expect(cloud.member.token.roles.map(({ name }) => name).toSorted()).toEqual(['member', 'reader']);
+    for (const path of ['identity/users', 'compute/os-services', 'key-manager/v1/project-quotas'])
+      await expect(cloud.member.request('GET', path)).rejects.toThrow('HTTP 403');
+  });
+
+  it.each(services)('receives only public URLs in the version document of %s', async (service) => {
+    const origin = `https://${service}.${referenceDomain}`;
+    const { content } = await requestThroughGateway('GET', origin, { headers: { Accept: 'application/json' } });
+    const origins = String(content).match(/https?:\/\/(?!docs\.openstack\.org)[^"/]+/g);
+    expect(new Set(origins)).toEqual(new Set(service === 'placement' ? [] : [origin]));
+  });
+
+  it('runs an instance whose image is in Ceph, whose port is in OVN and whose allocation is in Placement', async () => {
+    const { admin, ceph, member } = cloud;
+    const image = await createImage(cloud);
+    expect(image.data.equals(ceph.read('images', image.id, image.data.length))).toBe(true);
+    const { id, networkID } = await createServer(cloud, image.id);
+    const [port] = await member.json<OpenStackResource[]>('GET', `network/v2.0/ports?device_id=${id}`);
+    const northbound = await showOvnNorthbound();
+    expect(northbound).toContain(`(neutron-${networkID})`);
+    expect(northbound).toContain(`port ${port?.id}`);
+    const listAllocations = async () => Object.values(await admin.json('GET', `placement/allocations/${id}`));
+    expect(await listAllocations()).toMatchObject([{ resources: { VCPU: 1, MEMORY_MB: 64, DISK_GB: 1 } }]);
+    await member.request('DELETE', `compute/servers/${id}`);
+    await waitFor('the allocation to be released', 60, async () => (await listAllocations()).length === 0, 1000);
+  });
+
+  it('restores an encrypted volume from its backup after the volume and its key were deleted', async () => {
+    const { admin, ceph, member } = cloud;
+    const type = await admin.json('POST', 'block-storage/types', { volume_type: { name: `luks-${randomUUID()}` } });
+    const encryption = { provider: 'luks', cipher: 'aes-xts-plain64', key_size: 256, control_location: 'front-end' };
+    await admin.json('POST', `block-storage/types/${type.id}/encryption`, { encryption });
+    const createVolume = async () => {
+      const { id } = await member.json('POST', 'block-storage/volumes', { volume: { size: 1, volume_type: type.id } });
+      await member.waitForStatus(`block-storage/volumes/${id}`, 'available');
+      return { id, path: `block-storage/volumes/${id}`, rbdImage: `volume-${id}` };
+    };
+    const readKey = async (path: string) => {
+      const id = String((await member.json('GET', `${path}/encryption`))['encryption_key_id']);
+      return { id, value: (await readSecret(cloud, id, 'application/octet-stream')).toString('hex') };
+    };
+
+    const original = await createVolume();
+    const key = await readKey(original.path);
+    ceph.runOnEncryptedVolume(original.rbdImage, key.value, 'write -P 0x5a 0 64k');
+    const stored = ceph.read('volumes', original.rbdImage, 4 << 20);
+    expect(stored.toString('latin1', 0, 4)).toBe('LUKS');
+    expect(stored.includes(Buffer.alloc(64, 0x5a))).toBe(false);
+
+    const backup = await member.json('POST', 'block-storage/backups', { backup: { volume_id: original.id } });
+    await member.waitForStatus(`block-storage/backups/${backup.id}`, 'available');
+    await member.request('DELETE', original.path);
+    await member.waitForDeletion(original.path);
+    await member.waitForDeletion(`key-manager/v1/secrets/${key.id}`);
+
+    const restored = await createVolume();
+    await member.json('POST', `block-storage/backups/${backup.id}/restore`, { restore: { volume_id: restored.id } });
+    await member.waitForStatus(restored.path, 'available');
+    ceph.runOnEncryptedVolume(restored.rbdImage, (await readKey(restored.path)).value, 'read -P 0x5a 0 64k');
+  });
+
+  it('creates and deletes a stack that uses Barbican, Cinder, Glance and Neutron', async () => {
+    const { ceph, member } = cloud;
+    const image = await createImage(cloud);
+    const resources = {
+      secret: { type: 'OS::Barbican::Secret', properties: { payload: 'stack', payload_content_type: 'text/plain' } },
+      volume: { type: 'OS::Cinder::Volume', properties: { size: 1, image: image.id } },
+      network: { type: 'OS::Neutron::Net' },
+    };
+    const stack = { stack_name: `stack-${image.id}`, template: { heat_template_version: '2021-04-16', resources } };
+    const { id } = await member.json('POST', 'orchestration/stacks', stack);
+    const path = `orchestration/stacks/${stack.stack_name}/${id}`;
+    await member.waitForStatus(path, 'CREATE_COMPLETE');
+    const idOf = async (name: string) =>
+      String((await member.json('GET', `${path}/resources/${name}`))['physical_resource_id']);
+    expect(String(await readSecret(cloud, await idOf('secret')))).toBe('stack');
+    const rbdImage = `volume-${await idOf('volume')}`;
+    expect(image.data.equals(ceph.read('volumes', rbdImage, image.data.length))).toBe(true);
+    await member.request('DELETE', path);
+    await member.waitForStatus(path, 'DELETE_COMPLETE');
+    expect(ceph.listImages('volumes')).not.toContain(rbdImage);
+  });
+
+  it('signs in to Horizon and sees a network of the project', async () => {
+    const name = randomUUID();
+    await cloud.member.json('POST', 'network/v2.0/networks', { network: { name } });
+    const url = `https://horizon.${referenceDomain}`;
+    const page = await openPage();
+    await page.goto(`${url}/project/networks/`);
+    await submitPassword(page, cloud.memberLogin.name, cloud.memberLogin.password);
+    expect(await page.locator('#networks').innerText()).toContain(name);
+  });
+});
+
+describe('The reference cloud', () => {
+  it('passes the Tempest smoke tests', async () => {
+    const { passed, failed } = await runTempest(namespace, 'smoke');
+    expect(failed).toEqual([]);
+    expect(passed.length).toBeGreaterThanOrEqual(100);
+  });
+
+  it('upgrades to the next release after a scheduled backup, while all APIs keep serving', async () => {
+    const [next = ''] = allowedUpgradeTargets(defaultRelease);
+    const expectIntactWorkload = await createWorkload(cloud);
+    // The traffic generator downloads an image of the admin project, in which its user is a member.
+    await createImage({ ...cloud, member: cloud.admin });
+    await runScheduledBackup();
+    await startTrafficGenerator(namespace, `${controlPlaneName}-keystone`, { publicDomain: referenceDomain });
+    const getRelease = ['get', '-n', namespace, `nova/${controlPlaneName}-nova`, '-o=jsonpath={.spec.release}'];
+    await expectRecoveryFrom({
+      description: `upgrade from ${defaultRelease} to ${next}`,
+      change: async () => {
+        await patchControlPlaneSpec({ release: next });
+        await waitFor('the upgrade of Nova to start', 600, async () => (await kubectl(getRelease)) === next, 5000);
+      },
+      reruns: [
+        ...services.map((service) => `${service}-db-sync`),
+        'cinder-online-migrations',
+        'nova-compute-versions',
+        'nova-online-migrations',
+      ],
+      timeoutSeconds: 400,
+    });
+    await stopTrafficGenerator(namespace);
+    await expectIntactWorkload();
+    await expectNoPodFailures();
+  });
+
+  it.runIf(isNightly)('restores a backup from before a rotation of credentials and keys', async () => {
+    const expectIntactWorkload = await createWorkload(cloud);
+    const { storage, backupID } = await runScheduledBackup();
+    const later = await cloud.member.json('POST', 'network/v2.0/networks', { network: {} });
+    for (const [service, target] of Object.entries({ barbican: 'kek', glance: 'app-credential', heat: 'broker-user' }))
+      await rotateSecretAndWait(service, service, target, `${service}-${target}`);
+    await waitForStableReady(300);
+    await expectIntactWorkload();
+    await applyObject({
+      apiVersion: 'openstack.k8s.io/v1alpha1',
+      kind: 'OpenStackRestore',
+      metadata: { name: 'restore', namespace },
+      spec: { controlPlaneRef: controlPlaneName, privateKeySecretName: 'backup-private-key', storage, backupID },
+    });
+    await waitForCondition(namespace, 'openstackrestore/restore', 'Ready', 400);
+    await waitForStableReady(180);
+    await expectIntactWorkload();
+    await expect(cloud.member.request('GET', `network/v2.0/networks/${later.id}`)).rejects.toThrow('HTTP 404');
+    await expectNoPodFailures();
+  });
+
+  // This test follows the upgrade, so that a member also uses each service on the new release.
+  it('passes verify, which leaves no project, user or volume behind', async () => {
+    const listResources = async () => [
+      await cloud.admin.json('GET', 'identity/projects'),
+      await cloud.admin.json('GET', 'identity/users'),
+      cloud.ceph.listImages('volumes'),
+    ];
+    const before = await listResources();
+    expect(await runVerifyCommand()).toEqual(expectedVerifyResultsWithCinder.toSpliced(-1, 0, 'secret ok', 'stack ok'));
+    expect(await listResources()).toEqual(before);
+  });
+
+  it('does not block the deletion of its namespace', async () => {
+    fixture.discard();
+    await kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(180)]);
+  });
+});
+
+/** The operator deletes a failed Job before it retries, so only the Events show every failed attempt. */
+async function expectNoPodFailures(): Promise<void> {
+  const reasons = ['BackoffLimitExceeded', 'DeadlineExceeded', 'JobFailed', 'FailedCreate', 'BackOff'];
+  const events = await listObjects(namespace, 'events', '--field-selector=type=Warning');
+  const failures = events.filter((event) => reasons.includes(String(event['reason'])));
+  expect(failures.map((event) => `${event.metadata.name}: ${String(event['message'])}`)).toEqual([]);
+  expect(await listRestartedPods()).toEqual([]);
+}
+
+/** Makes the backup schedule due now, and waits until its backup is verified. */
+async function runScheduledBackup(): Promise<{ storage: object; backupID: string }> {
+  const getSchedule = async () =>
+    (await getObject(namespace, 'osbackupschedule', 'nightly')) as unknown as {
+      spec: { storage: object };
+      status: { lastBackupID?: string };
+    };
+  const before = await getSchedule();
+  const patch = JSON.stringify({ spec: { schedule: dailyScheduleAt(Date.now()) } });
+  await kubectl(['patch', '-n', namespace, 'osbackupschedule/nightly', '--type=merge', '-p', patch]);
+  const findNewBackup = async () => {
+    const { lastBackupID } = (await getSchedule()).status;
+    return lastBackupID !== before.status.lastBackupID && lastBackupID;
+  };
+  return { storage: before.spec.storage, backupID: await waitFor('the scheduled backup', 120, findNewBackup, 2000) };
+}

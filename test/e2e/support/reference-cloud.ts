@@ -1,0 +1,74 @@
+/** Deploys `samples/controlplane-production.yaml` on the real node. */
+import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import type { RealCeph } from '../../support/real-ceph.ts';
+import { buildBackupSecrets, readReferenceCloud } from '../../support/reference-cloud.ts';
+import { toolPath } from '../../support/tools.ts';
+import { startCeph } from './ceph.ts';
+import { createRestrictedNamespace, operatorNamespace, readSecretData, waitForCondition } from './cluster.ts';
+import { waitForStableReady } from './disruption.ts';
+import { PublicClient, type OpenStackResource } from './gateway.ts';
+import { applyObject, kubectlTimeoutFlag, readClusterInfo } from './kubectl.ts';
+import { controlPlaneName, controlPlaneNamespace as namespace, controlPlaneRef } from './minimal-control-plane.ts';
+import { runClusterScript } from './node.ts';
+
+export const referenceDomain = 'cloud.example.org';
+const identityUrl = `https://keystone.${referenceDomain}/v3`;
+
+export interface ReferenceCloud {
+  readonly ceph: RealCeph;
+  /** Use this client only for the work of an administrator, such as creating a flavor. */
+  readonly admin: PublicClient;
+  /** A user who has only the role `member`, in a project of its own. */
+  readonly member: PublicClient;
+  readonly memberLogin: { readonly name: string; readonly password: string };
+}
+
+/** Returns a cron expression for the minute of `time`, which is in milliseconds since the epoch. */
+export function dailyScheduleAt(time: number): string {
+  return `${new Date(time).getUTCMinutes()} ${new Date(time).getUTCHours()} * * *`;
+}
+
+/**
+ * Installs the operator with Helm, applies the sample and waits until it is Ready. Network policies are enforced from
+ * the start. Only the addresses of Ceph and S3 and the schedules differ from the sample.
+ */
+export async function deployReferenceCloud(): Promise<ReferenceCloud> {
+  runClusterScript('policies.sh');
+  runClusterScript('gateway.sh', referenceDomain);
+  installChart();
+  await createRestrictedNamespace(namespace);
+  const ceph = await startCeph(namespace);
+  for (const secret of buildBackupSecrets(namespace)) await applyObject(secret);
+
+  const { controlPlane, schedule } = readReferenceCloud();
+  // No scheduled Job may start by chance during a test.
+  const later = dailyScheduleAt(Date.now() + 12 * 3_600_000);
+  Object.assign(controlPlane.spec['housekeeping'] as object, { schedule: later });
+  Object.assign(controlPlane.spec, { ceph: ceph.spec });
+  Object.assign(schedule.spec, { schedule: later });
+  Object.assign((schedule.spec['storage'] as { s3: object }).s3, { endpoint: runClusterScript('s3.sh').trim() });
+  for (const object of [controlPlane, schedule])
+    await applyObject({ ...object, metadata: { ...object.metadata, namespace } });
+  await waitForCondition(namespace, controlPlaneRef, 'Ready', 400);
+  await waitForStableReady(180);
+
+  const { password = '' } = await readSecretData(namespace, `${controlPlaneName}-keystone-admin-password`);
+  const admin = await PublicClient.authenticate(identityUrl, 'admin', password);
+  return { ceph, admin, ...(await createMember(admin)) };
+}
+
+function installChart(): void {
+  const release = ['openstack-operator', 'charts/openstack-operator', '--namespace', operatorNamespace];
+  const flags = ['--create-namespace', '--wait', kubectlTimeoutFlag(90), '--kubeconfig', readClusterInfo().kubeconfig];
+  execFileSync(toolPath('helm'), ['upgrade', '--install', ...release, ...flags], { stdio: 'pipe' });
+}
+
+async function createMember(admin: PublicClient): Promise<Pick<ReferenceCloud, 'member' | 'memberLogin'>> {
+  const [name, password] = [`member-${randomUUID().slice(0, 8)}`, randomUUID()];
+  const project = await admin.json('POST', 'identity/projects', { project: { name } });
+  const user = await admin.json('POST', 'identity/users', { user: { name, password } });
+  const [role] = await admin.json<OpenStackResource[]>('GET', 'identity/roles?name=member');
+  await admin.request('PUT', `identity/projects/${project.id}/users/${user.id}/roles/${role?.id}`);
+  return { member: await PublicClient.authenticate(identityUrl, name, password), memberLogin: { name, password } };
+}

@@ -1,0 +1,24 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseAllDocuments } from 'yaml';
+import type { KubeObject } from '../../src/kube/object.ts';
+import { generateBackupKeyPair } from './backup-keys.ts';
+
+type Manifest = KubeObject & { spec: Record<string, unknown> };
+
+/** Returns the objects of `samples/controlplane-production.yaml`. They have no namespace. */
+export function readReferenceCloud(): { controlPlane: Manifest; schedule: Manifest } {
+  const text = readFileSync(join(import.meta.dirname, '../../samples/controlplane-production.yaml'), 'utf8');
+  const [controlPlane, schedule] = parseAllDocuments(text).map((document) => document.toJS() as Manifest);
+  return { controlPlane: controlPlane!, schedule: schedule! };
+}
+
+/** Returns the Secrets for a backup and a restore of the reference cloud. `cluster/s3.sh` accepts the S3 credentials. */
+export function buildBackupSecrets(namespace: string): KubeObject[] {
+  const keys = generateBackupKeyPair();
+  return Object.entries({
+    'backup-public-key': { 'public.pem': keys['public.pem'] },
+    'backup-private-key': { 'private.pem': keys['private.pem'] },
+    'backup-s3': { accessKeyID: 'test-access-key', secretAccessKey: 'test-secret-key' },
+  }).map(([name, stringData]) => ({ apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace }, stringData }));
+}
