@@ -29,6 +29,7 @@ describe('kubectl openstack verify', () => {
     await createRestrictedNamespace(controlPlaneNamespace);
     await applyControlPlane();
     await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 420);
+    initialResources = await listResources();
   });
   afterAll(() => console.log(reportRows.join('\n')));
 
@@ -77,29 +78,49 @@ describe('kubectl openstack verify', () => {
     { description: 'the CLI process is killed', interrupt: () => Promise.resolve(running.child.kill('SIGKILL')) },
   ])('leaves no OpenStack resources behind when $description during a run', async ({ interrupt }) => {
     running = startVerify();
-    const pod = await waitFor('the network step', 60, async () => {
-      const selectors = ['-l', 'app.kubernetes.io/name=openstack-verify', '--field-selector=status.phase=Running'];
-      const [found] = await listObjects(controlPlaneNamespace, 'pods', ...selectors);
-      const log = found && (await kubectl(['logs', '-n', controlPlaneNamespace, found.metadata.name]));
-      return log?.includes('"network"') === true && found?.metadata.name;
-    });
+    const pod = await waitForNetworkStep();
     await interrupt(pod);
     await waitFor(`Pod/${pod} to terminate`, 60, async () => {
       const { phase } = ((await getObject(controlPlaneNamespace, 'pod', pod))?.['status'] ?? {}) as { phase?: string };
       return phase !== 'Running';
     });
     await running.exited;
-    // Find the OpenStack resources that `kubectl openstack verify` created. They share their name suffix with the
-    // verify Pod.
-    const all = await runAdminScript(
-      'for each in server image network port flavor; do openstack $each list -f value -c Name; done; echo end',
-    );
-    expect(all.filter((resourceName) => resourceName === 'end' || resourceName.endsWith(pod.slice(-5)))).toEqual([
-      'end',
-    ]);
+    expect(await listResources()).toEqual(initialResources);
+  });
+
+  it('passes twice concurrently, and deletes the resources of a killed run', async () => {
+    running = startVerify();
+    const pod = await waitForNetworkStep();
+    await kubectl(['delete', 'pod', '-n', controlPlaneNamespace, pod, '--grace-period=1']);
+    await running.exited;
+    const jobs = ['jobs', '-n', controlPlaneNamespace, '-l', 'app.kubernetes.io/name=openstack-verify'];
+    await kubectl(['delete', ...jobs]);
+    const results = await Promise.all([startVerify().exited, startVerify().exited]);
+    expect(results).toMatchObject([{ code: 0 }, { code: 0 }]);
+    expect(await listResources()).toEqual(initialResources);
   });
 });
 
+/** Returns the name of the running verify Pod after it has reported the step `network`. */
+function waitForNetworkStep(): Promise<string> {
+  return waitFor('the network step', 60, async () => {
+    const selectors = ['-l', 'app.kubernetes.io/name=openstack-verify', '--field-selector=status.phase=Running'];
+    const [found] = await listObjects(controlPlaneNamespace, 'pods', ...selectors);
+    const log = found && (await kubectl(['logs', '-n', controlPlaneNamespace, found.metadata.name]));
+    return log?.includes('"network"') === true && found?.metadata.name;
+  });
+}
+
+/** Lists the resources of all projects, for each type that the command creates. */
+async function listResources(): Promise<string[]> {
+  const lists = ['project', 'user', 'image', 'network', 'port', 'security group'].map((type) => `${type} list`);
+  const commands = [...lists, 'server list --all-projects', 'flavor list --all'];
+  return (
+    await runAdminScript(commands.map((each) => `openstack ${each} -f value -c ID -c Name`).join(' && '))
+  ).toSorted();
+}
+
+let initialResources: string[];
 let running: ReturnType<typeof startVerify>;
 
 async function setPausedAnnotation(value: string): Promise<void> {

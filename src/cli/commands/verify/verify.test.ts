@@ -37,7 +37,7 @@ it('prints each step result, and diagnostics for a failed step', async () => {
   );
   expect(passed.code).toBe(0);
   expect(passed.output.split('\n')[0]).toMatch(
-    mentions('admin', 'Keystone/keystone', 'Job/openstack-verify-', 'default'),
+    mentions('member', 'Keystone/keystone', 'Job/openstack-verify-', 'default'),
   );
   expect(passed.output).toMatch(/\ntoken .* 1\.5 s +the catalog has identity\nclean /);
   expect(passed.output).not.toContain('kubectl logs');

@@ -29,8 +29,8 @@ export const verifyCommand: CommandDefinition<Flags> = {
   name: 'verify',
   summary: 'Run an end-to-end smoke test of the cloud',
   description:
-    'Run a Job that authenticates as the admin user, uploads an image, creates a network and boots an instance. If ' +
-    'an external network exists, it also checks that a router gets a gateway. If the cloud has Cinder, it attaches a volume to the instance. With Heat, it creates a stack. With Barbican, it stores and reads a secret. If the cloud has Horizon, it signs in to the dashboard. The Job then deletes everything that it created, even if you interrupt this command.\n\n' +
+    'Run a Job that creates a temporary project and a user with the role member. As that user, the Job uploads an image, creates a network and boots an instance. If ' +
+    'an external network exists, it also checks that a router gets a gateway. If the cloud has Cinder, it attaches a volume to the instance. With Heat, it creates a stack. With Barbican, it stores and reads a secret. If the cloud has Horizon, it signs in to the dashboard. The Job then deletes everything that it created, even if you interrupt this command. If the Job is killed or a service is down, the next run completes the cleanup.\n\n' +
     'Requires permission to list the custom resources, to get Deployments, to create and list Jobs and to read Pods and their logs.',
   arguments: [
     new Argument(
@@ -85,7 +85,8 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
   const { namespace, name: keystoneName } = keystone.summary;
   const { items } = await client.list(Builtin.Job, { namespace, labelSelector: `app.kubernetes.io/name=${appName}` });
   const runningJobStartTimes = items
-    .filter(isJobRunning)
+    // A Job counts as failed while its terminating Pod is still cleaning up.
+    .filter((other) => isJobRunning(other) || (other.status?.terminating ?? 0) > 0)
     .map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? ''));
   const job = await buildVerifyJob(
     client,
@@ -97,7 +98,7 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
   const { name } = job.metadata;
   if (format === 'text')
     cli.print(
-      `Running Job/${name} in namespace ${namespace} as the admin user of Keystone/${keystoneName}. The Job creates and then deletes an image, a network, a flavor and an instance.\n`,
+      `Running Job/${name} in namespace ${namespace} against Keystone/${keystoneName}. The Job tests the cloud as a member of a temporary project, and then deletes the project and its resources.\n`,
     );
   await client.create(Builtin.Job, job);
   const steps: StepResult[] = [];

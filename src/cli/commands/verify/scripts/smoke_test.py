@@ -6,13 +6,18 @@ $VERIFY_INPUT is a JSON object:
   password       The name of the Secret with the admin password, for error messages.
   cleanupBefore  Test resources of runs that started before this time, in Unix seconds, are also deleted.
 
-Before the script exits, it deletes the OpenStack resources that it created, even after SIGTERM.
+The checks run as a temporary user with the role `member` in a temporary project. The admin user creates and deletes
+what a member cannot, and reads the attributes that are hidden from members, such as host names.
+
+Before the script exits, it deletes the OpenStack resources that it created, even after SIGTERM. All resources of a run
+have the same name. The project is created first and deleted last, so a later run can finish an incomplete cleanup.
 """
 
 import contextlib
 import json
 import os
 import re
+import secrets
 import signal
 import sys
 import time
@@ -23,17 +28,19 @@ from typing import Any, Optional
 import openstack
 import requests
 
-NAME_PREFIX = "openstack-verify-"
+PROJECT_TAG = "openstack-verify"
 # Browsers limit the name and the value of a cookie to 4096 bytes.
 MAX_COOKIE_BYTES = 4096 - len("sessionid")
 
-name = f"{NAME_PREFIX}{int(time.time())}-{os.environ['HOSTNAME'][-5:]}"
+started_at = int(time.time())
+name = f"{PROJECT_TAG}-{started_at}-{os.environ['HOSTNAME'][-5:]}"
 settings = json.loads(os.environ["VERIFY_INPUT"])
-cloud = openstack.connect(app_name="kubectl-openstack", api_timeout=30)
-send_request = cloud.session.request
+# The suffix adds the character classes that Keystone's `password_regex` commonly requires.
+password = secrets.token_urlsafe(18) + "aA1!"
 passed: dict[str, bool] = {}
 created: dict[str, Any] = {}
 requests_in_flight, is_exit_pending = 0, False
+is_cleanup_needed = False
 
 
 class CheckError(Exception):
@@ -55,14 +62,42 @@ def exit_if_pending() -> None:
         sys.exit("The test was terminated.")
 
 
-def send_tracked_request(*args: Any, **kwargs: Any) -> Any:
-    global requests_in_flight
-    requests_in_flight += 1
-    try:
-        return send_request(*args, **kwargs)
-    finally:
-        requests_in_flight -= 1
-        exit_if_pending()
+def connect(username: str, user_password: str, project_name: str) -> Any:
+    """Returns a connection that logs in on first use, and whose requests delay the exit after SIGTERM."""
+    connection = openstack.connect(
+        load_envvars=False,
+        load_yaml_config=False,
+        auth={
+            "auth_url": os.environ["OS_AUTH_URL"],
+            "username": username,
+            "password": user_password,
+            "project_name": project_name,
+            "user_domain_name": os.environ["OS_USER_DOMAIN_NAME"],
+            "project_domain_name": os.environ["OS_PROJECT_DOMAIN_NAME"],
+        },
+        cacert=os.environ.get("OS_CACERT"),
+        region_name=os.environ["OS_REGION_NAME"],
+        interface="internal",
+        app_name="kubectl-openstack",
+        api_timeout=30,
+    )
+    send_request = connection.session.request
+
+    def send_tracked_request(*args: Any, **kwargs: Any) -> Any:
+        global requests_in_flight
+        requests_in_flight += 1
+        try:
+            return send_request(*args, **kwargs)
+        finally:
+            requests_in_flight -= 1
+            exit_if_pending()
+
+    connection.session.request = send_tracked_request
+    return connection
+
+
+admin = connect(os.environ["OS_USERNAME"], os.environ["OS_PASSWORD"], os.environ["OS_PROJECT_NAME"])
+member = connect(name, password, name)
 
 
 def describe_error(error: Exception, service: Optional[str] = None) -> str:
@@ -77,8 +112,8 @@ def describe_error(error: Exception, service: Optional[str] = None) -> str:
 def probe_endpoint(service: str) -> str:
     """Describes how the internal endpoint of the service responds."""
     try:
-        url = cloud.session.get_endpoint(service_type=service, interface="internal")
-        return f"{url} returns HTTP {cloud.session.get(url, authenticated=False, raise_exc=False).status_code}"
+        url = member.session.get_endpoint(service_type=service, interface="internal")
+        return f"{url} returns HTTP {member.session.get(url, authenticated=False, raise_exc=False).status_code}"
     except Exception as error:
         return describe_error(error)
 
@@ -94,12 +129,37 @@ def run_step(step: str, check: Callable[[], str], service: Optional[str] = None)
 
 
 def list_service_types() -> set[str]:
-    return {service["type"] for service in cloud.service_catalog}
+    return {service["type"] for service in admin.service_catalog}
+
+
+def call_keystone(method: str, path: str, **kwargs: Any) -> Any:
+    return admin.session.request(os.environ["OS_AUTH_URL"] + path, method, **kwargs)
+
+
+def get_domain_id() -> str:
+    return str(admin.session.auth.get_access(admin.session).project_domain_id)
+
+
+def list_in_domain(collection: str, **filters: str) -> Any:
+    return call_keystone("GET", f"/{collection}", params={"domain_id": get_domain_id(), **filters}).json()[collection]
+
+
+def create_in_domain(kind: str, **fields: Any) -> None:
+    body = {"name": name, "domain_id": get_domain_id(), "description": "Created by kubectl openstack verify", **fields}
+    created[kind] = call_keystone("POST", f"/{kind}s", json={kind: body}).json()[kind]
+
+
+def grant_member_role(project: Any) -> None:
+    roles = call_keystone("GET", "/roles", params={"name": "member"}).json()["roles"]
+    if not roles:
+        raise CheckError("Keystone has no role named member")
+    call_keystone("PUT", f"/projects/{project['id']}/users/{created['user']['id']}/roles/{roles[0]['id']}")
 
 
 def check_token() -> str:
+    global is_cleanup_needed
     try:
-        cloud.authorize()
+        admin.authorize()
     except Exception as error:
         if "401" not in str(error):
             raise
@@ -107,38 +167,43 @@ def check_token() -> str:
     registered = list_service_types()
     if missing := [service for service in settings["services"] if service not in registered]:
         raise CheckError(f"The catalog has no entry for {', '.join(missing)}")
-    return f"Catalog entries: {', '.join(sorted(registered))}"
+    is_cleanup_needed = True
+    create_in_domain("project", tags=[PROJECT_TAG])
+    create_in_domain("user", password=password, options={"ignore_change_password_upon_first_use": True})
+    grant_member_role(created["project"])
+    member.authorize()
+    return f"Logged in as a member of the project {name}. Catalog entries: {', '.join(sorted(registered))}"
 
 
 def check_image() -> str:
     data = os.urandom(1 << 20)
     formats = {"disk_format": "raw", "container_format": "bare"}
-    created["image"] = cloud.image.create_image(name, data=data, allow_duplicates=True, **formats)
-    size = len(downloaded := cloud.image.download_image(created["image"]).content)
+    created["image"] = member.image.create_image(name, data=data, allow_duplicates=True, **formats)
+    size = len(downloaded := member.image.download_image(created["image"]).content)
     if downloaded != data:
         raise CheckError(f"The downloaded image ({size} bytes) differs from the uploaded image ({len(data)} bytes)")
     return "Uploaded and downloaded a 1 MiB image"
 
 
 def check_network() -> str:
-    network = cloud.network.create_network(name=name)
-    cloud.network.create_subnet(name=name, network_id=network.id, ip_version=4, cidr="192.0.2.0/24")
-    created["port"] = cloud.network.create_port(name=name, network_id=network.id)
+    network = member.network.create_network(name=name)
+    member.network.create_subnet(name=name, network_id=network.id, ip_version=4, cidr="192.0.2.0/24")
+    created["port"] = member.network.create_port(name=name, network_id=network.id)
     return f"Created a port with the address {created['port'].fixed_ips[0]['ip_address']}"
 
 
 def find_external_networks() -> list[Any]:
-    """Returns the external networks that are connected to a physical network and can give a router an address."""
-    networks = cloud.network.networks(is_router_external=True)
+    """Returns the member's external networks that are connected to a physical network and have a subnet."""
+    networks = [admin.network.get_network(network.id) for network in member.network.networks(is_router_external=True)]
     return [network for network in networks if network.provider_physical_network and network.subnet_ids]
 
 
 def check_gateway(network: Any) -> str:
     """Checks the gateway port, because Neutron reports a router as ACTIVE even if no node carries its traffic."""
-    router = cloud.network.create_router(name=name, external_gateway_info={"network_id": network.id})
+    router = member.network.create_router(name=name, external_gateway_info={"network_id": network.id})
     deadline = time.monotonic() + 60
     while time.monotonic() < deadline:
-        for port in cloud.network.ports(device_id=router.id, device_owner="network:router_gateway"):
+        for port in admin.network.ports(device_id=router.id, device_owner="network:router_gateway"):
             if port.status == "ACTIVE" and port.binding_host_id:
                 return f"A router on the external network {network.name} has its gateway on {port.binding_host_id}"
         time.sleep(1)
@@ -150,23 +215,28 @@ def check_gateway(network: Any) -> str:
 
 def check_gateways() -> str:
     by_physical_network = {network.provider_physical_network: network for network in find_external_networks()}
-    return "; ".join(map(check_gateway, by_physical_network.values())) or "Skipped, because no external network exists"
+    return (
+        "; ".join(map(check_gateway, by_physical_network.values()))
+        or "Skipped, because no external network is available to the project"
+    )
 
 
 def describe_down_services() -> str:
     """Names the Nova services that are required to boot an instance and are down. Returns "" if all are up."""
-    up = {service.binary for service in cloud.compute.services() if service.state == "up"}
+    up = {service.binary for service in admin.compute.services() if service.state == "up"}
     down = [binary for binary in ("nova-scheduler", "nova-conductor", "nova-compute") if binary not in up]
     hint = " (nova-compute reports through RabbitMQ and nova-conductor)" if "nova-compute" in down else ""
     return f"no heartbeat in the last minute from {', '.join(down)}{hint}" if down else ""
 
 
 def check_server() -> str:
-    flavor = cloud.compute.create_flavor(name=name, ram=64, vcpus=1, disk=0)
+    # Nova's default policy does not allow members to boot an image with a flavor whose disk size is 0.
+    flavor = admin.compute.create_flavor(name=name, ram=64, vcpus=1, disk=1, is_public=False)
+    admin.compute.flavor_add_tenant_access(flavor, created["project"]["id"])
     port = created.get("port")
     networks = [{"port": port.id}] if port else "none"
     image_id = created["image"].id
-    server = cloud.compute.create_server(name=name, image_id=image_id, flavor_id=flavor.id, networks=networks)
+    server = member.compute.create_server(name=name, image_id=image_id, flavor_id=flavor.id, networks=networks)
     start = time.monotonic()
     while server.status != "ACTIVE":
         waited = time.monotonic() - start
@@ -179,12 +249,12 @@ def check_server() -> str:
             cause = f": {down}" if down else ""
             raise CheckError(f"The instance is still in status {server.status} after {waited:.0f} s{cause}")
         time.sleep(1)
-        server = cloud.compute.get_server(server.id)
-    created["server"] = server
+        server = member.compute.get_server(server.id)
+    created["server"] = server = admin.compute.get_server(server.id)
     return f"The instance is ACTIVE on {server.hypervisor_hostname or server.compute_host}"
 
 
-def wait_for_volume(volume: Any, status: str) -> None:
+def wait_for_volume(cloud: Any, volume: Any, status: str) -> None:
     """Waits for a status. The fault of a volume is only in Cinder's user messages."""
     deadline = time.monotonic() + 120
     while (current := cloud.block_storage.get_volume(volume.id).status) != status:
@@ -198,17 +268,17 @@ def wait_for_volume(volume: Any, status: str) -> None:
 
 def check_volume() -> str:
     source = {"image_id": created["image"].id} if passed["image"] else {}
-    volume = cloud.block_storage.create_volume(name=name, size=1, **source)
-    wait_for_volume(volume, "available")
+    volume = member.block_storage.create_volume(name=name, size=1, **source)
+    wait_for_volume(member, volume, "available")
     result = "Created a 1 GiB volume" + (" from the image" if source else "")
     if "server" not in created:
         return result
-    cloud.compute.post(
+    member.compute.post(
         f"/servers/{created['server'].id}/os-volume_attachments",
         json={"volumeAttachment": {"volumeId": volume.id}},
         raise_exc=True,
     )
-    wait_for_volume(volume, "in-use")
+    wait_for_volume(member, volume, "in-use")
     return f"{result} and attached it to the instance"
 
 
@@ -237,10 +307,10 @@ def check_sign_in() -> str:
     page = send("/auth/login/").text
     for path in re.findall(r'(?:src|href)="(/static/[^"]+\.(?:css|js))"', page):
         send(path)
-    form = {"username": "admin", "password": os.environ["OS_PASSWORD"], "domain": "Default"}
+    form = {"username": name, "password": password, "domain": os.environ["OS_USER_DOMAIN_NAME"]}
     result = send("/auth/login/", {**form, **dict(re.findall(r'name="(region|csrf\w+)"\s+value="([^"]*)"', page))})
     if result.headers.get("Location") != "/":
-        raise CheckError(f"{url} rejected the sign-in of the admin user, although Keystone accepts the password")
+        raise CheckError(f"{url} rejected the sign-in of the test user, although Keystone accepts the password")
     if (size := len(cookies["sessionid"])) > MAX_COOKIE_BYTES:
         raise CheckError(
             f"The session cookie has {size} bytes, which browsers reject. The catalog has too many entries"
@@ -251,24 +321,24 @@ def check_sign_in() -> str:
     return f"Signed in to Horizon and listed the flavors. The session cookie has {size} of {MAX_COOKIE_BYTES} bytes"
 
 
-def call_api(service: str, method: str, path: str, **kwargs: Any) -> Any:
+def call_api(cloud: Any, service: str, method: str, path: str, **kwargs: Any) -> Any:
     """Skips version discovery, because Barbican's version document links to the public endpoint."""
     url = cloud.session.get_endpoint(service_type=service, interface="internal")
     return cloud.session.request(url + path, method, **kwargs)
 
 
-def list_stacks() -> list[Any]:
+def list_stacks(cloud: Any) -> list[Any]:
     return [
         SimpleNamespace(name=stack["stack_name"], **stack)
-        for stack in call_api("orchestration", "GET", "/stacks").json()["stacks"]
+        for stack in call_api(cloud, "orchestration", "GET", "/stacks").json()["stacks"]
     ]
 
 
-def wait_for_stack(stack_id: str, status: str) -> None:
+def wait_for_stack(cloud: Any, stack_id: str, status: str) -> None:
     deadline = time.monotonic() + 120
-    while (stack := call_api("orchestration", "GET", f"/stacks/{stack_id}?resolve_outputs=false").json()["stack"])[
-        "stack_status"
-    ] != status:
+    while (
+        stack := call_api(cloud, "orchestration", "GET", f"/stacks/{stack_id}?resolve_outputs=false").json()["stack"]
+    )["stack_status"] != status:
         if stack["stack_status"].endswith("FAILED") or time.monotonic() > deadline:
             raise CheckError(f"The stack is in status {stack['stack_status']}: {stack['stack_status_reason']}")
         time.sleep(1)
@@ -280,21 +350,27 @@ def check_stack() -> str:
         "heat_template_version": "2021-04-16",
         "resources": {"handle": {"type": "OS::Heat::WaitConditionHandle"}},
     }
-    stack = call_api("orchestration", "POST", "/stacks", json={"stack_name": name, "template": template}).json()[
-        "stack"
-    ]
-    wait_for_stack(stack["id"], "CREATE_COMPLETE")
+    stack = call_api(
+        member, "orchestration", "POST", "/stacks", json={"stack_name": name, "template": template}
+    ).json()["stack"]
+    wait_for_stack(member, stack["id"], "CREATE_COMPLETE")
     return "Created a stack with a wait condition handle"
 
 
-def delete_stack(stack: Any) -> None:
-    call_api("orchestration", "DELETE", f"/stacks/{stack.name}/{stack.id}")
-    wait_for_stack(stack.id, "DELETE_COMPLETE")
+def delete_stack(cloud: Any, stack: Any) -> None:
+    call_api(cloud, "orchestration", "DELETE", f"/stacks/{stack.name}/{stack.id}")
+    wait_for_stack(cloud, stack.id, "DELETE_COMPLETE")
 
 
-def list_secrets() -> list[Any]:
-    secrets = call_api("key-manager", "GET", "/v1/secrets?limit=100&sort=created:desc").json()["secrets"]
-    return [SimpleNamespace(name=secret["name"], path=secret_path(secret)) for secret in secrets]
+def list_secrets(cloud: Any) -> list[Any]:
+    try:
+        found = call_api(cloud, "key-manager", "GET", "/v1/secrets").json()["secrets"]
+    except Exception as error:
+        # If Barbican denies members all access, the project has no secret and can be deleted.
+        if getattr(error, "http_status", None) == 403 and "secret" not in created:
+            return []
+        raise
+    return [SimpleNamespace(name=secret["name"], path=secret_path(secret)) for secret in found]
 
 
 def secret_path(secret: Any) -> str:
@@ -304,43 +380,36 @@ def secret_path(secret: Any) -> str:
 def check_secret() -> str:
     payload = os.urandom(16).hex()
     body = {"name": name, "payload": payload, "payload_content_type": "text/plain"}
-    path = secret_path(call_api("key-manager", "POST", "/v1/secrets", json=body).json())
-    if call_api("key-manager", "GET", path + "/payload", headers={"Accept": "text/plain"}).text != payload:
+    created["secret"] = path = secret_path(call_api(member, "key-manager", "POST", "/v1/secrets", json=body).json())
+    if call_api(member, "key-manager", "GET", path + "/payload", headers={"Accept": "text/plain"}).text != payload:
         raise CheckError("The secret that Barbican returned differs from the stored secret")
     return "Stored and read a secret"
 
 
-def is_test_resource(resource: Any) -> bool:
-    """Returns true if the resource belongs to this run, or to an earlier run that can no longer be active."""
-    if not (resource.name or "").startswith(NAME_PREFIX):
-        return False
-    start = resource.name[len(NAME_PREFIX) :].split("-")[0]
-    return resource.name == name or (start.isdigit() and int(start) < settings["cleanupBefore"])
-
-
-def delete_server(server: Any) -> None:
+def delete_server(cloud: Any, server: Any) -> None:
     cloud.compute.delete_server(server)
     cloud.compute.wait_for_delete(server, wait=120)
 
 
-def delete_volume(volume: Any) -> None:
+def delete_volume(cloud: Any, volume: Any) -> None:
     """Waits for the deletion, because Ceph cannot delete an image while a volume is a clone of it."""
     if volume.status in ("creating", "downloading", "reserved", "attaching", "in-use", "detaching"):
         with contextlib.suppress(CheckError):
-            wait_for_volume(volume, "available")
+            wait_for_volume(cloud, volume, "available")
     cloud.block_storage.delete_volume(volume)
     cloud.block_storage.wait_for_delete(volume, wait=120)
 
 
-def clean_up() -> str:
+def empty_project(cloud: Any, project: Any) -> int:
+    """Deletes the resources of a run and returns their number. `cloud` is a member's connection to the project."""
     registered = list_service_types()
     # Dependents come first. The lambdas defer the access to a service, which fails if it is not in the catalog.
     resource_types: list[tuple[str, Callable[[], Any], Callable[[Any], Any]]] = [
-        ("orchestration", list_stacks, delete_stack),
-        ("key-manager", list_secrets, lambda secret: call_api("key-manager", "DELETE", secret.path)),
-        ("compute", lambda: cloud.compute.servers(all_projects=True), delete_server),
-        ("compute", lambda: cloud.compute.flavors(is_public=None), lambda flavor: cloud.compute.delete_flavor(flavor)),
-        ("block-storage", lambda: cloud.block_storage.volumes(), delete_volume),
+        ("orchestration", lambda: list_stacks(cloud), lambda stack: delete_stack(cloud, stack)),
+        ("key-manager", lambda: list_secrets(cloud), lambda item: call_api(cloud, "key-manager", "DELETE", item.path)),
+        ("compute", lambda: cloud.compute.servers(), lambda server: delete_server(cloud, server)),
+        ("compute", lambda: admin.compute.flavors(is_public=None), lambda flavor: admin.compute.delete_flavor(flavor)),
+        ("block-storage", lambda: cloud.block_storage.volumes(), lambda volume: delete_volume(cloud, volume)),
         ("image", lambda: cloud.image.images(), lambda image: cloud.image.delete_image(image)),
         ("network", lambda: cloud.network.routers(), lambda router: cloud.network.delete_router(router)),
         ("network", lambda: cloud.network.ports(), lambda port: cloud.network.delete_port(port)),
@@ -352,17 +421,63 @@ def clean_up() -> str:
         if service not in registered:
             continue
         try:
-            for resource in list(filter(is_test_resource, list_resources())):
+            for resource in [each for each in list_resources() if each.name == project["name"]]:
                 delete(resource)
                 count += 1
         except Exception as error:
             errors.setdefault(service, describe_error(error, service))
     if errors:
         raise CheckError("; ".join(f"{service}: {message}" for service, message in errors.items()))
-    return f"Deleted {count} test resources"
+    if "network" in registered:
+        # Neutron creates a default security group for each project, which only an administrator can delete.
+        for group in list(admin.network.security_groups(project_id=project["id"])):
+            if group.project_id == project["id"]:
+                admin.network.delete_security_group(group)
+    return count
 
 
-cloud.session.request = send_tracked_request
+def delete_user_and_project(run_name: str) -> None:
+    """Finds both by name, because a request to create them can succeed although its response is lost."""
+    for collection in ("users", "projects"):
+        for found in list_in_domain(collection, name=run_name):
+            call_keystone("DELETE", f"/{collection}/{found['id']}")
+
+
+def find_abandoned_projects() -> list[Any]:
+    """Returns the projects of runs that have ended. Of several concurrent runs, only the oldest gets them."""
+    abandoned = []
+    for project in list_in_domain("projects", tags=PROJECT_TAG):
+        if match := re.fullmatch(rf"{PROJECT_TAG}-(\d+)-\w+", project["name"]):
+            if int(match[1]) < min(int(settings["cleanupBefore"]), started_at):
+                abandoned.append(project)
+            elif project["name"] < name:
+                return []
+    return abandoned
+
+
+def clean_up() -> str:
+    if not passed.get("token"):
+        delete_user_and_project(name)
+        return "Deleted the test user and project"
+    try:
+        count = empty_project(member, created["project"])
+    except Exception as error:
+        raise CheckError(f"{describe_error(error)}. The next run deletes the project {name}") from error
+    errors = []
+    for project in find_abandoned_projects():
+        try:
+            # Barbican lists secrets only for a token of their project.
+            grant_member_role(project)
+            count += empty_project(connect(name, password, project["name"]), project)
+            delete_user_and_project(project["name"])
+        except Exception as error:
+            errors.append(f"Cannot delete the project {project['name']} of an earlier run: {describe_error(error)}")
+    delete_user_and_project(name)
+    if errors:
+        raise CheckError("; ".join(errors))
+    return f"Deleted {count} test resources, and the test user and project"
+
+
 signal.signal(signal.SIGTERM, handle_sigterm)
 try:
     run_step("token", check_token)
@@ -381,7 +496,9 @@ try:
             run_step("secret", check_secret, "key-manager")
         if "dashboard" in settings:
             run_step("sign-in", check_sign_in)
+    # SIGTERM must not interrupt the cleanup.
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
 finally:
-    if passed.get("token"):
+    if is_cleanup_needed:
         run_step("clean", clean_up)
 sys.exit(0 if all(passed.values()) else 1)
