@@ -6,6 +6,10 @@ version: 0.1.0
 appVersion: 0.1.0
 kubeVersion: '>=1.31.0-0'
 keywords: [openstack, operator, cloud]
+dependencies:
+  - name: crds
+    version: 0.0.0
+    condition: crds.enabled
 # scripts/package-chart.sh writes the image of a release here. It must not be in values.yaml, because
 # `helm upgrade --reuse-values` replaces the default values of the new chart with the old ones.
 annotations:

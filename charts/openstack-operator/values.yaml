@@ -6,17 +6,27 @@ image:
   tag: ''
   # Digest of the operator image. Takes precedence over `image.tag`. If set, chart upgrades do not change the image.
   digest: ''
+  # Pull policy of the operator image.
+  pullPolicy: IfNotPresent
 # Secrets for pulling the operator image, such as `[{name: registry-credentials}]`.
 imagePullSecrets: []
 
+crds:
+  # Whether Helm installs and upgrades the CRDs. If false, apply them yourself before each installation or upgrade. Helm
+  # never deletes the CRDs, even if you change this value to false.
+  enabled: true
+
 # Number of operator Pods. One Pod is the leader, and the others are on standby.
 replicas: 2
+# Resource requests and limits of the operator container. Each entry takes precedence over `memory` and `cpuRequest`.
+# The memory limit must be at least 256Mi, with the unit Mi, Gi, M or G. The JavaScript heap is limited to half of it.
+resources: {}
 memory:
-  # Memory request of the operator container, in MiB.
+  # Default memory request of the operator container, in MiB.
   request: 128
-  # Memory limit of the operator container, in MiB. The JavaScript heap is limited to half of this value.
+  # Default memory limit of the operator container, in MiB.
   limit: 384
-# CPU request of the operator container.
+# Default CPU request of the operator container.
 cpuRequest: 50m
 # Name of the PriorityClass for the operator Pods.
 priorityClassName: ''
@@ -24,6 +34,28 @@ priorityClassName: ''
 nodeSelector: {}
 # Tolerations for the operator Pods.
 tolerations: []
+# Affinity rules for the operator Pods.
+affinity: {}
+# Topology spread constraints for the operator Pods. If empty, the scheduler prefers to place them on different nodes.
+topologySpreadConstraints: []
+# Additional labels for the operator Pods. Must not contain `app.kubernetes.io/name`.
+podLabels: {}
+# Annotations for the operator Pods.
+podAnnotations: {}
+# Annotations for the operator's Deployment.
+deploymentAnnotations: {}
+# Update strategy of the operator's Deployment. If empty, Kubernetes performs a rolling update.
+strategy: {}
+# Security context of the operator Pods. If set, it replaces the default, which runs the operator as user 65532.
+podSecurityContext: {}
+# Security context of the operator container. If set, it replaces the default, which drops all privileges.
+containerSecurityContext: {}
+# Additional environment variables for the operator container. Must not contain `ALLOWED_IMAGES` or `NODE_OPTIONS`.
+extraEnv: []
+# Volumes for the operator Pods.
+volumes: []
+# Volume mounts for the operator container.
+volumeMounts: []
 
 # Namespaces that the operator manages. `Cluster` manages all namespaces. `Namespace` manages only the namespace of the
 # Helm release, and grants the operator no permissions outside it.

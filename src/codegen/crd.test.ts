@@ -1,6 +1,4 @@
-import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { stringify } from 'yaml';
 import * as z from 'zod';
 import { mentioning, messageThrownBy } from '../../test/support/messages.ts';
 import { kinds } from '../machines/index.ts';
@@ -211,15 +209,6 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
     const messages = rules.map(({ message, messageExpression }) => message ?? messageExpression ?? '');
     expect(messages.filter((message) => !message.includes(' must '))).toEqual([]);
   });
-});
-
-it('keeps the CRDs within the 1 MiB limit of a Helm release Secret', () => {
-  // A Helm release stores each CRD twice: as a base64-encoded chart file, and in the rendered manifest.
-  const manifests = kinds.map((kind) => stringify(buildCrd(kind), { lineWidth: 0, aliasDuplicateObjects: false }));
-  const files = manifests.map((manifest) => Buffer.from(manifest).toString('base64'));
-  const stored = gzipSync(JSON.stringify({ files, manifests })).toString('base64');
-  // The limit of 900 KiB leaves room for the rest of the chart in the 1 MiB Secret.
-  expect(stored.length).toBeLessThan(900 * 1024);
 });
 
 describe('buildCrd', () => {

@@ -30,10 +30,87 @@ describe('the chart renders the same objects as kustomize', () => {
   });
 });
 
-it('rejects unknown or invalid values and names them in the error', () => {
-  expect(() => runHelm('template', helmReleaseName, chartPath, '--set', 'replica=3')).toThrow(/replica/);
-  expect(() => runHelm('template', helmReleaseName, chartPath, '--set', 'clouds.release=epoxy')).toThrow(/release/);
+it.each([
+  { set: 'replica=3', error: /replica/ },
+  { set: 'clouds.release=epoxy', error: /clouds.release/ },
+  { set: 'crds.install=false', error: /install/ },
+  { set: 'resources.limits.memory=256M', error: /at least 256Mi/ },
+  { set: 'resources.limits.memory=512m', error: /limits.memory/ },
+  { set: 'podLabels.app\\.kubernetes\\.io/name=other', error: /podLabels must not/ },
+  { set: 'extraEnv[0].name=ALLOWED_IMAGES', error: /extraEnv must not/ },
+])('rejects $set and names the value in the error', ({ set, error }) => {
+  expect(() => runHelm('template', helmReleaseName, chartPath, '--set', set)).toThrow(
+    expect.objectContaining({ stderr: expect.stringMatching(error) }),
+  );
 });
+
+it('omits only the CRDs if crds.enabled is false', () => {
+  const all = parseObjects(runHelm('template', helmReleaseName, chartPath));
+  expect(renderWithoutCrds({})).toEqual(all.filter(({ kind }) => kind !== 'CustomResourceDefinition'));
+});
+
+it('applies the Pod and container values to the Deployment', () => {
+  const pod = {
+    affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'rack' }] } },
+    nodeSelector: { pool: 'system' },
+    priorityClassName: 'high',
+    tolerations: [{ operator: 'Exists' }],
+    topologySpreadConstraints: [{ maxSkew: 2, topologyKey: 'zone', whenUnsatisfiable: 'DoNotSchedule' }],
+    volumes: [{ name: 'scratch', emptyDir: {} }],
+  };
+  const values = {
+    containerSecurityContext: { readOnlyRootFilesystem: false },
+    deploymentAnnotations: { owner: 'platform' },
+    extraEnv: [{ name: 'TZ', value: 'UTC' }],
+    image: { pullPolicy: 'Always' },
+    podAnnotations: { scrape: 'true' },
+    podLabels: { team: 'cloud' },
+    podSecurityContext: { runAsUser: 1000 },
+    resources: { requests: { cpu: '1' }, limits: { cpu: '2' } },
+    strategy: { type: 'Recreate' },
+    volumeMounts: [{ name: 'scratch', mountPath: '/tmp' }],
+  };
+  const container = {
+    env: [{ name: 'ALLOWED_IMAGES' }, { name: 'NODE_OPTIONS' }, ...values.extraEnv],
+    imagePullPolicy: 'Always',
+    resources: { requests: { cpu: '1', memory: '128Mi' }, limits: { cpu: '2', memory: '384Mi' } },
+    securityContext: values.containerSecurityContext,
+    volumeMounts: values.volumeMounts,
+  };
+  expect(renderDeployment({ ...pod, ...values })).toMatchObject({
+    metadata: { annotations: values.deploymentAnnotations },
+    spec: {
+      strategy: values.strategy,
+      template: {
+        metadata: {
+          annotations: values.podAnnotations,
+          labels: { 'app.kubernetes.io/name': 'openstack-operator', team: 'cloud' },
+        },
+        spec: { ...pod, securityContext: values.podSecurityContext, containers: [container] },
+      },
+    },
+  });
+});
+
+it.each([
+  { memory: '256Mi', heap: 128 },
+  { memory: '1.5Gi', heap: 768 },
+  { memory: '1G', heap: 476 },
+])('limits the heap to $heap MiB for the memory limit $memory', ({ memory, heap }) => {
+  const resources = { limits: { memory } };
+  expect(renderDeployment({ resources, memory: { limit: 512 } })).toMatchObject({
+    spec: { template: { spec: { containers: [{ resources, env: [{}, { value: `--max-old-space-size=${heap}` }] }] } } },
+  });
+});
+
+function renderWithoutCrds(values: object): KubeObject[] {
+  const flags = Object.entries(values).map(([key, value]) => `--set-json=${key}=${JSON.stringify(value)}`);
+  return parseObjects(runHelm('template', helmReleaseName, chartPath, '--set=crds.enabled=false', ...flags));
+}
+
+function renderDeployment(values: object): KubeObject | undefined {
+  return renderWithoutCrds(values).find(({ kind }) => kind === 'Deployment');
+}
 
 interface PodSpec {
   containers: [{ args: string[]; env: { name: string }[] }];

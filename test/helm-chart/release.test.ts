@@ -93,14 +93,13 @@ describe('a release on a cluster', () => {
     };
     for (const namespace of ['one', 'another']) {
       const namespaceArgs = ['-n', namespace, '--create-namespace', '--set', 'scope=Namespace'];
-      // Install with `--take-ownership`, because the CRDs are cluster-scoped and may already belong to another Helm
-      // release.
+      // The CRDs are cluster-scoped and belong to another Helm release.
       const output = helm(
         'install',
         helmReleaseName,
         chartPath,
         ...namespaceArgs,
-        '--take-ownership',
+        '--set=crds.enabled=false',
         '--wait',
         '--timeout',
         '3m',

@@ -1,9 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { findLatestRelease } from '../operator-upgrade/version.ts';
 import { startBareCluster, type BareCluster } from '../support/real-cluster.ts';
+import { createChartWithServices } from './larger-chart.ts';
 import { chartPath, helmReleaseName, runHelm } from './helm.ts';
 
 const repository = 'registry.example.org/openstack-operator';
@@ -12,12 +14,15 @@ const inNamespace = ['--namespace', 'openstack-operator'];
 
 let cluster: BareCluster;
 let directory: string;
+let originalIdentities: string[];
 
 const helm = (...args: string[]): string => runHelm('--kubeconfig', cluster.kubeconfig, ...args);
 const archive = (version: string): string => join(directory, `openstack-operator-${version}.tgz`);
 const deploymentField = (path: string): string =>
   cluster.runKubectl('get', 'deployment/openstack-operator', ...inNamespace, '-o', `jsonpath={${path}}`);
 const containerField = (path: string): string => deploymentField(`.spec.template.spec.containers[0].${path}`);
+const hasCrdsInRelease = (): boolean =>
+  helm('get', 'manifest', helmReleaseName, ...inNamespace).includes('\nkind: CustomResourceDefinition');
 
 function packageChart(source: string, version: keyof typeof digests): void {
   execFileSync('bash', ['scripts/package-chart.sh', source, version, repository, digests[version], directory], {
@@ -25,15 +30,18 @@ function packageChart(source: string, version: keyof typeof digests): void {
   });
 }
 
-/** Creates a copy of the chart that imitates an older version without the `memory` values. Returns its directory. */
-function olderChart(): string {
-  const source = join(directory, 'older');
-  cpSync(chartPath, source, { recursive: true, dereference: true });
-  const removeLines = (file: string, lines: RegExp) =>
-    writeFileSync(join(source, file), readFileSync(join(source, file), 'utf8').replace(lines, ''));
-  removeLines('values.yaml', /^memory:\n( .*\n)+/m);
-  removeLines('templates/_set.tpl', /^.*values\.memory.*\n/gm);
-  return source;
+/** Extracts the chart of the latest release, with the targets of its symbolic links. Returns its directory. */
+function releasedChart(): string {
+  const file = join(directory, 'released.tar');
+  execFileSync('git', ['archive', '-o', file, findLatestRelease().commit, 'charts', 'config', 'crds']);
+  execFileSync('tar', ['-xf', file, '-C', directory]);
+  return join(directory, chartPath);
+}
+
+/** Lists the UID and any deletion timestamp of each CRD and control plane. */
+function listIdentities(): string[] {
+  const format = '-o=jsonpath={range .items[*]}{.metadata.uid}{.metadata.deletionTimestamp} {end}';
+  return cluster.runKubectl('get', 'crds,openstackcontrolplanes', format).trim().split(' ');
 }
 
 /** Returns the arguments of the documented `helm upgrade` command, adapted to the local 0.2.0 archive. */
@@ -45,11 +53,14 @@ function documentedUpgrade(): string[] {
 
 beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'charts-'));
-  packageChart(olderChart(), '0.1.0');
+  packageChart(releasedChart(), '0.1.0');
   packageChart(chartPath, '0.2.0');
   cluster = startBareCluster('test-helm-upgrade', { nodes: 0 });
-  const values = 'replicas=0,networkPolicy=false';
+  const values = 'replicas=0,networkPolicy=false,memory.limit=512';
   helm('install', helmReleaseName, archive('0.1.0'), ...inNamespace, '--create-namespace', '--set', values);
+  cluster.runKubectl('wait', '--for=condition=Established', 'crd', '--all', '--timeout=5m');
+  cluster.runKubectl('apply', '-f', 'samples/controlplane-minimal.yaml');
+  originalIdentities = listIdentities();
 });
 afterAll(() => {
   cluster?.stop();
@@ -68,12 +79,38 @@ it.each([
   helm(...args());
 
   expect(containerField('image')).toBe(`${repository}@${digests['0.2.0']}`);
-  expect(containerField('resources.limits.memory')).toBe('384Mi');
+  expect(containerField('resources.limits.memory')).toBe('512Mi');
+  expect(containerField('imagePullPolicy')).toBe('IfNotPresent');
+  expect(hasCrdsInRelease()).toBe(true);
+  expect(listIdentities()).toEqual(expect.arrayContaining(originalIdentities));
   expect(deploymentField('.spec.replicas')).toBe('0');
   expect(cluster.runKubectl('get', 'networkpolicies', ...inNamespace, '-o', 'name').trim()).toBe('');
 
   helm('rollback', helmReleaseName, '1', ...inNamespace);
   expect(containerField('image')).toBe(`${repository}@${digests['0.1.0']}`);
+});
+
+it('keeps the CRDs and the control plane when upgrades skip the CRDs and include them again', () => {
+  expect(originalIdentities.length).toBeGreaterThan(17);
+  for (const isEnabled of [false, true, false]) {
+    helm(...documentedUpgrade(), `--set=crds.enabled=${isEnabled}`);
+    expect(hasCrdsInRelease()).toBe(isEnabled);
+    expect(listIdentities()).toEqual(expect.arrayContaining(originalIdentities));
+  }
+  helm('rollback', helmReleaseName, '1', ...inNamespace);
+  expect(listIdentities()).toEqual(expect.arrayContaining(originalIdentities));
+});
+
+it('stores a release with 20 services in its Secret', () => {
+  const chart = join(directory, 'larger');
+  const addedCrds = createChartWithServices(chart, 20);
+  helm('upgrade', helmReleaseName, chart, ...inNamespace, '--set=replicas=0');
+  cluster.runKubectl('wait', '--for=condition=Established', 'crd', ...addedCrds, '--timeout=5m');
+  const format = '-o=go-template={{range .items}}{{len (base64decode .data.release)}}{{end}}';
+  const size = Number(cluster.runKubectl('get', 'secrets', ...inNamespace, '-l', 'status=deployed', format));
+  console.log(`The release Secret has ${Math.round(size / 1024)} of 1024 KiB.`);
+  // The rest is a reserve for user values and the monitoring objects.
+  expect(size).toBeLessThan(900 * 1024);
 });
 
 it.each([

@@ -36,7 +36,7 @@ export function checkOutBaselineVersion(): OperatorVersion {
 }
 
 /** Returns the newest version in the committed changelog, and the commit that added its heading. */
-function findLatestRelease(): { version: string; commit: string } {
+export function findLatestRelease(): { version: string; commit: string } {
   // In a shallow clone, the oldest available commit appears to add every heading.
   if (git('rev-parse', '--is-shallow-repository') === 'true') {
     throw new Error('The operator upgrade tests need the full Git history. Run: git fetch --unshallow');
