@@ -67,6 +67,7 @@ const integration: ProjectOptions[] = [
         'options',
         'policy',
         'releases',
+        'service-clients',
         'upgrade-programs',
       ],
     }),

@@ -93,6 +93,7 @@ export default defineConfig({
           page('Use an external RabbitMQ', '/configure/external-rabbitmq'),
           page('Enable Cinder', '/configure/cinder'),
           page('Enable Barbican', '/configure/barbican'),
+          page('Encrypt volumes', '/configure/encrypted-volumes'),
           page('Enable the Horizon dashboard', '/configure/horizon'),
           page('Enable Heat', '/configure/heat'),
         ],

@@ -2,9 +2,11 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { cinder } from '../../src/machines/kinds/cinder/index.ts';
 import { heat } from '../../src/machines/kinds/heat/index.ts';
 import { keystone as keystoneKind } from '../../src/machines/kinds/keystone/index.ts';
 import { placement } from '../../src/machines/kinds/placement.ts';
+import { testCeph } from '../support/ceph.ts';
 import { FakeKeystoneServer } from './fake-keystone.ts';
 import { runSubprocess } from './subprocess.ts';
 
@@ -198,6 +200,41 @@ describe('the catalog entry of Heat', () => {
       expect(await runJob(buildFixture(), id)).toMatchObject({ code: 0 });
     expect(keystone.domains).toEqual([{ id: 'existing', name: 'heat', description: 'Stack users' }]);
   });
+});
+
+describe('the catalog entry of Cinder', () => {
+  const fixture: ResourceFixture = {
+    kind: cinder,
+    name: 'cinder',
+    spec: { ceph: testCeph, messageQueue: { secretName: 'broker' } },
+    secrets: {
+      'cinder-db-password': { password: 'x' },
+      'cinder-service-password': { password: 'x', 'cache-key': 'x' },
+      'ceph-cinder': { userKey: 'AQAAAAAAAAAAABAAY2luZGVyIHNhbXBsZSAgIA==' },
+      broker: { transport_url: 'rabbit://user:password@host:5672/' },
+      'mariadb-admin-password': { password: adminPassword },
+    },
+  };
+
+  it.each([{ existing: [] }, { existing: [{ id: 'manual', type: 'volumev3' }] }])(
+    'has one volumev3 service until it is removed (existing: $existing)',
+    async ({ existing }) => {
+      keystone.bootstrap(adminPassword, `http://${keystone.address}/v3`, 'RegionOne');
+      keystone.projects.push({ id: 'service', name: 'service', domain_id: 'default' });
+      keystone.services.push(...existing);
+      expect(await runJob(fixture, 'endpoint-create')).toMatchObject({ code: 0, stderr: '' });
+      expect(keystone.services.map(({ type }) => String(type)).sort()).toEqual([
+        'block-storage',
+        'identity',
+        'volumev3',
+      ]);
+      expect(keystone.endpoints.slice(2).map(({ url }) => url)).toEqual(
+        Array(4).fill('http://cinder-api.ns.svc:8776/v3'),
+      );
+      expect(await runJob(fixture, 'endpoint-remove')).toMatchObject({ code: 0 });
+      expect([keystone.services.length, keystone.endpoints.length]).toEqual([1, 2]);
+    },
+  );
 });
 
 describe('a second service of the same type', () => {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
+import { createCephKeySecrets } from '../support/ceph.ts';
 import { byTier } from '../support/tier.ts';
 import { findRepeatedWork, withoutRolloutEvents } from './disruptions.ts';
 import { loadSampleManifest } from './samples.ts';
@@ -62,6 +63,26 @@ it.each(oldVersions)('an upgrade from $name and a rollback rerun no Job and keep
     expect(listRetainedObjects(cluster, 'Placement/placement', 'kinds')).toEqual([]);
   }),
 );
+
+it('an upgrade registers the catalog entries that the old version lacked, and reruns no other Job', () =>
+  withUpgradeTestCluster(async (cluster) => {
+    await cluster.installCrds(baseline);
+    const operator = cluster.startOperator(baseline);
+    await cluster.createNamespace('cloud');
+    await createCephKeySecrets(cluster.admin, 'cloud');
+    await cluster.apply('cloud', loadSampleManifest('controlplane-all-services', { leastPrivilege: true }));
+    await cluster.waitForSettled(operator);
+    const hasVolumeV3 = (): boolean => {
+      const secret = cluster.contents('cloud').find(({ metadata }) => metadata.name === 'cloud-cinder-config')!;
+      return atob((secret['data'] as Record<string, string>)['catalog.json'] ?? '').includes('volumev3');
+    };
+    const expectedJobs = hasVolumeV3() ? [] : ['Job/cloud/cloud-cinder-endpoint-create'];
+
+    const { eventCount } = cluster;
+    await replaceOperator(cluster, operator, currentOperatorVersion);
+    expect(hasVolumeV3()).toBe(true);
+    expect(listCreatedObjects('Job', cluster.eventsSince(eventCount))).toEqual(expectedJobs);
+  }));
 
 /** The watch events at which the operator is killed, in the order in which they occur. */
 const killPoints = byTier({

@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { cloudKinds } from '../../src/machines/index.ts';
 import { createCephKeySecrets } from './ceph.ts';
-import { isReady, namespace, createTestCluster } from './test-cluster.ts';
+import { isReady, namespace, createTestCluster, type TestCluster } from './test-cluster.ts';
 
 interface Sample {
   readonly kind: string;
@@ -16,6 +16,7 @@ interface Sample {
 /** The workloads, Pod specs and Secrets that the operator creates for the samples. */
 export interface RenderedSamples {
   readonly workloads: readonly KubeObject[];
+  readonly networkPolicies: readonly KubeObject[];
   /** The Pod specs, each paired with the `Kind/name` of its workload. */
   readonly pods: readonly (readonly [string, V1PodSpec])[];
   /** The decoded Secret data, by Secret name and then by key. */
@@ -55,6 +56,24 @@ export async function renderSamples(): Promise<RenderedSamples> {
   await cluster.admin.delete(Builtin.Pod, { namespace, name: 'ovn-nb-db-0' });
   const isResynced = () => cluster.get(Builtin.Job, 'neutron-ovn-sync') !== undefined && areReady();
   if (!(await cluster.clock.advanceUntil(isResynced, 600_000))) throw new Error('the OVN sync did not complete');
+  operator.kill();
+  return collectAndStop(cluster);
+}
+
+/** Deploys the control plane sample with all services as `cloud`. `overrides` replaces top-level fields of its spec. */
+export async function renderControlPlane(overrides: object): Promise<RenderedSamples> {
+  const cluster = await createTestCluster();
+  const operator = await cluster.start();
+  await createCephKeySecrets(cluster.admin, namespace);
+  const { kind, spec } = parse(await readFile('samples/controlplane-all-services.yaml', 'utf8')) as Sample;
+  await cluster.apply(kind, 'cloud', { ...spec, ...overrides });
+  if (!(await cluster.clock.advanceUntil(() => isReady(cluster.cr(kind, 'cloud')), 1_200_000)))
+    throw new Error(`never Ready: ${JSON.stringify(cluster.cr(kind, 'cloud')?.['status'])}`);
+  operator.kill();
+  return collectAndStop(cluster);
+}
+
+async function collectAndStop(cluster: TestCluster): Promise<RenderedSamples> {
   const workloads = await Promise.all(
     [Builtin.Deployment, Builtin.StatefulSet, Builtin.Job].map(
       async (type) => (await cluster.admin.list<KubeObject>(type)).items,
@@ -63,13 +82,13 @@ export async function renderSamples(): Promise<RenderedSamples> {
   const secrets = (await cluster.admin.list(Builtin.Secret)).items.map(({ metadata, data = {} }) => {
     return [metadata.name, Object.fromEntries(Object.entries(data).map(([key, value]) => [key, atob(value)]))] as const;
   });
-  operator.kill();
+  const { items: networkPolicies } = await cluster.admin.list<KubeObject>(Builtin.NetworkPolicy);
   cluster.world.stop();
   const pods = workloads.flat().map((workload) => {
     const { template } = workload['spec'] as { template: { spec: V1PodSpec } };
     return [`${workload.kind}/${workload.metadata.name}`, template.spec] as const;
   });
-  return { workloads: workloads.flat(), pods, secrets: new Map(secrets) };
+  return { workloads: workloads.flat(), networkPolicies, pods, secrets: new Map(secrets) };
 }
 
 /**

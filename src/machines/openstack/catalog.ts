@@ -26,6 +26,8 @@ export interface CatalogEntry<Spec> {
    */
   readonly roles: readonly string[];
   readonly url: (scope: RenderContext<Spec>) => string;
+  /** A former service type that older clients look up. It is registered as a second service with the same URLs. */
+  readonly alias?: { readonly type: string; readonly name: string };
   /** Additional services to register in the catalog. Each URL is the scheme, host and port of `url`, plus `path`. */
   readonly otherApis?: readonly { readonly type: string; readonly name: string; readonly path: string }[];
   /**
@@ -47,6 +49,8 @@ export function catalogJobFiles<Spec extends ApiEndpointSpec>(
   scope: RenderContext<Spec>,
   entry: CatalogEntry<Spec>,
 ): FileTemplates {
+  const { alias, otherApis = [] } = entry;
+  const { origin, pathname } = new URL(entry.url(scope));
   const desiredEntry = {
     auth_url: `${keystoneDependencyUrl(scope)}/v3`,
     region: getKeystoneRegion(scope),
@@ -55,8 +59,8 @@ export function catalogJobFiles<Spec extends ApiEndpointSpec>(
     roles: entry.roles,
     url: entry.url(scope),
     public: resolvePublicUrl(scope.cr.spec, entry.url(scope)),
-    other_apis: entry.otherApis?.map(({ type, name, path }) => {
-      const url = new URL(entry.url(scope)).origin + path;
+    other_apis: [...otherApis, ...(alias ? [{ ...alias, path: pathname }] : [])].map(({ type, name, path }) => {
+      const url = origin + path;
       return { type, name, url, public: resolvePublicUrl(scope.cr.spec, url) };
     }),
     domain: entry.domain,
@@ -90,6 +94,7 @@ export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: Cata
         region,
         url: entry.url(scope),
         ...(publicEndpoint === undefined ? {} : { public: publicEndpoint }),
+        ...(entry.alias && { alias: entry.alias.type }),
         user: entry.name,
         password,
         ...(domainPassword === undefined ? {} : { domainPassword }),

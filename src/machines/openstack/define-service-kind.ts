@@ -109,7 +109,7 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   /** The UID of the service user. Source: `kolla/common/users.py`. */
   readonly uid: number;
   /** The catalog entry. `roles` defaults to `['service']`. `path` is appended to the URL, such as `/v3`. */
-  readonly catalog: Pick<CatalogEntry<Spec>, 'type' | 'otherApis' | 'domain'> & {
+  readonly catalog: Pick<CatalogEntry<Spec>, 'type' | 'alias' | 'otherApis' | 'domain'> & {
     readonly roles?: readonly string[];
     readonly path?: string;
   };

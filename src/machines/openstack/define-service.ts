@@ -253,7 +253,10 @@ function withStandardSections(scope: Scope, options: Options, { DEFAULT, ...own 
     ...(section in own ? {} : { [section]: databaseConfigSection(getServiceDatabase(scope)) }),
     ...own,
     ...(catalog.type !== identityCatalogType && {
-      keystone_authtoken: keystoneAuthtokenSection(scope, kind.toLowerCase(), catalog.type),
+      keystone_authtoken: {
+        ...keystoneAuthtokenSection(scope, kind.toLowerCase(), catalog.type),
+        ...own['keystone_authtoken'],
+      },
     }),
     ...(messaging && messagingConfigSections(scope)),
     ...commonOsloSections,

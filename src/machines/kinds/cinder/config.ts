@@ -1,7 +1,9 @@
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
 import { cephConfigPath, radosTimeoutSeconds } from '../../openstack/ceph/client.ts';
+import { isLeastPrivilegeEnabled } from '../../openstack/credentials/least-privilege.ts';
 import { keystoneAuthOptions } from '../../openstack/identity.ts';
+import { barbicanSectionsWithServiceToken } from '../../openstack/key-manager.ts';
 import { kollaVenvBinary } from '../../openstack/service-container.ts';
 import { apiCallTimeoutOptions } from '../../openstack/timeouts.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
@@ -48,6 +50,12 @@ export function cinderSections(scope: RenderContext<CinderSpec>): IniSections {
     glance: authOptions,
     nova: { ...authOptions, interface: 'internal' },
     service_user: { ...authOptions, send_service_user_token: true },
+    ...barbicanSectionsWithServiceToken(scope),
+    // To transfer the key of an encrypted volume, Cinder logs in with the password from this section. It reads the
+    // names of the domains, and ignores their IDs. Source: `cinder/keymgr/transfer.py`.
+    ...(!isLeastPrivilegeEnabled(scope.cr.spec) && {
+      keystone_authtoken: { user_domain_name: 'Default', project_domain_name: 'Default' },
+    }),
     cinder_sys_admin: privsep,
     privsep_osbrick: privsep,
   };

@@ -20,6 +20,7 @@ import { cinderFields, cinderValidationRules, type CinderSpec } from './spec.ts'
 const uid = 42407;
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const useInternalKeystoneScript = asset(import.meta.url, 'scripts/use_internal_keystone.py');
 const runServiceScript = asset(import.meta.url, 'scripts/run_service.py');
 const hasHeartbeatsScript = asset(import.meta.url, 'scripts/has_heartbeats.sh');
 
@@ -65,7 +66,12 @@ export const cinder = defineOpenStackService({
   uid,
   // Cinder's Keystone user needs the admin role. Without it, Glance does not return the RBD location of a private
   // image, which Cinder needs to clone that image.
-  catalog: { type: 'block-storage', roles: ['admin', 'service'], path: '/v3' },
+  catalog: {
+    type: 'block-storage',
+    roles: ['admin', 'service'],
+    path: '/v3',
+    alias: { type: 'volumev3', name: 'cinderv3' },
+  },
   fields: cinderFields,
   crd: {
     rules: cinderValidationRules,
@@ -77,7 +83,7 @@ export const cinder = defineOpenStackService({
     port: cinderApiPort,
     wsgi: 'cinder.wsgi.api:application',
     healthPath: '/healthcheck',
-    preload: loadPolicyScript,
+    preload: [loadPolicyScript, useInternalKeystoneScript].join('\n'),
   },
   workers: {
     scheduler: {

@@ -4,6 +4,7 @@ import { asset } from '../../engine/asset.ts';
 import { getServiceDatabase } from '../../openstack/database.ts';
 import { defineOpenStackService } from '../../openstack/define-service.ts';
 import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
+import { barbicanClientSection } from '../../openstack/key-manager.ts';
 import { cacheConfigSection, databaseConfigSection } from '../../openstack/oslo-config.ts';
 import { desiredRelease } from '../../openstack/releases.ts';
 import { kollaVenvBinary, relaxedGcScript } from '../../openstack/service-container.ts';
@@ -79,6 +80,7 @@ export const glance = defineOpenStackService({
   config: {
     '/etc/glance/glance-api.conf': (scope) => ({
       ...storeSections(scope.cr.spec),
+      barbican: barbicanClientSection(scope),
       paste_deploy: { flavor: 'keystone' },
       // Set the Python path for the subprocesses of Glance tasks. Glance cannot detect the path when it runs under
       // uWSGI.

@@ -6,6 +6,7 @@ import { dependencyApiRef, type ApiEndpointSpec } from '../../openstack/api.ts';
 import { componentConfigKey, entriesForComponent, renderComponentConfigs } from '../../openstack/component-config.ts';
 import { getServiceDatabase } from '../../openstack/database.ts';
 import { getKeystoneRegion, keystoneAuthOptions, keystoneAuthtokenSection } from '../../openstack/identity.ts';
+import { barbicanSectionsWithServiceToken } from '../../openstack/key-manager.ts';
 import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from '../../openstack/messaging.ts';
 import { defaultGroupName, getNodeGroup } from '../../openstack/node-groups.ts';
 import {
@@ -133,17 +134,20 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
   const authOptions = { ...keystoneAuthOptions(scope, 'nova'), ...apiCallTimeoutOptions(scope, 15) };
   const internalInterface = { valid_interfaces: 'internal' };
   const neutronOptions = { ...authOptions, ...internalInterface, ...pinnedNeutronEndpoint(scope) };
+  // These options are for the APIs that Nova calls with the token of the user.
+  const userTokenOptions = {
+    region_name: getKeystoneRegion(scope),
+    ...internalInterface,
+    ...apiCAFileOption(scope),
+    ...apiCallTimeoutOptions(scope, 15),
+  };
   const sharedSections: IniSections = {
     service_user: { ...authOptions, send_service_user_token: true },
     // Nova authenticates to other services as its own service user. It therefore works even before their Keystone users
     // exist.
     placement: { ...authOptions, ...internalInterface },
-    glance: {
-      region_name: getKeystoneRegion(scope),
-      ...internalInterface,
-      ...apiCAFileOption(scope),
-      ...apiCallTimeoutOptions(scope, 15),
-    },
+    glance: userTokenOptions,
+    ...barbicanSectionsWithServiceToken(scope),
     upgrade_levels: { compute: 'auto' },
     ...optionalServiceSections(scope),
     ...messagingConfigSections(scope),
@@ -161,6 +165,8 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
       database: databaseConfigSection(database, actualDatabaseName(databases.cell)),
       cache: cacheConfigSection(scope),
       keystone_authtoken: keystoneAuthtokenSection(scope, 'nova', 'compute'),
+      // The API checks that a project exists before it changes the project's quotas or flavor access.
+      keystone: userTokenOptions,
       neutron: { ...neutronOptions, service_metadata_proxy: true, metadata_proxy_shared_secret: metadataSecret },
       wsgi: { api_paste_config: '/etc/nova/api-paste.ini' },
       // Periodic discovery is disabled, because the `-discover-hosts` Job maps new compute hosts.

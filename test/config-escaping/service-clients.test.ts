@@ -1,0 +1,64 @@
+/** Runs the real client code of each release, and Barbican's real policy, with the generated configuration. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { renderControlPlane, type RenderedSamples } from '../support/rendered-samples.ts';
+import { pythonPathForRelease } from './package-options.ts';
+import { runSubprocess } from './subprocess.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'service-clients-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+const clouds = new Map<boolean, RenderedSamples>();
+beforeAll(async () => {
+  for (const leastPrivilege of [false, true])
+    clouds.set(leastPrivilege, await renderControlPlane({ tls: { enabled: true }, leastPrivilege }));
+});
+
+/** Writes a generated configuration file. Returns its path and the code that the API runs at startup. */
+function writeConfig(service: string, file: string, leastPrivilege = false) {
+  const files = clouds.get(leastPrivilege)?.secrets.get(`cloud-${service}-config`) ?? {};
+  writeFileSync(join(directory, file), files[file] ?? '');
+  const { preload = '' } = JSON.parse(files['ready.json'] ?? '{}') as { preload?: string };
+  return { path: join(directory, file), preload };
+}
+
+describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
+  async function run(script: string, args: readonly string[], input = ''): Promise<unknown> {
+    const command = [pythonPathForRelease(release), join(import.meta.dirname, script), ...args];
+    const { code, stdout, stderr } = await runSubprocess(command, input);
+    expect(code, stderr).toBe(0);
+    return JSON.parse(stdout);
+  }
+
+  it.each([
+    { service: 'cinder', file: 'cinder.conf', leastPrivilege: false, hasServiceToken: true },
+    { service: 'cinder', file: 'cinder.conf', leastPrivilege: true, hasServiceToken: true },
+    { service: 'nova', file: 'nova.conf', leastPrivilege: true, hasServiceToken: true },
+    { service: 'glance', file: 'glance-api.conf', leastPrivilege: true, hasServiceToken: false },
+  ])('$service calls only internal endpoints, with the CA (leastPrivilege: $leastPrivilege)', async (row) => {
+    const { path, preload } = writeConfig(row.service, row.file, row.leastPrivilege);
+    const sent = (await run('service_clients.py', [row.service, path, preload])) as { request: string; ca: unknown }[];
+    expect(sent.find(({ request }) => request.startsWith('DELETE'))).toMatchObject({
+      hasServiceToken: row.hasServiceToken,
+    });
+    expect(sent.filter(({ request }) => !/ https:[^ ]+\.(internal|svc)\b/.test(request))).toEqual([]);
+    expect(sent.filter(({ ca }) => ca !== '/etc/openstack/apis.crt')).toEqual([]);
+  });
+
+  const listRoles = (overrides: object) =>
+    run('barbican_roles.py', [writeConfig('barbican', 'barbican.conf').path], JSON.stringify(overrides));
+
+  it('Barbican admits members', async () => {
+    expect(await listRoles({})).toEqual(['member']);
+  });
+
+  it('Barbican also admits the role creator with the documented overrides', async () => {
+    const [, example = ''] =
+      /```yaml\n([^`]*policyOverrides[^`]*)```/.exec(readFileSync('docs/configure/barbican.md', 'utf8')) ?? [];
+    expect(await listRoles(parse(example).spec.barbican.policyOverrides)).toEqual(['creator', 'member']);
+  });
+});
