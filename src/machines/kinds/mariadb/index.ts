@@ -215,7 +215,7 @@ function serverContainer(scope: RenderContext<Spec>): ServerContainer {
     readiness: { exec: { command: checkDiskAndQuery }, periodSeconds: 5, timeoutSeconds: 5 },
     liveness: { exec: { command: ping }, periodSeconds: 20, failureThreshold: 3, timeoutSeconds: 5 },
     gracePeriodSeconds: 60,
-    requests: { cpu: '200m', memory: '384Mi' },
+    requests: { cpu: '200m', memory: '512Mi' },
   };
 }
 
