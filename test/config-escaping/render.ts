@@ -5,7 +5,8 @@ import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../
 import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { parseJobInputs, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
-import type { RenderContext } from '../../src/machines/engine/render-context.ts';
+import { Annotation } from '../../src/machines/engine/annotations.ts';
+import { secretContentDigest, type RenderContext } from '../../src/machines/engine/render-context.ts';
 import { createTestEffectContext } from '../support/effect-context.ts';
 import {
   digest,
@@ -35,9 +36,7 @@ export async function renderConfigFiles(
   fixture: ResourceFixture,
   rewriteForHost: HostPathRewriter = (text) => text,
 ): Promise<Record<string, string>> {
-  const { action, message } = findManagedResource(fixture.kind, 'config').observe(buildRenderContext(fixture));
-  if (action?.verb !== 'create')
-    throw new Error(`${fixture.kind.declaration.kind}/${fixture.name}: no configuration Secret is created: ${message}`);
+  const action = planConfigSecret(fixture);
   const files = Object.fromEntries(
     Object.entries(action.files ?? {}).map(([file, text]) => [
       file,
@@ -67,7 +66,7 @@ export async function renderJobContainer(
   checkpoint: Partial<Checkpoint> = {},
 ) {
   const resource = findManagedResource(fixture.kind, id);
-  const objects = [...secretObjects(fixture), buildLiveObject(Builtin.Secret, `${fixture.name}-config`)];
+  const objects = [...secretObjects(fixture), currentConfigSecret(fixture)];
   // A cleanup Job undoes an earlier Job, and is skipped unless that Job has completed. So add the earlier Job to the
   // checkpoint (the operator's record of completed Jobs).
   const storedCheckpoint =
@@ -109,6 +108,21 @@ export async function renderJobContainer(
 export function recordedJobRuns(fixture: ResourceFixture, ...ids: readonly string[]): Checkpoint['jobs'] {
   const inputsOf = (id: string) => findManagedResource(fixture.kind, id).observe(buildRenderContext(fixture)).jobInputs;
   return Object.fromEntries(ids.map((id) => [id, parseJobInputs(inputsOf(id)) ?? {}]));
+}
+
+function planConfigSecret(fixture: ResourceFixture) {
+  const { action, message } = findManagedResource(fixture.kind, 'config').observe(buildRenderContext(fixture));
+  if (action?.verb !== 'create')
+    throw new Error(`${fixture.kind.declaration.kind}/${fixture.name}: no configuration Secret is created: ${message}`);
+  return action;
+}
+
+/** Returns a cached configuration Secret that the operator considers up to date. */
+function currentConfigSecret(fixture: ResourceFixture): KubeObject {
+  const { object } = planConfigSecret(fixture);
+  const content = { [Annotation.content]: secretContentDigest({ digest }, { digests: {} }) };
+  const metadata = { ...object.metadata, annotations: { ...object.metadata.annotations, ...content } };
+  return buildLiveObject(Builtin.Secret, metadata.name, { ...object, metadata, digests: {} });
 }
 
 function findManagedResource(kind: KindDefinition, id: string): ManagedResource<unknown> {

@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { digest, buildLiveObject, createRenderContext } from '../../../test/support/render-context.ts';
+import { createReadyCluster, isReady, keystoneStack } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
 import { catalogRegistrationJob } from './catalog.ts';
 
@@ -25,6 +26,26 @@ describe('catalog registration Job', () => {
       reason: 'Waiting',
       involvedObject: { kind: 'Secret', name: missing },
     });
+  });
+
+  it('does not register the previous URL while the configuration cannot be updated', async () => {
+    const cluster = await createReadyCluster([...keystoneStack, ['Placement', 'placement']]);
+    const operator = await cluster.start();
+    onTestFinished(() => {
+      operator.kill();
+      cluster.world.stop();
+    });
+    const publicEndpoint = 'https://placement.example.org';
+    const registered: string[] = [];
+    cluster.world.api.store.subscribe(undefined, ({ type, object }) => {
+      if (type === 'ADDED' && object.metadata.name === 'placement-endpoint-create')
+        registered.push(atob(cluster.get(Builtin.Secret, 'placement-config')?.data?.['catalog.json'] ?? ''));
+    });
+    await cluster.apply('Placement', 'placement', { publicEndpoint, database: { secretName: 'missing' } });
+    await cluster.clock.advance(60_000);
+    await cluster.apply('Placement', 'placement', { publicEndpoint });
+    await cluster.clock.advanceUntil(() => isReady(cluster.cr('Placement', 'placement')), 600_000);
+    expect(registered).toEqual([expect.stringContaining(publicEndpoint)]);
   });
 
   it('is created once all Secrets that it mounts exist', () => {

@@ -11,6 +11,7 @@ import {
 import type { FileTemplates, ManagedResource } from '../engine/managed-resource.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import type { UndeterminedState } from '../resources/applied-resource.ts';
+import { findUnsettled, withHold } from '../resources/hold.ts';
 import { withMigrationBudget } from '../resources/migration-job.ts';
 import { ingressNetworkPolicy } from '../resources/network-policy.ts';
 import { apiCertificateResources, certificateExpiryConditions } from '../tls/api-certificate.ts';
@@ -321,6 +322,25 @@ function buildStandardSteps(
   const criticalDependencies = Object.entries(options.dependencies ?? {}).filter(([, { critical }]) => critical);
   const createJob = databaseCreateJob<BaseServiceSpec>({ baseNames: migration.baseNames ?? [] });
   const syncJob = dbSyncJob(migration, blockIfRejected);
+  const config = configSecret<BaseServiceSpec>({
+    id: 'config',
+    files: (scope) => ({
+      ...options.files?.(scope),
+      ...(isKeystoneClient && catalogJobFiles(scope, entry)),
+      ...databaseSqlFiles(getServiceDatabase(scope, migration.baseNames)),
+    }),
+    blocker: (scope) =>
+      (isKeystoneClient ? checkKeystoneExists(scope) : undefined) ??
+      ceph?.configBlocker(scope) ??
+      options.configBlocker?.(scope),
+  });
+  // The Job reads the entry from the configuration. With an outdated file, it would register the old entry, and the
+  // operator would record the new one as registered.
+  const registrationJob = withHold(
+    catalogRegistrationJob(entry),
+    (scope) => findUnsettled(scope, [config]) !== undefined,
+    (scope) => `Secret/${config.name(scope)} to be updated`,
+  );
   return {
     SecretsReady: {
       description:
@@ -336,18 +356,7 @@ function buildStandardSteps(
         ...context.credentialRotation.secrets,
         ...(options.secrets ?? []),
         ...apiCertificateResources(workload, ...(options.api.otherServices ?? [])),
-        configSecret({
-          id: 'config',
-          files: (scope) => ({
-            ...options.files?.(scope),
-            ...(isKeystoneClient && catalogJobFiles(scope, entry)),
-            ...databaseSqlFiles(getServiceDatabase(scope, migration.baseNames)),
-          }),
-          blocker: (scope) =>
-            (isKeystoneClient ? checkKeystoneExists(scope) : undefined) ??
-            ceph?.configBlocker(scope) ??
-            options.configBlocker?.(scope),
-        }),
+        config,
         ...policyResources({
           service: entry.name,
           image: migration.image,
@@ -380,7 +389,7 @@ function buildStandardSteps(
       completeWhen: 'endpoints registered',
       dependsOn: ['identity'],
       order: 'parallel',
-      resources: [catalogRegistrationJob(entry)],
+      resources: [registrationJob],
     },
   };
 }
