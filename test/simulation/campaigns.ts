@@ -3,6 +3,7 @@ import { cloudDataSafetyWorkloads, dataSafetyWorkloads } from './data-workloads.
 import { driftWorkloads } from './drift-workloads.ts';
 import { clusterWorkloads } from './cluster-workloads.ts';
 import { etcdRestoreWorkloads } from './etcd-restore-workloads.ts';
+import { featureWorkloads } from './feature-workloads.ts';
 import type { SimulationWorkload } from './workload.ts';
 import { serviceWorkloads } from './service-workloads.ts';
 
@@ -50,6 +51,12 @@ export const simulationCampaigns = {
     faultFreeGateStride: 3,
     gate: { randomRuns: 6 },
     nightly: { randomRuns: 160, faultStride: 1400 },
+  },
+  features: {
+    workloads: featureWorkloads,
+    faultFreeGateStride: featureWorkloads.length,
+    gate: { randomRuns: 0 },
+    nightly: { randomRuns: 0 },
   },
   'cloud-data': { workloads: cloudDataSafetyWorkloads, gate: { randomRuns: 2 }, nightly: { randomRuns: 20 } },
 } as const satisfies Record<string, SimulationCampaign>;

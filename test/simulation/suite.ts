@@ -38,10 +38,11 @@ export function describeCampaign(name: CampaignName): void {
       it(workload.name, () => assertTrialsPass([faultFreeTrial(name, workload)]));
   });
 
-  describe(`${name} › recovers from random faults`, () => {
-    for (const trial of randomTrials(name, { seed: firstSeed, runs: size.randomRuns }))
-      it(trial.title, () => assertTrialsPass([trial]));
-  });
+  if (size.randomRuns > 0)
+    describe(`${name} › recovers from random faults`, () => {
+      for (const trial of randomTrials(name, { seed: firstSeed, runs: size.randomRuns }))
+        it(trial.title, () => assertTrialsPass([trial]));
+    });
 
   if (size.faultStride === undefined && size.pauseStride === undefined) return;
   describe(`${name} › recovers from single faults`, () => {

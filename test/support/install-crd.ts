@@ -5,7 +5,7 @@ import type { TestCluster } from './test-cluster.ts';
  * Installs a stub CRD that accepts any spec and status. Use it for APIs that the sandbox lacks, such as Gateway API.
  */
 export async function installStubCrd(
-  cluster: TestCluster,
+  cluster: Pick<TestCluster, 'admin'>,
   { group, kind, plural, version }: ResourceType,
 ): Promise<void> {
   const anyObjectSchema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };

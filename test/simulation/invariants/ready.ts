@@ -56,6 +56,11 @@ const requiredObjectsByKind: Readonly<Record<string, RequiredObjects>> = {
     [Builtin.Secret, ...serviceSecretSuffixes],
     [Builtin.PersistentVolumeClaim, '-images'],
   ],
+  Barbican: [
+    [Builtin.Deployment, '-api'],
+    [Builtin.Service, '-api'],
+    [Builtin.Secret, ...serviceSecretSuffixes, '-kek'],
+  ],
   Cinder: [
     [Builtin.Deployment, '-api', '-scheduler'],
     [Builtin.Service, '-api'],
@@ -331,10 +336,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
         for (const suffix of suffixes) {
           const objectName = suffix.endsWith('-') ? `${suffix}${name}-0` : name + suffix;
           if (mayBeUnobserved(`${type.kind}/${objectName}`)) continue;
-          if (suffix === '-compute' && !usesFakeDriver(cr)) continue;
-          const isProxy = type === Builtin.Deployment && suffix === '-novncproxy';
-          if (isProxy && getPath(cr, 'spec', 'consoleEndpoint') === undefined) continue;
-          if (suffix === 'data-' && getPath(cr, 'spec', 'replicas') === 0) continue;
+          if (!isRequiredBySpec(cr, type, suffix)) continue;
           const managed = findStoredObject(ctx, type, namespace, objectName);
           if (managed === undefined) return `${type.kind}/${objectName} does not exist`;
           const isWorkload = type === Builtin.Deployment || type === Builtin.StatefulSet;
@@ -347,6 +349,15 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
         : (checkComputeDaemonSets(cr) ?? checkJobs(kind, cr) ?? checkPodConfig(kind, cr));
     },
   };
+}
+
+/** Returns false if the spec does not need this entry of `requiredObjectsByKind`. */
+function isRequiredBySpec(cr: KubeObject, type: ResourceType, suffix: string): boolean {
+  if (suffix === '-compute') return usesFakeDriver(cr);
+  if (suffix === '-images') return getPath(cr, 'spec', 'rbd') === undefined;
+  if (suffix === 'data-') return getPath(cr, 'spec', 'replicas') !== 0;
+  const isProxy = type === Builtin.Deployment && suffix === '-novncproxy';
+  return !isProxy || getPath(cr, 'spec', 'consoleEndpoint') !== undefined;
 }
 
 /** Returns true if Nova runs its compute hosts as a StatefulSet. With any other driver, they run on labeled nodes. */

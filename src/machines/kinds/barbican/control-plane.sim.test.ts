@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { expectControlPlaneFeatures, startControlPlaneFixture } from '../../../../test/support/optional-service.ts';
+import { startControlPlaneFixture } from '../../../../test/support/optional-service.ts';
 import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';
 import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
@@ -28,12 +28,6 @@ async function start() {
 }
 
 describe('Barbican in a control plane', () => {
-  it('gets HA, TLS, a network policy, least privilege, an ordered upgrade and a public endpoint', async () => {
-    const features = { availability: 'HA', tls: { enabled: true }, networkPolicy: {}, leastPrivilege: true };
-    const spec = { ...base, ...features, release: '2025.1', barbican: {} };
-    await expectControlPlaneFeatures(await start(), { kind: 'Barbican', tlsPort: 13311, spec });
-  });
-
   it('is neither deployed nor exposed without its section, and can be added while the cloud stays available', async () => {
     const { cluster, component, controlPlane, deploy } = await start();
     const spec = { ...base, endpoints, tls: { enabled: true } };

@@ -18,32 +18,6 @@ async function startFixture() {
   return { ...fixture, deployment, jobArguments };
 }
 
-it('gets HA, TLS, a network policy, least privilege, an upgrade and a public endpoint from the control plane', async () => {
-  const { cluster, component, deploy, deployment, readSecretKey } = await startFixture();
-  const features = { availability: 'HA', tls: { enabled: true }, networkPolicy: {}, leastPrivilege: true };
-  const spec = { ...withCinder({ backup: {} }), glance: { rbd: {} }, ...features };
-  await deploy({ ...spec, release: '2025.1' });
-
-  const replicas = ['glance-api', 'cinder-api', 'cinder-scheduler', 'cinder-volume', 'cinder-backup'].map(
-    (suffix) => deployment(suffix)?.status?.readyReplicas,
-  );
-  expect(replicas).toEqual([2, 2, 2, 1, 1]);
-  expect(deployment('cinder-volume')?.spec?.strategy?.type).toBe('Recreate');
-  const url = 'https://cloud-cinder-api.default.svc:13776/v3';
-  expect(component('Cinder')?.status).toMatchObject({ apiEndpoint: url });
-  expect(readSecretKey('cloud-nova-config', 'nova.conf')).toContain(`endpoint_template = ${url}\n`);
-  expect(readSecretKey('cloud-cinder-config', 'cinder.conf')).not.toContain('auth_type = password');
-  expect(JSON.stringify(cluster.get(Builtin.NetworkPolicy, 'cloud-rabbitmq')?.spec)).toContain('"cinder"');
-
-  const endpoints = { public: { domains: ['example.org'], service: { type: 'NodePort' } } };
-  await deploy({ ...spec, release: '2026.1', endpoints });
-  for (const name of ['api', 'scheduler', 'volume', 'backup'])
-    expect(JSON.stringify(deployment(`cinder-${name}`)?.spec)).toContain(`/cinder-${name}:2026.1-`);
-  expect(JSON.parse(readSecretKey('cloud-cinder-config', 'catalog.json'))).toMatchObject({
-    public: expect.stringMatching(/\/\/cinder\.example\.org:\d+\/v3$/),
-  });
-});
-
 it('can be added to a running control plane and removed again', async () => {
   const { component, deploy, readSecretKey, waitFor } = await startFixture();
   await deploy(minimal);
