@@ -145,9 +145,11 @@ describe('A Gateway in front of APIs with TLS', () => {
       revert: () => applyExposure({ ...exposure, gateway: { ...gateway, backendTLS: false } }, tls),
     },
   ])(
-    'uses TLS once the BackendTLSPolicy is accepted, and returns to plaintext $fallback',
+    'switches a running cloud to TLS once the BackendTLSPolicy is accepted, and returns to plaintext $fallback',
     async ({ finalMode, revert }) => {
       await installStubCrd(cloud, HTTPRoute);
+      await applyExposure(exposure);
+      await acceptRoutesUntil(() => isReady(cr()));
       await applyExposure(exposure, tls);
       await acceptRoutesUntil(
         () =>

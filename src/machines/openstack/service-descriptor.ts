@@ -33,6 +33,11 @@ export interface ControlPlaneIntegration {
    * them.
    */
   readonly isRequired?: true;
+  /**
+   * Set if the configuration of the Pods contains the public URL. A new service then receives the URL before its
+   * endpoint is ready, so that its Pods start only once.
+   */
+  readonly readsPublicUrl?: true;
   /** The default number of API Pods with `availability: HA`. Defaults to 2. */
   readonly haReplicas?: 2 | 3;
   /** The kinds that must be upgraded before this service, in addition to its dependencies. */

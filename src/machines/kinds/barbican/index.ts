@@ -28,6 +28,7 @@ export const barbican = defineOpenStackService({
     dataCheck: projectKeysScript,
   },
   database: { sync: ['barbican-manage', 'db', 'upgrade'], rollback: 'unsupported' },
+  controlPlane: { readsPublicUrl: true },
   secrets: [kekSecret],
   config: {
     '/etc/barbican/barbican.conf': (scope) => ({

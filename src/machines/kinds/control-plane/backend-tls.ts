@@ -20,7 +20,8 @@ import {
 } from './service-tls.ts';
 
 /**
- * Configures TLS between a Gateway and the APIs, in two stages.
+ * Configures TLS between a Gateway and the APIs. A new control plane starts with only the TLS ports. A running one
+ * switches in two stages.
  *
  * First, the HTTPRoute lists the TLS port with weight 0. A Gateway reports on a BackendTLSPolicy only if a route
  * references the port.
@@ -37,15 +38,24 @@ export function routeBackendWeights(
   const { port } = api;
   const live = getApiResource(scope, api);
   if (live === undefined || !shouldClientsUseTls(getTlsSpec(live))) return [[port, 1]];
-  const policy = scope.lookup.get(BackendTLSPolicy, policyRef(scope, api));
   const shouldUseTlsPort =
     getTlsSpec(live).tls?.mode === 'Required' ||
     // A route stays on the TLS port once it has switched. If backend TLS is disabled, the route switches back after the
     // API is Ready and has reopened its HTTP port.
     (findTlsRoute(scope, api) !== undefined && (isBackendTlsEnabled(scope) || !isReadyAtCurrentGeneration(live))) ||
-    (isBackendTlsEnabled(scope) && policy !== undefined && assessPolicyHealth(policy).health === 'ready');
+    (isBackendTlsEnabled(scope) && isPolicyAccepted(scope, api));
   if (shouldUseTlsPort) return [[tlsPort(port), 1]];
   return [[port, 1], ...(isBackendTlsEnabled(scope) ? [[tlsPort(port), 0] as const] : [])];
+}
+
+/** Returns true if a route leads to the API's TLS port, but the Gateway has not accepted the policy for that port. */
+export function isAwaitingBackendTls(scope: RenderContext<ControlPlaneTlsSpec>, { api, live }: ExposureSlot): boolean {
+  return usesTlsPort(live, api) && !isPolicyAccepted(scope, api);
+}
+
+/** Returns true if the custom resource of an API is yet to be created, as opposed to existing or being recreated. */
+export function isNewApi(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): boolean {
+  return getApiResource(scope, api) === undefined && scope.checkpoint.completed[api.componentId] === undefined;
 }
 
 /** Returns true if external traffic still reaches any API through its plain HTTP port. */
@@ -56,6 +66,7 @@ export function needsPlainHttpPorts(scope: RenderContext<ControlPlaneTlsSpec>, a
   const usesPlainPort = ({ method, api, live, isDesired }: ExposureSlot): boolean =>
     method !== gatewayExposureMethod || (!isDesired && !usesTlsPort(live, api));
   if (apis.some((api) => listAllExposureSlots(scope, api).some(usesPlainPort))) return true;
+  if (apis.every((api) => isNewApi(scope, api))) return false;
   if (apis.some((api) => getTlsSpec(getApiResource(scope, api)).tls?.mode === 'Required')) return false;
   return filterExposedApis(apis, scope.cr.spec).some((api) => {
     const route = findTlsRoute(scope, api);
@@ -196,6 +207,10 @@ function getApiResource(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicAp
   });
 }
 
-function policyRef(scope: RenderContext<ControlPlaneTlsSpec>, { id }: PublicApi) {
-  return { namespace: scope.namespace, name: managedResourceName(scope, id) };
+function isPolicyAccepted(scope: RenderContext<ControlPlaneTlsSpec>, { id }: PublicApi): boolean {
+  const policy = scope.lookup.get(BackendTLSPolicy, {
+    namespace: scope.namespace,
+    name: managedResourceName(scope, id),
+  });
+  return policy !== undefined && assessPolicyHealth(policy).health === 'ready';
 }

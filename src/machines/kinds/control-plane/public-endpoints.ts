@@ -8,7 +8,7 @@ import { readStatusCheckpoint, type StoredResource } from '../../engine/status/s
 import { isOpenStackService } from '../../openstack/service-descriptor.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
-import { routeBackendWeights } from './backend-tls.ts';
+import { isAwaitingBackendTls, isNewApi, routeBackendWeights } from './backend-tls.ts';
 import {
   exposureIdentity,
   isExposureSlotOwned,
@@ -158,7 +158,7 @@ function isReplaced(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): 
   const resource = getApiResource(scope, api);
   // Keep the old endpoint while the API's custom resource is being recreated. That is the case if the resource is
   // missing but was Ready before.
-  if (resource === undefined) return scope.checkpoint.completed[api.componentId] === undefined;
+  if (resource === undefined) return isNewApi(scope, api);
   const url = selectPublicUrl(scope, api);
   if (urlInSpec(resource, api) !== url) return false;
   // For the console proxy, check that Nova is Ready instead of checking the catalog. The console URL is stored in the
@@ -278,16 +278,23 @@ export function publicEndpointSpecFields(
 /**
  * Returns the URL to publish for an API, such as `https://glance.cloud.example.org`. The current URL stays while any
  * enabled exposure method serves it. Adding a method therefore does not affect clients. A new URL is published only
- * after its endpoint is ready.
+ * after its endpoint is ready, unless the Pods of a new service need it.
  */
 function selectPublicUrl(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): string | undefined {
   const slots = listAllExposureSlots(scope, api).filter(({ isDesired }) => isDesired);
   const [preferred] = slots;
   if (preferred === undefined) return undefined;
+  // A route cannot be ready before its backend exists, so waiting for it would restart the new Pods.
+  if (isUrlReadByPods(api) && isNewApi(scope, api)) return slotUrl(scope, preferred);
   const published = urlInSpec(getApiResource(scope, api), api);
-  const urlIfReady = (slot: ExposureSlot) => (checkSlot(scope, slot) === undefined ? slotUrl(scope, slot) : undefined);
+  const urlIfReady = (slot: ExposureSlot) =>
+    checkSlot(scope, slot) === undefined && !isAwaitingBackendTls(scope, slot) ? slotUrl(scope, slot) : undefined;
   if (published !== undefined && slots.some((slot) => slotUrl(scope, slot) === published)) return published;
   return urlIfReady(preferred) ?? published;
+}
+
+function isUrlReadByPods({ field, kind }: PublicApi): boolean {
+  return field === 'consoleEndpoint' || (isOpenStackService(kind) && kind.service.controlPlane.readsPublicUrl === true);
 }
 
 function slotUrl(scope: RenderContext<ControlPlaneTlsSpec>, { method, api, live }: ExposureSlot): string | undefined {

@@ -51,6 +51,7 @@ const service: ServiceDescriptor = {
   rollback: 'supported',
   restrictedOptions: [],
   controlPlane: {
+    readsPublicUrl: true,
     upgradeAfter: ['Nova'],
     calls: ['block-storage', 'compute', 'image', 'network', 'orchestration', 'placement'],
   },
