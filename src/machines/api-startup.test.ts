@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { launchedCommand } from '../../test/support/launched-command.ts';
 import { createCephKeySecrets, testCeph } from '../../test/support/ceph.ts';
 import { startControlPlaneFixture } from '../../test/support/optional-service.ts';
 import { createReadyCluster, namespace } from '../../test/support/test-cluster.ts';
@@ -38,7 +39,9 @@ it('every Python server clears the OpenSSL error queue, so that a broken connect
   await deploy({ ovnNetwork: {}, nova: { virtType: 'fake' }, ceph: testCeph, cinder: { backup: {} }, heat: {} });
   const { items } = await cluster.admin.list(Builtin.Deployment);
   const servers = items.flatMap(({ metadata, spec }) => {
-    const { command = [], env = [], volumeMounts = [] } = spec?.template.spec?.containers[0] ?? {};
+    const container = spec?.template.spec?.containers[0];
+    const { env = [], volumeMounts = [] } = container ?? {};
+    const command = launchedCommand(container);
     // The Ceph check is not an OpenStack server, and opens no TLS connection.
     if (!command[0]?.startsWith(kollaVenvPath) || metadata.name.endsWith('-ceph-check')) return [];
     const pythonPath = env.find(({ name }) => name === 'PYTHONPATH')?.value;

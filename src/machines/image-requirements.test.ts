@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { V1Container, V1PodSpec } from '@kubernetes/client-node';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { launchedCommand } from '../../test/support/launched-command.ts';
 import {
   listWsgiApplications,
   mountedSecretFiles,
@@ -153,7 +154,8 @@ describe('every Pod of every kind', () => {
     const { pods } = manifests;
     const used = new Map<string, { programs: Set<string>; ports: Set<number> }>();
     for (const [name, { securityContext, containers }] of pods) {
-      for (const { image = '', command = [], ports = [] } of containers) {
+      for (const { image = '', ports = [], ...container } of containers) {
+        const command = launchedCommand(container);
         const [, imageName = ''] = /\/([a-z-]+):2026\.1-/.exec(image) ?? [];
         // Take the image's UID from the hand-written requirements table, or else from the generated table of API
         // images.

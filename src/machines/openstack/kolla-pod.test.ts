@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { launchCommand } from '../resources/launch.ts';
 import { createRenderContext } from '../../../test/support/render-context.ts';
 import type { SecretTemplate } from '../engine/secret-template.ts';
 import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaPodOptions, type KollaContainer } from './kolla-pod.ts';
@@ -71,6 +72,7 @@ describe('a Pod in Kolla mode', () => {
   it('starts through kolla_start, which copies the configuration on every start', () => {
     const [first] = pod().containers;
     expect(first).not.toHaveProperty('command');
+    expect(first?.args).toEqual(launchCommand('direct', ['kolla_start']));
     expect(first?.env).toEqual([
       { name: 'KOLLA_CONFIG_STRATEGY', value: 'COPY_ALWAYS' },
       { name: 'OS_DEFAULT__HOST', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
@@ -118,7 +120,7 @@ describe('a Pod in Kolla mode', () => {
       {
         name: 'first',
         image: 'x:1',
-        command: ['sh', '-ec', 'true'],
+        command: launchCommand('interruptible', ['sh', '-ec', 'true']),
         env: [{ name: 'A', value: 'b' }],
         resources: { requests: { cpu: '20m', memory: '64Mi' } },
         securityContext: { runAsUser: 0, allowPrivilegeEscalation: false, readOnlyRootFilesystem: true },

@@ -1,6 +1,7 @@
 import type { V1Container, V1EnvVar, V1PodSpec, V1Probe, V1Toleration, V1Volume } from '@kubernetes/client-node';
 import type { FileTemplates } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { launchCommand, type LaunchMode } from '../resources/launch.ts';
 import {
   minimalResourceRequests,
   containerResourcesFor,
@@ -123,10 +124,18 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
     ...(pod.tolerations === undefined ? {} : { tolerations: pod.tolerations as V1Toleration[] }),
     ...(initContainers.length === 0
       ? {}
-      : { initContainers: initContainers.map((initContainer) => buildInitContainer(scope, initContainer)) }),
+      : {
+          initContainers: initContainers.map((initContainer) =>
+            buildInitContainer(scope, initContainer, 'interruptible'),
+          ),
+        }),
     containers: [
       ...containers.map((container) => buildContainer(scope, container)),
-      ...sidecars.map((sidecar) => ({ ...buildInitContainer(scope, sidecar), startupProbe: sidecar.startup })),
+      // A sidecar changes the network of the node, so it decides when SIGTERM may interrupt it.
+      ...sidecars.map((sidecar) => ({
+        ...buildInitContainer(scope, sidecar, 'direct'),
+        startupProbe: sidecar.startup,
+      })),
     ],
     volumes: [...volumes.values()],
   };
@@ -170,6 +179,8 @@ function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContai
   return {
     name: container.name,
     image: container.image,
+    // Unlike `command`, `args` keeps the init process that is the entry point of the image.
+    args: launchCommand('direct', ['kolla_start']),
     env: Object.entries({ KOLLA_CONFIG_STRATEGY: 'COPY_ALWAYS', ...container.env }).map(toEnvVar),
     ...containerResourcesFor(container),
     // Set no restrictive security context, because the `kolla_start` entry point uses sudo and writes to the root
@@ -189,11 +200,12 @@ function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContai
 function buildInitContainer<Spec>(
   scope: RenderContext<Spec>,
   { name, image, script, env = {}, mounts, privileged }: KollaInitContainer,
+  mode: LaunchMode,
 ): V1Container {
   return {
     name,
     image,
-    command: ['sh', '-ec', script],
+    command: launchCommand(mode, ['sh', '-ec', script]),
     env: Object.entries(env).map(toEnvVar),
     ...containerResourcesFor({ requests: minimalResourceRequests }),
     securityContext: {

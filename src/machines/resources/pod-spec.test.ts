@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { launchedCommand } from '../../../test/support/launched-command.ts';
 import { createRenderContext } from '../../../test/support/render-context.ts';
 import { restrictedPodSpec, type ContainerOptions } from './pod-spec.ts';
 
@@ -25,7 +26,8 @@ const [container] = pod().containers;
 describe('a restricted Pod', () => {
   // detects-mutation: container-without-command
   it('sets an explicit command, because the entry point of the image exits without a config.json', () => {
-    expect(container).toMatchObject({ image: 'keystone:1', command: ['uwsgi', '--ini', '/etc/a/uwsgi.ini'] });
+    expect(container).toMatchObject({ image: 'keystone:1' });
+    expect(launchedCommand(container)).toEqual(['uwsgi', '--ini', '/etc/a/uwsgi.ini']);
     expect(container).not.toHaveProperty('args');
   });
 

@@ -10,6 +10,7 @@ import type {
 import { selectorLabels } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import type { Quantity } from '../../kube/quantity.ts';
+import { launchCommand } from './launch.ts';
 
 /** CPU and memory requests and limits, as specified in a custom resource. */
 type Resources = Readonly<
@@ -119,8 +120,13 @@ export function restrictedPodSpec<Spec>(
   const { initContainers = [], sidecars = [] } = options;
   const volumes = new Map<string, V1Volume>();
   const emptyDirNames = new Map<string, string>();
+  // A Job may use its grace period to finish, because some, such as migrations, must not be interrupted.
+  const mode = restartPolicy === 'Always' ? 'interruptible' : 'direct';
   const build = (each: AdditionalContainer) =>
-    buildContainer(each, declareVolumes(each.mounts, volumes, emptyDirNames));
+    buildContainer(
+      { ...each, command: launchCommand(mode, each.command) },
+      declareVolumes(each.mounts, volumes, emptyDirNames),
+    );
   const containers = [options, ...sidecars].map(build);
   const { sysctls } = scope.podDefaults();
   return {

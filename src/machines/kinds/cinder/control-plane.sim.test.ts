@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { launchedCommand } from '../../../../test/support/launched-command.ts';
 import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
 import { startControlPlaneFixture } from '../../../../test/support/optional-service.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
@@ -14,7 +15,10 @@ async function startFixture() {
   const deployment = (suffix: string) => fixture.cluster.get(Builtin.Deployment, `cloud-${suffix}`);
   /** Returns the arguments that follow the configuration file in the command of a Job. */
   const jobArguments = (id: string) =>
-    fixture.cluster.get(Builtin.Job, `cloud-cinder-${id}`)?.spec?.template.spec?.containers[0]?.command?.slice(5);
+    fixture.cluster
+      .get(Builtin.Job, `cloud-cinder-${id}`)
+      ?.spec?.template.spec?.containers.map(launchedCommand)[0]
+      ?.slice(5);
   return { ...fixture, deployment, jobArguments };
 }
 

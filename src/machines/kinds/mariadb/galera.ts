@@ -214,7 +214,7 @@ export function galeraMemberContainer(standalone: ServerContainer, scope: Galera
   const timeoutSeconds = 600;
   return {
     ...standalone,
-    command: ['dumb-init', '--single-child', '--', 'bash', '/etc/mariadb/start_galera.sh'],
+    command: ['bash', '/etc/mariadb/start_galera.sh'],
     env: { MEMBERS: managedResourceName(scope, 'members') },
     ports: { mysql: 3306, galera: 4567, state: agentPort },
     mounts: [...standalone.mounts, ...clusterMemberMounts(scope, '/etc/mariadb')],

@@ -115,7 +115,9 @@ describe('libvirt compute node', () => {
 
   it('creates the instances directory, owned by nova, in an init container', () => {
     const [instances] = renderPodSpec({ virtType: 'kvm' }).initContainers ?? [];
-    expect(instances?.command?.[2]).toContain('\ninstall -d -o nova -g nova /var/lib/nova /var/lib/nova/instances\n');
+    expect(instances?.command?.at(-1)).toContain(
+      '\ninstall -d -o nova -g nova /var/lib/nova /var/lib/nova/instances\n',
+    );
     // The init container does not need mount propagation, which only privileged containers may use.
     expect(instances?.volumeMounts).toEqual([{ name: 'var-lib-nova', mountPath: '/var/lib/nova' }]);
   });

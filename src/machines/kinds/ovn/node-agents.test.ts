@@ -54,7 +54,7 @@ function runDatapathScript(exitCodes: Record<string, number>): { output: string;
     for (const [name, code] of Object.entries(exitCodes)) {
       writeFileSync(join(dir, name), `#!/bin/sh\nexit ${code}\n`, { mode: 0o755 });
     }
-    const script = renderPodSpec('ovs').initContainers?.[1]?.command?.[2]?.replaceAll('/run/openvswitch', dir) ?? '';
+    const script = renderPodSpec('ovs').initContainers?.[1]?.command?.at(-1)?.replaceAll('/run/openvswitch', dir) ?? '';
     const env = { ...process.env, PATH: `${dir}:${process.env['PATH'] ?? ''}` };
     const output = execFileSync('sh', ['-ec', script], { encoding: 'utf8', env });
     return { output, savedDatapath: readFileSync(join(dir, 'datapath'), 'utf8') };
@@ -98,7 +98,7 @@ describe('Open vSwitch on a node', () => {
   it('does not start if another Open vSwitch is running', () => {
     const [exclusivityCheck] = renderPodSpec('ovs').initContainers ?? [];
     const shell = new ShellScriptRunner({ 'ovsdb-client': 'exit "$CLIENT_STATUS"' });
-    const run = (CLIENT_STATUS: string) => shell.run(exclusivityCheck?.command?.[2] ?? '', {}, { CLIENT_STATUS });
+    const run = (CLIENT_STATUS: string) => shell.run(exclusivityCheck?.command?.at(-1) ?? '', {}, { CLIENT_STATUS });
     const [withOtherSwitch, withoutOtherSwitch] = [run('0'), run('1')];
     shell.dispose();
     expect(withOtherSwitch).toEqual({ status: 1, stdout: mentioning('Open vSwitch') });
@@ -155,7 +155,7 @@ describe('ovn-controller on a node', () => {
       { name: 'SOUTHBOUND', value: 'ssl:10.96.0.7:6642' },
       { name: 'PROBE_INTERVAL_MS', value: '60000' },
     ]);
-    const externalIds = initContainer?.command?.[2]?.match(/external_ids:[-a-z]+=\S+/g);
+    const externalIds = initContainer?.command?.at(-1)?.match(/external_ids:[-a-z]+=\S+/g);
     expect(externalIds).toEqual([
       'external_ids:system-id="$NODE"',
       'external_ids:hostname="$NODE"',

@@ -1,5 +1,6 @@
 import type { V1Container, V1PodTemplateSpec, V1ServiceSpec } from '@kubernetes/client-node';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { launchedCommand } from '../../../../test/support/launched-command.ts';
 import {
   buildLiveObject,
   ownershipAnnotationsFor,
@@ -65,7 +66,8 @@ describe.each([
   const start = (needsConversion: 'yes' | 'no' = 'no', databaseVersion = '7.3.0') => {
     shell.write('version', databaseVersion);
     shell.write('answer', needsConversion);
-    const { command, env = [] } = containerOf(id);
+    const { env = [], ...container } = containerOf(id);
+    const command = launchedCommand(container);
     const variables = Object.fromEntries(env.map(({ name, value = '' }) => [name, value]));
     expect(shell.runCommand(command, { '/tmp/': '', '/var/lib/openvswitch/': '' }, variables).status).toBe(0);
     return shell.calls();
