@@ -1,3 +1,4 @@
+import { asset } from '../engine/asset.ts';
 import { tlsPort } from '../engine/ingress-rules.ts';
 import type { FileTemplates } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
@@ -18,10 +19,11 @@ import { opensslErrorWorkaroundScript } from './openssl-workaround.ts';
 import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from './service-container.ts';
 
 const startupModule = 'startup.py';
+const shutdownScript = asset(import.meta.url, 'scripts/uwsgi_shutdown.py');
 
 /** The Python module that uWSGI imports before the application, as a file for the `-config` Secret. */
 export const uwsgiStartupFiles: FileTemplates = {
-  [startupModule]: [opensslErrorWorkaroundScript, rpcPatchesScript, relaxedGcScript],
+  [startupModule]: [opensslErrorWorkaroundScript, rpcPatchesScript, relaxedGcScript, shutdownScript],
 };
 
 interface UwsgiServerOptions extends ReadinessOptions {
@@ -131,10 +133,12 @@ const eventletArguments = ['--threads', '1'];
 const eventletWorkers: WorkerProfile = { minimum: 2, memoryMiB: 160 };
 
 /**
- * uWSGI ignores SIGTERM and SIGHUP while it loads the application. A Pod that is deleted during that time would keep
- * running until its grace period ends. These hooks make a loading process exit instead. It has no requests to finish.
+ * Hooks that make a starting process exit on SIGHUP, SIGINT and SIGTERM. It has no requests to finish. uWSGI installs
+ * its own handlers only after the start, so the Pod would otherwise keep running until its grace period ends.
  */
-const exitWhileLoadingArguments = [1, 15].flatMap((signal) => ['--hook-pre-app', `unix_signal:${signal} end_me`]);
+const exitWhileLoadingArguments = ['--hook-asap', '--hook-post-fork'].flatMap((hook) =>
+  [1, 2, 15].flatMap((signal) => [hook, `unix_signal:${signal} _exit`]),
+);
 
 /**
  * The uWSGI settings for an API that transfers disk images. Each transfer occupies a thread and the probes need one
@@ -144,6 +148,8 @@ const exitWhileLoadingArguments = [1, 15].flatMap((signal) => ['--hook-pre-app',
 const transferOptions = {
   threads: 32,
   'socket-timeout': 600,
+  // `uwsgi_shutdown.py` limits the long timeout to connections that carry a request.
+  'route-run': 'rpcret:mark_connection_used',
   'chunked-input-timeout': 600,
   'chunked-input-limit': 16 * 1024 * 1024,
 };
@@ -191,6 +197,8 @@ export function renderUwsgiConfig(
       'lazy-apps': true,
       // A client that pauses within a request for longer than this gets HTTP 400. The default is only 4 s.
       'socket-timeout': 15,
+      // Close a connection that carries no request, such as a spare one in a proxy's pool. It would delay draining.
+      'http-headers-timeout': 15,
       ...threadOptions(options),
       'thunder-lock': true,
       'die-on-term': true,
