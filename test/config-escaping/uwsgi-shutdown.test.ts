@@ -60,7 +60,7 @@ async function startApi(server: (typeof servers)[number], onLoad = '', ...extraA
   const newCertificate = 'req -x509 -newkey ed25519 -nodes -keyout tls.key -out tls.crt -subj /CN=api';
   execFileSync('openssl', newCertificate.split(' '), { cwd: directory, stdio: 'pipe' });
 
-  const scope = createRenderContext<object>({ spec });
+  const scope = createRenderContext({ spec });
   const options = uwsgiContainerOptions(scope, {
     directory,
     port: 5000,
