@@ -2,10 +2,8 @@ import { expect } from 'vitest';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Annotation, Label } from '../../src/machines/engine/annotations.ts';
 import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
-import type { SandboxApi } from '../../src/sandbox/api/api.ts';
-import { evictPod } from '../../src/sandbox/http/eviction.ts';
 import { recordAt } from '../../src/sandbox/json.ts';
-import { StatusError } from '../../src/sandbox/status-errors.ts';
+import { type DrainTool, startDrain } from './drain.ts';
 import { conditionOf, isReady, namespace, createReadyCluster } from './test-cluster.ts';
 
 export const computeNodeNames = ['n1', 'n2', 'n3', 'n4'];
@@ -66,7 +64,7 @@ export async function startComputeCluster(spec: object = {}) {
         .map(nodeOf)
         .sort();
     },
-    drain: (name: string) => startDrain(world.api, name),
+    drain: (name: string, tool?: DrainTool) => startDrain(world.api, name, tool),
     /** Makes a node unreachable. Returns a function that restores it. */
     loseNode: (name: string) => {
       world.faults.inject(`node-lost:${name}`);
@@ -90,28 +88,6 @@ export async function startComputeCluster(spec: object = {}) {
       operator.kill();
       world.stop();
     },
-  };
-}
-
-/**
- * Cordons a node, as `kubectl drain` does. Each call of the returned function tries to evict the Pods that the node had
- * at the start, except those of DaemonSets, and returns true if they are all gone.
- */
-export function startDrain(api: SandboxApi, name: string): () => boolean {
-  api.mergePatch(Builtin.Node, { name }, { spec: { unschedulable: true } });
-  const pods = api.store
-    .list(Builtin.Pod)
-    .filter((pod) => nodeOf(pod) === name && pod.metadata.ownerReferences?.[0]?.kind !== 'DaemonSet');
-  return () => {
-    const remaining = pods.flatMap(({ metadata }) => api.find(Builtin.Pod, metadata) ?? []);
-    for (const { metadata } of remaining.filter((pod) => pod.metadata.deletionTimestamp === undefined)) {
-      try {
-        evictPod(api, metadata, { dryRun: false });
-      } catch (error) {
-        if (!(error instanceof StatusError && error.reason === 'TooManyRequests')) throw error;
-      }
-    }
-    return remaining.length === 0;
   };
 }
 

@@ -100,10 +100,9 @@ export interface ExternalRef {
   readonly ref: ObjectRef;
 }
 
-/** Selects the objects of a cluster-scoped type that a custom resource reads, such as all cordoned Nodes. */
+/** Selects all objects of a cluster-scoped type that a custom resource reads, such as the Nodes. */
 export interface ObjectQuery {
   readonly type: ResourceType;
-  readonly fieldSelector: string;
 }
 
 export type ExternalWatch = ExternalRef | ObjectQuery;

@@ -125,10 +125,10 @@ export interface CacheReader {
    */
   isExistenceUnknown(type: ResourceType, ref: ObjectRef): boolean;
   /**
-   * Returns the objects that match a field selector, or undefined until the operator has listed them once. A managed
+   * Returns all objects of a cluster-scoped type, or undefined until the operator has listed them once. A managed
    * resource must return the same query from `watches`, which starts the watch.
    */
-  query(query: { readonly type: ResourceType; readonly fieldSelector: string }): readonly KubeObject[] | undefined;
+  query(query: { readonly type: ResourceType }): readonly KubeObject[] | undefined;
   /** Returns true if the API server serves this optional resource type. */
   isServed(type: ResourceType): boolean;
   /**

@@ -111,7 +111,7 @@ export class Caches {
     return this.#external.isUnsynced(type, ref);
   }
 
-  /** Returns the cached objects that match the query's field selector, or undefined until they have been listed. */
+  /** Returns the cached objects of the query's type, or undefined until they have been listed. */
   query(query: ObjectQuery): readonly KubeObject[] | undefined {
     return this.#external.query(query);
   }

@@ -1,9 +1,12 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { digest } from '../../../test/support/render-context.ts';
+import { createTestCluster } from '../../../test/support/test-cluster.ts';
 import type { KubeClient, ListOptions, WatchOptions } from '../../kube/client.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { sleep } from '../../kube/clock.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { ExternalObjectCache } from './external-objects.ts';
+import { cacheTransform } from './transform.ts';
 
 let clock: VirtualClock;
 let cache: ExternalObjectCache;
@@ -52,6 +55,34 @@ const setWatches = (key: string, ...names: number[]) =>
   cache.setWatches(key, names.map(secret), (changedKey) => enqueued.push(changedKey), signal);
 
 describe('ExternalObjectCache', () => {
+  it('notifies the subscribers of all Nodes about a taint, but not about a heartbeat', async () => {
+    const node = { name: 'a' };
+    const cluster = await createTestCluster({ nodes: [node] });
+    const nodes = new ExternalObjectCache({
+      client: cluster.admin,
+      clock: cluster.clock,
+      random: cluster.random,
+      transform: cacheTransform(digest),
+      onError: () => {},
+      onVersionRegression: () => {},
+    });
+    const notifiedBy = async (change: () => unknown) => {
+      enqueued = [];
+      change();
+      await cluster.clock.advance(5000);
+      return enqueued;
+    };
+    await notifiedBy(() => nodes.setWatches('nova', [{ type: Builtin.Node }], (key) => enqueued.push(key), signal));
+    const { api } = cluster.world;
+    const status = { conditions: [{ type: 'Ready', status: 'True', lastHeartbeatTime: '2030-01-01T00:00:00Z' }] };
+    expect(await notifiedBy(() => api.mergePatch(Builtin.Node, node, { status }, { subresource: 'status' }))).toEqual(
+      [],
+    );
+    const spec = { taints: [{ key: 'retired', effect: 'NoSchedule' }] };
+    expect(await notifiedBy(() => api.mergePatch(Builtin.Node, node, { spec }))).toEqual(['nova']);
+    cluster.world.stop();
+  });
+
   it('watches eight of a thousand objects in one namespace and detects changes to the rest by polling', async () => {
     for (let index = 0; index < 1000; index++) await setWatches(`cr${index}`, index);
     await clock.advance(1);

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from '../../kube/client.ts';
 import { qualifiedResourceName, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
 import { sleep, type Clock, type Random } from '../../kube/clock.ts';
@@ -16,7 +17,7 @@ const pollSpacingMs = 100;
 
 /**
  * Caches objects that the operator does not manage, such as a user's Secret. The cache tracks single objects and
- * queries (a type with a field selector) while any custom resource refers to them. Custom resources share one entry per
+ * queries (all objects of a type) while any custom resource refers to them. Custom resources share one entry per
  * object. The number of connections is bounded, even for thousands of objects.
  */
 export class ExternalObjectCache {
@@ -146,12 +147,16 @@ export class ExternalObjectCache {
       onError,
       onVersionRegression,
       ...(namespace === undefined ? {} : { namespace }),
-      fieldSelector,
+      ...(fieldSelector === undefined ? {} : { fieldSelector }),
       ...(isWatched ? {} : { pollIntervalMs: () => this.#pollIntervalMs(requesterNamespace) }),
     });
     const controller = new AbortController();
     const subscribers = new Set<string>();
-    store.onChange((change) => subscribers.forEach((subscriber) => onChange(subscriber, change)));
+    store.onChange((change) => {
+      // A query can match thousands of objects, so ignore updates of uncached fields, such as the heartbeat of a Node.
+      if ('ref' in watch || hasContentChanged(change))
+        subscribers.forEach((subscriber) => onChange(subscriber, change));
+    });
     const stopped = reflector.start(controller.signal);
     const tracked: TrackedObject = {
       store,
@@ -206,12 +211,19 @@ interface TrackedObject {
   readonly stopped: Promise<void>;
 }
 
-function toListOptions(watch: ExternalWatch): ObjectQuery & { readonly namespace?: string | undefined } {
+function hasContentChanged({ old, new: updated }: StoreChange): boolean {
+  const content = (object?: KubeObject) => ({ ...object, metadata: { ...object?.metadata, resourceVersion: '' } });
+  return !isDeepStrictEqual(content(old), content(updated));
+}
+
+function toListOptions(
+  watch: ExternalWatch,
+): ObjectQuery & { readonly namespace?: string | undefined; readonly fieldSelector?: string } {
   if (!('ref' in watch)) return watch;
   return { type: watch.type, namespace: watch.ref.namespace, fieldSelector: `metadata.name=${watch.ref.name}` };
 }
 
 function trackingKey(watch: ExternalWatch): string {
-  const { type, namespace = '', fieldSelector } = toListOptions(watch);
+  const { type, namespace = '', fieldSelector = '' } = toListOptions(watch);
   return `${qualifiedResourceName(type)}/${namespace}/${fieldSelector}`;
 }

@@ -8,6 +8,7 @@ import {
   type Wire,
   type Pod,
   type Secret,
+  ofType,
   omitUndefined,
 } from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
@@ -34,8 +35,8 @@ import { truncateName, trimMetadata } from './trim-metadata.ts';
 
 /**
  * Returns the pure function that trims objects of a type before they are cached. It replaces Secret data with digests,
- * drops unused fields of Pods and Jobs, drops metadata that the operator does not read, and bounds the size of every
- * object.
+ * drops unused fields of Pods, Jobs and Nodes, drops metadata that the operator does not read, and bounds the size of
+ * every object.
  */
 export function cacheTransform(digest: KeyedDigestFn): (type: ResourceType) => (object: KubeObject) => KubeObject {
   return (type) => {
@@ -47,10 +48,18 @@ export function cacheTransform(digest: KeyedDigestFn): (type: ResourceType) => (
         return trimPod;
       case qualifiedResourceName(Builtin.Job):
         return trimJob;
+      case qualifiedResourceName(Builtin.Node):
+        return trimNode;
       default:
         return (object) => limitObjectSize(trimMetadata(object));
     }
   };
+}
+
+function trimNode(node: KubeObject): KubeObject {
+  const { conditions = [] } = ofType(Builtin.Node, node)?.status ?? {};
+  const ready = conditions.flatMap(({ type, status }) => (type === 'Ready' ? [{ type, status }] : []));
+  return limitObjectSize({ ...trimMetadata(node), status: { conditions: ready } });
 }
 
 function trimJob(job: KubeObject): KubeObject {

@@ -92,7 +92,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   DrainGuardMissing: {
     requiresUserAction: true,
     description:
-      'A compute node has fewer than two ready `drain-guard` Pods, so `kubectl drain` may finish while the node still has instances. Find out why the Pods do not start. Common causes are a ResourceQuota and a taint that Nova does not tolerate.',
+      'A compute node has fewer than two ready `drain-guard` Pods, so `kubectl drain` may finish while the node still has instances. Find out why the Pods do not start. Common causes are a ResourceQuota and a taint that `spec.tolerations` does not name. The Pods cannot start on a cordoned node, so check that such a node has no instances before you reboot it.',
     commands: ['kubectl -n $NS get deployments,pods -l app.kubernetes.io/name=nova', 'kubectl -n $NS get events'],
     docsPage: 'operate/node-maintenance.md',
   },

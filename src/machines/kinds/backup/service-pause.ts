@@ -65,7 +65,9 @@ function stopService(scope: Scope, { kind, live }: CloudService): TaskProgress {
     return waitFor(scope, live, `Waiting for ${describeObject(live)} to pause`);
   const deployments = scope.lookup
     .listLabeled(Builtin.Deployment, { kind: live.kind, name })
-    .filter((deployment) => getControllerRef(deployment)?.uid === uid);
+    .filter((deployment) => getControllerRef(deployment)?.uid === uid)
+    // Instances keep running during a restore, so drains must still wait for them.
+    .filter(({ metadata }) => metadata.labels?.[Label.component]?.startsWith('drain-guard-') !== true);
   const running = deployments.find(({ spec }) => spec?.replicas !== 0);
   if (running !== undefined) {
     const patch = { metadata: { uid: running.metadata.uid }, spec: { replicas: 0 } };

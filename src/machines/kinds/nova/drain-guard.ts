@@ -1,5 +1,5 @@
 /**
- * Makes `kubectl drain` wait until the instances have left a compute node (ADR 43).
+ * Makes a drain wait until the instances have left a compute node (ADR 43).
  *
  * A drain ignores DaemonSet Pods, and Kubernetes does not record a refused eviction. Each compute node therefore runs
  * two idle "guard" Pods, with a PodDisruptionBudget that requires one of them. The eviction of the first Pod signals to
@@ -7,7 +7,7 @@
  * the operator deletes the Pods and the budget.
  */
 
-import type { V1PodSpec } from '@kubernetes/client-node';
+import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
 import { Builtin, type ResourceType } from '../../../kube/object.ts';
 import { Label, MANAGED_BY } from '../../engine/annotations.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
@@ -26,6 +26,7 @@ import { isPodNodeDown } from '../../resources/daemon-set.ts';
 import { resourcePerName } from '../../resources/for-each.ts';
 import { podMetadata, restrictedPodSpec } from '../../resources/pod-spec.ts';
 import { hasPodFinished, isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods.ts';
+import { isWildcardToleration, listCustomTaints, withoutDrainOptOuts, withoutDrainTolerations } from './drain-tools.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 
 const guardId = 'drain-guard';
@@ -36,6 +37,14 @@ const guardStartGraceMs = 120_000;
 
 const guardComponent = (host: string): string => `${guardId}-${shortHostName(host)}`;
 
+function getGuardDeployment<Spec>(scope: RenderContext<Spec>, host: string) {
+  const name = managedResourceName(scope, guardComponent(host));
+  return scope.lookup.get(Builtin.Deployment, { namespace: scope.namespace, name });
+}
+
+/** The Eviction API applies a PodDisruptionBudget only to Pods in the phase `Running`. */
+const isRunning = ({ status }: CachedPod): boolean => status?.phase === 'Running';
+
 function listGuardPods<Spec>(scope: RenderContext<Spec>, host: string): CachedPod[] {
   return listComponentPods(scope, guardComponent(host)).filter(
     (pod) => pod.nodeName !== undefined && !isPodTerminating(pod) && !hasPodFinished(pod),
@@ -44,11 +53,23 @@ function listGuardPods<Spec>(scope: RenderContext<Spec>, host: string): CachedPo
 
 /**
  * Returns true if a cordoned node has lost a guard Pod, which indicates a drain. An evicted Pod is not replaced while
- * its node is cordoned. Also returns true if the node is down, because the PodDisruptionBudget refuses even the first
- * eviction while both Pods are unready.
+ * its node is cordoned. Also returns true if the node is down or both Pods are unready, because the PodDisruptionBudget
+ * then refuses even the first eviction.
  */
 export function hasDrainStarted<Spec>(scope: RenderContext<Spec>, host: string): boolean {
-  return listGuardPods(scope, host).filter((pod) => !isPodNodeDown(scope, pod)).length < guardReplicas;
+  const pods = listGuardPods(scope, host).filter((pod) => !isPodNodeDown(scope, pod));
+  return pods.length < guardReplicas || pods.every((pod) => isRunning(pod) && !isPodReady(pod));
+}
+
+/** Returns true if the host has a guard Pod that makes a drain wait. */
+export function hasRunningGuard<Spec>(scope: RenderContext<Spec>, host: string): boolean {
+  return listGuardPods(scope, host).some(isRunning);
+}
+
+/** Returns the keys of the host's custom `NoSchedule` taints for which its guard Pods have no toleration. */
+export function listUntoleratedTaints(scope: RenderContext<LibvirtSpec>, host: string): string[] {
+  const tolerated = guardTolerations(scope, host).map(({ key }) => key);
+  return (listCustomTaints(scope, host) ?? []).filter((key) => !tolerated.includes(key));
 }
 
 /**
@@ -59,8 +80,7 @@ export function hasDrainStarted<Spec>(scope: RenderContext<Spec>, host: string):
  */
 export function findUnguardedHosts<Spec>(scope: RenderContext<Spec>, hosts: readonly string[]) {
   const deadlines = hosts.flatMap((host) => {
-    const name = managedResourceName(scope, guardComponent(host));
-    const live = scope.lookup.get(Builtin.Deployment, { namespace: scope.namespace, name });
+    const live = getGuardDeployment(scope, host);
     if (live === undefined || listGuardPods(scope, host).filter(isPodReady).length >= guardReplicas) return [];
     const available = live.status?.conditions?.find(({ type }) => type === 'Available');
     const since = Date.parse(available?.lastTransitionTime ?? live.metadata.creationTimestamp ?? '');
@@ -108,7 +128,9 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
       replicas: guardReplicas,
       selector: { matchLabels: podLabels(scope, host) },
       template: {
-        metadata: podMetadata(scope.cr.spec, { labels: { ...podLabels(scope, host), [Label.managedBy]: MANAGED_BY } }),
+        metadata: podMetadata(withoutDrainOptOuts(scope.cr.spec), {
+          labels: { ...podLabels(scope, host), [Label.managedBy]: MANAGED_BY },
+        }),
         spec: guardPodSpec(scope, host, options.user),
       },
     })),
@@ -135,13 +157,30 @@ function withActionOnly<Spec>(resource: ManagedResource<Spec>): ManagedResource<
   };
 }
 
-function guardPodSpec(scope: RenderContext<LibvirtSpec>, host: string, user: number): V1PodSpec {
+/**
+ * Returns the tolerations of a host's guard Pods. They must not match the taint of a drain, because the replacement of
+ * an evicted Pod would allow the next eviction.
+ *
+ * A wildcard is therefore expanded into the taints of the node. A taint that appears while a guard Pod runs is not
+ * added, because it may belong to an unknown drain tool.
+ */
+function guardTolerations(scope: RenderContext<LibvirtSpec>, host: string): V1Toleration[] {
+  const configured: readonly V1Toleration[] = scope.cr.spec.tolerations ?? [];
+  const live = getGuardDeployment(scope, host)?.spec?.template.spec?.tolerations;
+  const isExpanded = live !== undefined && !live.some(isWildcardToleration) && hasRunningGuard(scope, host);
+  const added = isExpanded ? [] : listCustomTaints(scope, host);
+  if (added === undefined && live !== undefined) return live;
+  const keys = [...configured, ...(live ?? [])].flatMap(({ key }) => (key ? [key] : []));
   // Tolerate the taints of a failed node. If Kubernetes evicted the guard Pods from a cordoned node, the operator would
   // mistake that for the start of a drain.
   const lostNode = ['unreachable', 'not-ready'].map((taint) => ({
     key: `node.kubernetes.io/${taint}`,
     operator: 'Exists',
   }));
+  return [...withoutDrainTolerations(configured, [...keys, ...(added ?? [])]), ...lostNode];
+}
+
+function guardPodSpec(scope: RenderContext<LibvirtSpec>, host: string, user: number): V1PodSpec {
   const matchFields = [{ key: 'metadata.name', operator: 'In', values: [host] }];
   return {
     ...restrictedPodSpec(scope, {
@@ -154,7 +193,7 @@ function guardPodSpec(scope: RenderContext<LibvirtSpec>, host: string, user: num
       requests: { cpu: '1m', memory: '4Mi' },
       gracePeriodSeconds: 1,
       scheduling: {
-        tolerations: [...(scope.cr.spec.tolerations ?? []), ...lostNode],
+        tolerations: guardTolerations(scope, host),
         priorityClassName: scope.cr.spec.nodePriorityClassName ?? defaultNodePriorityClass,
       },
     }),

@@ -1,11 +1,10 @@
 /** The NodeMaintenance workflow, which reacts to `kubectl cordon`, `drain` and `uncordon` of compute nodes (ADR 43). */
 
-import { Builtin } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import { asset } from '../../engine/asset.ts';
 import { invalidateJobRun, isJobRunInvalidated, parseJobInputs } from '../../engine/checkpoint.ts';
 import { jobOutputPatterns } from '../../engine/job-outputs.ts';
-import { type ManagedResource, type Observation, type ObjectQuery, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import type { WorkflowProgress } from '../../engine/status/workflow-status.ts';
 import { defineWorkflow } from '../../engine/workflow.ts';
@@ -15,8 +14,15 @@ import { deleteJobForRerun } from '../../resources/job-failure.ts';
 import { getLiveJob, jobResource } from '../../resources/job.ts';
 import type { ContainerOptions } from '../../resources/pod-spec.ts';
 import { listReadyComputeHosts } from './compute-node.ts';
-import { drainGuards, findUnguardedHosts, hasDrainStarted } from './drain-guard.ts';
+import {
+  drainGuards,
+  findUnguardedHosts,
+  hasDrainStarted,
+  hasRunningGuard,
+  listUntoleratedTaints,
+} from './drain-guard.ts';
 import { describeBlockedInstances, formatDrainReport, parseDrainReport } from './drain-report.ts';
+import { allNodes, isNodeCordoned } from './drain-tools.ts';
 import { listRegisteredHosts, splitHostList } from './host-jobs.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 
@@ -27,9 +33,6 @@ const jobId = 'node-maintenance';
 /** The Python program of the maintenance Job. */
 export const nodeMaintenanceScript = withKeystoneClient(asset(import.meta.url, 'scripts/node_maintenance.py'));
 
-/** Selects all cordoned Nodes, so that the operator needs only one watch for any number of compute nodes. */
-const cordonedNodes: ObjectQuery = { type: Builtin.Node, fieldSelector: 'spec.unschedulable=true' };
-
 function listComputeHosts(scope: Scope): readonly string[] {
   return scope.cr.spec.virtType === 'fake' ? [] : listRegisteredHosts(scope);
 }
@@ -38,13 +41,13 @@ const readMaintenance = cachedPerContext((scope: Scope) => {
   const lastRun = scope.checkpoint.jobs[jobId];
   const disabled = splitHostList(lastRun?.['cordoned']);
   // Until the Node watch has synced, assume that the cordoned nodes are the same as in the last maintenance Job.
-  const nodes = scope.lookup.query(cordonedNodes)?.map(({ metadata }) => metadata.name) ?? disabled;
-  const cordoned = listComputeHosts(scope).filter((host) => nodes.includes(host));
+  const cordoned = listComputeHosts(scope).filter((host) => isNodeCordoned(scope, host) ?? disabled.includes(host));
   const draining = cordoned.filter((host) => hasDrainStarted(scope, host));
   const reports = parseDrainReport(scope.checkpoint.jobOutputs[jobId]).filter(({ host }) => draining.includes(host));
   const drained = reports.filter(({ remaining }) => remaining === 0).map(({ host }) => host);
   return {
     lastRun,
+    /** The hosts that are cordoned, or that a drain tool has tainted instead. */
     cordoned,
     /** The cordoned hosts that are being drained or have been drained. */
     draining,
@@ -160,7 +163,7 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
   return [
     {
       ...job,
-      watches: (scope) => (listComputeHosts(scope).length === 0 ? [] : [cordonedNodes]),
+      watches: (scope) => (listComputeHosts(scope).length === 0 ? [] : [allNodes]),
       observe: (scope) => ({
         ...withGuardWarning(scope, withDrainReport(scope, observeJob(scope, job))),
         nonBlocking: true,
@@ -237,20 +240,30 @@ function withDrainReport(scope: Scope, observation: Observation): Observation {
 }
 
 /**
- * Sets `NodesDrainable` to False if a ready, uncordoned host lacks ready guard Pods, because `kubectl drain` may then
- * not wait for its instances. A condition that `observation` already has takes precedence.
+ * Sets `NodesDrainable` to False if a drain may not wait for the instances of a ready host. An uncordoned host needs
+ * two ready guard Pods, and a cordoned host needs one until it is empty. A condition that `observation` already has
+ * takes precedence, unless a cordoned host is unguarded.
  */
 function withGuardWarning(scope: Scope, observation: Observation): Observation {
-  const { cordoned } = readMaintenance(scope);
+  const { cordoned, drained } = readMaintenance(scope);
   const ready = new Set(listReadyComputeHosts(scope));
-  const hosts = listComputeHosts(scope).filter((host) => ready.has(host) && !cordoned.includes(host));
+  const hosts = listComputeHosts(scope).filter(
+    (host) => ready.has(host) && !drained.includes(host) && !(cordoned.includes(host) && hasRunningGuard(scope, host)),
+  );
   const { unguarded, requeueAt } = findUnguardedHosts(scope, hosts);
-  const message = `A drain may not wait for the instances of ${formatNodeList(unguarded)}, because fewer than two drain-guard Pods are ready there`;
+  const [taintAdvice = ''] = unguarded.flatMap((host) =>
+    listUntoleratedTaints(scope, host).map(
+      (key) =>
+        `. The Pods do not tolerate the taint ${key} of Node/${host}. To migrate the instances, cordon the node. Otherwise, add a toleration with that key`,
+    ),
+  );
+  const message = `A drain may not wait for the instances of ${formatNodeList(unguarded)}, because fewer than two drain-guard Pods are ready there${taintAdvice}`;
+  const isReported = unguarded.some((host) => observation.condition === undefined || cordoned.includes(host));
   return {
-    ...(unguarded.length > 0 && {
+    ...observation,
+    ...(isReported && {
       condition: { type: 'NodesDrainable', status: 'False', reason: 'DrainGuardMissing', message },
     }),
-    ...observation,
     ...(requeueAt !== undefined && { requeueAt: Math.min(requeueAt, observation.requeueAt ?? Infinity) }),
   };
 }
