@@ -2,6 +2,7 @@ import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, type ResourceType, type Workload, type Pod, omitUndefined } from '../kube/object.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
+import { hasTerminalPhase } from '../machines/resources/pods.ts';
 import { listEventsForObject } from '../runtime/controller/list-events.ts';
 import type { ResourceRef } from '../web/root-cause.ts';
 import { findFailingContainer } from '../web/children.ts';
@@ -88,7 +89,7 @@ async function findAffectedPod(
   const list = await ignoreMissingOrForbidden(
     client.list(Builtin.Pod, { namespace, labelSelector: labels.join(','), limit: 100 }),
   );
-  return list?.items.find((pod) => !isPodReady(pod));
+  return list?.items.find((pod) => !isPodReady(pod) && !hasTerminalPhase(pod));
 }
 
 const workloadTypes: readonly ResourceType<Workload>[] = [Builtin.StatefulSet, Builtin.Deployment, Builtin.DaemonSet];

@@ -50,17 +50,33 @@ export function listComponentPods<Spec>(scope: RenderContext<Spec>, component: s
 
 /**
  * Returns the cached Pods of one workload. If its selector has a node group label, the Pods are also filtered by that
- * label, because the DaemonSets of different node groups share one component label.
+ * label, because the DaemonSets of different node groups share one component label. Finished Pods are omitted, except
+ * for a current failure.
  */
 export function listWorkloadPods<Spec>(
   scope: RenderContext<Spec>,
   id: string,
-  live:
-    { readonly spec?: { readonly selector?: { readonly matchLabels?: Readonly<Record<string, string>> } } } | undefined,
+  live?: { readonly spec?: { readonly selector?: { readonly matchLabels?: Readonly<Record<string, string>> } } },
 ): readonly CachedPod[] {
   const { [Label.component]: component = id, [Label.nodeGroup]: group } = live?.spec?.selector?.matchLabels ?? {};
   const pods = listComponentPods(scope, component);
-  return group === undefined ? pods : pods.filter(({ metadata }) => metadata.labels?.[Label.nodeGroup] === group);
+  const own = group === undefined ? pods : pods.filter(({ metadata }) => metadata.labels?.[Label.nodeGroup] === group);
+  return own.filter((pod) => !hasTerminalPhase(pod) || isPodTerminating(pod) || isCurrentFailure(pod, own, scope.now));
+}
+
+/** Returns true if the Pod will never run again. Unlike `hasPodFinished`, this is false while a container restarts. */
+export function hasTerminalPhase({ status }: CachedPod): boolean {
+  return status?.phase === 'Succeeded' || status?.phase === 'Failed';
+}
+
+/**
+ * Returns true if a Pod has failed recently, and no Pod of its workload has become ready since. Kubernetes keeps the
+ * evicted Pods of a Deployment until garbage collection, which can take months.
+ */
+function isCurrentFailure(pod: CachedPod, workloadPods: readonly CachedPod[], now: number): boolean {
+  const failedAt = podReadinessTimes(pod).since ?? Date.parse(pod.metadata.creationTimestamp ?? '');
+  if (pod.status?.phase !== 'Failed' || failedAt + stalledAfterMs <= now) return false;
+  return !workloadPods.some((other) => (podReadinessTimes(other, true).since ?? 0) >= failedAt);
 }
 
 /**
@@ -393,7 +409,7 @@ export function hasAnyPodStarted(pods: readonly CachedPod[]): boolean {
 
 /** Returns true if the Pod, or at least its main container, has terminated. */
 export function hasPodFinished(pod: CachedPod): boolean {
-  return ['Succeeded', 'Failed'].includes(pod.status?.phase ?? '') || mainContainerExit(pod) !== undefined;
+  return hasTerminalPhase(pod) || mainContainerExit(pod) !== undefined;
 }
 
 export function hasPodSucceeded(pod: CachedPod): boolean {

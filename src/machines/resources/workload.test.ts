@@ -420,3 +420,39 @@ describe('a DaemonSet', () => {
     expect(numbersIn(observation.message)).toEqual(counts);
   });
 });
+
+describe.each([
+  { kind: 'Deployment', workload: deploymentFixture },
+  { kind: 'StatefulSet', workload: statefulSetFixture },
+  { kind: 'DaemonSet', workload: daemonSetResource(commonWorkloadOptions) },
+])('a $kind with a finished Pod', ({ workload }) => {
+  const buildPod = (phase: string, minutesAgo: number) => {
+    const ready = phase === 'Running';
+    const lastTransitionTime = new Date(now - minutesAgo * 60_000).toISOString();
+    const conditions = [{ type: 'Ready', status: ready ? 'True' : 'False', lastTransitionTime }];
+    const status = { phase, reason: 'Evicted', conditions, containerStatuses: [{ name: 'api', ready }] };
+    return buildComponentPod('api', status, { name: `a-api-${phase}` });
+  };
+  const observe = (...pods: KubeObject[]) => {
+    const status = { ...readyWorkloadStatus, observedGeneration: 1 };
+    const objects = [buildLiveWorkload(workload, {}, status), ...pods];
+    return workload.observe(workloadRenderContext({ objects, ...previouslyCompletedOverrides }));
+  };
+
+  it.each([
+    { title: 'an old eviction', pod: buildPod('Failed', 60), others: [buildPod('Running', 90)] },
+    { title: 'an old eviction while no Pod runs', pod: buildPod('Failed', 60), others: [] },
+    { title: 'a recent eviction after it has recovered', pod: buildPod('Failed', 2), others: [buildPod('Running', 1)] },
+    {
+      title: 'a Pod that a node shutdown has stopped',
+      pod: buildPod('Succeeded', 60),
+      others: [buildPod('Running', 59)],
+    },
+  ])('ignores $title', ({ pod, others }) => {
+    expect(observe(pod, ...others)).toEqual(observe(...others));
+  });
+
+  it('reports a recent eviction until it has recovered', () => {
+    expect(observe(buildPod('Failed', 1), buildPod('Running', 90))).toMatchObject({ reason: 'Evicted', warning: true });
+  });
+});

@@ -22,7 +22,7 @@ import {
   escalatePodFailure,
   findStuckTerminatingPod,
   findUnreadyPod,
-  listComponentPods,
+  listWorkloadPods,
   findRecentlyCrashedPod,
   podReadinessTimes,
   findPodFailure,
@@ -136,7 +136,7 @@ export function workloadResource<Spec, T extends Workload>(
       const observation = resource.observe(scope);
       const { until = Infinity, ...availability } = assessAvailability(
         live,
-        listComponentPods(scope, options.id),
+        listWorkloadPods(scope, options.id),
         scope.now,
       );
       const requeueAt = Math.min(observation.requeueAt ?? Infinity, until);
@@ -235,7 +235,7 @@ function assessWorkloadHealth<Spec, T extends Workload>(
   const workloadRef = `${live.kind}/${live.metadata.name}`;
   const hasDesiredImage = isSameImage(image, workloadImage(live));
   const completedImage = scope.checkpoint.completed[options.id];
-  const allPods = listComponentPods(scope, options.id);
+  const allPods = listWorkloadPods(scope, options.id);
   const rollout = getRolloutStatus(live, allPods, scope);
   const pods = rollout.pods ?? allPods;
   const wasReady = completedImage === image && hasDesiredImage && !rollout.rolling;

@@ -7,7 +7,7 @@ import { asset } from '../../engine/asset.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { minimalResourceRequests, restrictedPodSpec, type PodScheduling } from '../../resources/pod-spec.ts';
-import { escalatePodFailure, findPodFailure, findRecentlyCrashedPod, listComponentPods } from '../../resources/pods.ts';
+import { escalatePodFailure, findPodFailure, findRecentlyCrashedPod, listWorkloadPods } from '../../resources/pods.ts';
 import { deploymentResource } from '../../resources/workload.ts';
 import { kollaVenvBinary } from '../service-container.ts';
 
@@ -129,7 +129,7 @@ const transientReasons = ['CephUnreachable', 'CephPoolUnavailable'];
  * failing, or if the exit code is not listed in `causes`.
  */
 function diagnoseCheck<Spec>(scope: RenderContext<Spec>, settings: CheckSettings): Partial<Observation> | undefined {
-  const pods = listComponentPods(scope, cephCheckId);
+  const pods = listWorkloadPods(scope, cephCheckId);
   const failure = findPodFailure(pods) ?? findRecentlyCrashedPod(pods, scope.now);
   const pod = pods.find(({ metadata }) => metadata.name === failure?.involvedObject.name);
   const { state, lastState } = pod?.status?.containerStatuses?.find(({ name }) => name === cephCheckId) ?? {};
