@@ -1,7 +1,9 @@
 import type { KubeObject } from '../kube/object.ts';
 import { invalidAnnotationEvents } from '../machines/engine/request-annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
+import { getControllerRef } from '../machines/engine/ownership.ts';
 import { ROTATION_PENDING } from '../machines/engine/password-rotation.ts';
+import { isPrivilegeMissing } from '../machines/engine/status/nodes.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 
 /**
@@ -13,7 +15,12 @@ export function getResourceWarnings(kind: KindDefinition, cr: KubeObject): strin
     ({ type, reason }) =>
       type === ROTATION_PENDING || (type.endsWith('Available') && type !== 'Available' && reason !== 'Available'),
   );
-  return [...warningConditions, ...invalidAnnotationEvents(kind, cr)].map(({ message }) => message);
+  // Only the control plane can determine whether its cloud needs the OVN node agents. If so, it repeats this condition.
+  const isComponent = getControllerRef(cr)?.kind === 'OpenStackControlPlane';
+  const relevant = warningConditions.filter(
+    (condition) => !(isComponent && condition.type === 'ChassisAvailable' && isPrivilegeMissing(condition)),
+  );
+  return [...relevant, ...invalidAnnotationEvents(kind, cr)].map(({ message }) => message);
 }
 
 /**

@@ -73,8 +73,15 @@ export async function startLeadingOperator(): Promise<() => Promise<void>> {
 }
 
 /** Switches to a new cluster with a Ready Keystone and a leading operator. Returns a function that stops the operator. */
-export async function startCliFixtureWithKeystone(): Promise<() => Promise<void>> {
-  connectTo(await createReadyCluster(keystoneStack));
+export function startCliFixtureWithKeystone(): Promise<() => Promise<void>> {
+  return startCliFixture(keystoneStack);
+}
+
+/** Like `startCliFixtureWithKeystone`, for any custom resources. */
+export async function startCliFixture(
+  resources: Parameters<typeof createReadyCluster>[0],
+): Promise<() => Promise<void>> {
+  connectTo(await createReadyCluster(resources));
   const stop = await startLeadingOperator();
   await cliTestCluster.clock.advance(0);
   return stop;

@@ -68,6 +68,8 @@ export interface ObservedState {
    * runs it.
    */
   readonly toleratedImageMessage?: string | undefined;
+  /** The name of the OpenStackRestore that has paused or locked the resource. */
+  readonly restoreName?: string | undefined;
   /**
    * True if `checkpoint` (the record of completed work) has new entries that change the state of a workflow. The caller
    * must then repeat the observation with the new checkpoint.
@@ -143,6 +145,7 @@ export function observeCustomResource(
     kindStatus: { ...kind.plan.status?.({ ...scope, checkpoint: nextCheckpoint }), ...scaleStatus(kind, scope) },
     availability: computeAvailability(kind, scope, observations),
     conditions,
+    restoreName: scope.cr.metadata.annotations?.[Annotation.restore],
     toleratedImageMessage: describeToleratedImage(kind, scope),
   };
 }

@@ -17,11 +17,19 @@ export function findLastSpecWrite(cr: KubeObject): FieldManagerWrite | undefined
 }
 
 /**
- * Returns the latest write by a field manager that owns the `rotate` annotation. Users set that annotation to request a
- * password or key rotation.
+ * Returns the write that set the `rotate` annotation. Users set that annotation to request a password or key rotation.
+ *
+ * The API server records one time for all fields of a manager, so a later pause, retry or restore also advances it. The
+ * time that `kubectl openstack rotate` puts into the request therefore takes precedence.
  */
 export function findLastRotationRequest(cr: KubeObject): FieldManagerWrite | undefined {
-  return findLastWrite(cr, (fields) => `f:${Annotation.rotate}` in (fields['f:metadata']?.['f:annotations'] ?? {}));
+  const write = findLastWrite(
+    cr,
+    (fields) => `f:${Annotation.rotate}` in (fields['f:metadata']?.['f:annotations'] ?? {}),
+  );
+  const [, time] = /=([\d-]{10}T[\d:]{8})\.\d{3}Z/.exec(cr.metadata.annotations?.[Annotation.rotate] ?? '') ?? [];
+  const at = `${time}Z`;
+  return write !== undefined && Date.parse(at) < Date.parse(write.at) ? { ...write, at } : write;
 }
 
 function findLastWrite(

@@ -9,6 +9,19 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: ['kubectl -n $NS get openstackcontrolplanes'],
     docsPage: 'operate/backup.md',
   },
+  BackupRequired: {
+    requiresUserAction: true,
+    description:
+      'The upgrade has not started, because `spec.backupBeforeUpgrade` requires a recent backup. Create an OpenStackBackup. A scheduled backup also starts the upgrade, so set `spec.release` back if the upgrade must not start unattended.',
+    commands: ['kubectl -n $NS get openstackbackups,openstackbackupschedules'],
+    docsPage: 'operate/backup.md',
+  },
+  RestoreInProgress: {
+    description:
+      'An OpenStackRestore has stopped the service, and resumes it after the import of the databases. Do not resume the service during the import. If the OpenStackRestore was deleted before it finished, create a new one.',
+    commands: ['kubectl -n $NS get openstackrestores'],
+    docsPage: 'operate/restore.md',
+  },
   BackupIncompatible: {
     requiresUserAction: true,
     description:

@@ -6,9 +6,9 @@ export type BlockerCategory = (typeof blockerCategories)[number];
 
 /**
  * These condition reasons mean that a resource waits for another custom resource. The other resource is a dependency, a
- * dependent or a nested resource.
+ * dependent, a nested resource or a restore.
  */
-const dependencyReasons = new Set(['DependencyNotReady', 'StillReferenced', 'NotReady']);
+const dependencyReasons = new Set(['DependencyNotReady', 'StillReferenced', 'NotReady', 'RestoreInProgress']);
 
 /**
  * Classifies the problem that blocks a resource, for `status.cause.needs`. A problem needs time, a dependency, a retry

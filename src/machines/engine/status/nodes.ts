@@ -23,3 +23,8 @@ export const nodesStatusSchema = z
   );
 
 export type NodesStatus = z.output<typeof nodesStatusSchema>;
+
+/** Returns true if a condition reports that a node agent is disabled because privileged Pods are not permitted. */
+export function isPrivilegeMissing({ reason }: { readonly reason: string }): boolean {
+  return reason === 'PrivilegedDisabled' || reason === 'NamespaceNotPrivileged';
+}

@@ -261,7 +261,10 @@ export function findReadinessBlocker(observed: ObservedState, failure?: ActionFa
   const fault = isProvisioned === true ? findFault({ ...observed.machineInput, failure: undefined }) : undefined;
   const [, incomplete] = fault ?? findUnhealthyStep(steps) ?? [];
   if (observed.machineInput.lifecycle === 'paused' && incomplete !== undefined) {
-    return { reason: 'Paused', message: `Reconciliation is paused; ${incomplete.message}` };
+    const { restoreName: name } = observed;
+    if (name === undefined) return { reason: 'Paused', message: `Reconciliation is paused; ${incomplete.message}` };
+    const message = `OpenStackRestore/${name} has stopped the service to restore its database`;
+    return { reason: 'RestoreInProgress', message, involvedObject: { kind: 'OpenStackRestore', name } };
   }
   return failure === undefined ? incomplete : failureToStepStatus(failure);
 }

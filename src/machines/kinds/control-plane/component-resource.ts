@@ -40,7 +40,8 @@ export interface ControlPlaneComponent<Spec> {
  * The reason why a change to a component is postponed. Set `requeueAt` if no watch event will signal the end of the
  * wait.
  */
-export type ComponentHold = Pick<Observation, 'message'> & Partial<Pick<Observation, 'involvedObject' | 'requeueAt'>>;
+export type ComponentHold = Pick<Observation, 'message'> &
+  Partial<Pick<Observation, 'reason' | 'involvedObject' | 'requeueAt'>>;
 
 /**
  * Declares a component's custom resource as a managed resource of the control plane. The component counts as completed
@@ -89,9 +90,9 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
       const observation = { ...observed, checkpointPatch: { ...observed.checkpointPatch, jobOutputs } };
       const hold = observation.health === 'ready' ? component.findHold?.(scope) : undefined;
       if (hold === undefined) return observation;
-      const { message, requeueAt, involvedObject = observation.involvedObject } = hold;
+      const { reason = 'Waiting', message, requeueAt, involvedObject = observation.involvedObject } = hold;
       const requeue = requeueAt === undefined ? {} : { requeueAt };
-      return { ...observation, ...requeue, health: 'progressing', reason: 'Waiting', message, involvedObject };
+      return { ...observation, ...requeue, health: 'progressing', reason, message, involvedObject };
     },
   };
 }

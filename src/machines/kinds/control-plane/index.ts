@@ -7,6 +7,7 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { defineKind, type ConditionInput, type KindDefinition, type ReconcileStep } from '../../engine/kind.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
+import { isPrivilegeMissing } from '../../engine/status/nodes.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { housekeepingConditionType } from '../../openstack/housekeeping.ts';
 import { identityCatalogType } from '../../openstack/identity.ts';
@@ -182,7 +183,10 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ...copyCondition(getComponent(scope, nova, 'nova'), 'ComputesAvailable'),
         ...copyCondition(getComponent(scope, nova, 'nova'), 'NodesDrainable'),
         ...copyCondition(getComponent(scope, nova, 'nova'), 'ZonesAssigned'),
-        ...copyCondition(getComponent(scope, ovnNetwork, 'ovn'), 'ChassisAvailable'),
+        // Instances of the fake driver have no network traffic, so they do not need the privileged node agents.
+        ...copyCondition(getComponent(scope, ovnNetwork, 'ovn'), 'ChassisAvailable').filter(
+          (condition) => !(isPrivilegeMissing(condition) && usesFakeDriver(scope)),
+        ),
         ...copyCondition(getComponent(scope, ovnNetwork, 'ovn'), 'GatewayAvailable'),
         ...copyCondition(getComponent(scope, mariadb, 'mariadb'), 'BackedUp'),
         ...copyCondition(getComponent(scope, keystone, 'keystone'), 'LDAPAvailable'),
@@ -217,4 +221,9 @@ function buildStatus(scope: RenderContext<Spec>, enabled: readonly ControlPlaneC
     progress: `${services.filter(({ ready }) => ready).length}/${services.length}`,
     services,
   };
+}
+
+function usesFakeDriver(scope: RenderContext<ControlPlaneSpec>): boolean {
+  const spec: { readonly virtType?: unknown } | undefined = getComponent(scope, nova, 'nova')?.spec;
+  return spec?.virtType === 'fake';
 }

@@ -23,8 +23,9 @@ type Scope = RenderContext<ControlPlaneSpec>;
 /** Describes a service that must stay at its current release while the control plane moves to another release. */
 interface UpgradeHold {
   readonly currentRelease: string;
+  readonly reason?: string;
   readonly message: string;
-  /** The service that must change its release first. */
+  /** The service that must change its release first, or the control plane if it needs a backup. */
   readonly involvedObject?: { readonly kind: string; readonly name: string };
 }
 
@@ -70,6 +71,7 @@ interface ServiceProgress {
 type Direction = 'upgrade' | 'rollback';
 
 const pointOfNoReturnState = 'PointOfNoReturn';
+const waitingForBackupState = 'WaitingForBackup';
 const rollbackRejectedState = 'RollbackRejected';
 const upgradingState = (kind: string): string => `Upgrading${kind}`;
 const rollingBackState = (kind: string): string => rollbackStatePrefix + kind;
@@ -79,6 +81,7 @@ const rollingBackState = (kind: string): string => rollbackStatePrefix + kind;
  *
  * - Idle → UpgradingKeystone → … → UpgradingNova → PointOfNoReturn → UpgradingBarbican
  * - Idle → RollingBackBarbican → … → RollingBackKeystone
+ * - Idle → WaitingForBackup
  * - Idle → RollbackRejected
  *
  * Each service waits until the previous services are Ready at the target release, so a failure affects only one. A new
@@ -108,9 +111,13 @@ export function defineControlPlaneUpgrade(
       const ownState = (isRollback ? rollingBackState : upgradingState)(kind);
       const skipsWait =
         isRollback && state !== rollbackRejectedState && (service.isFailing || isChangingRelease(service));
-      const missingBackup = isRollback || service !== progress[0] ? undefined : describeMissingBackup(scope);
-      if (missingBackup !== undefined)
-        return { currentRelease: service.release, message: `The upgrade to release ${target} ${missingBackup}` };
+      if (state === waitingForBackupState)
+        return {
+          currentRelease: service.release,
+          reason: 'BackupRequired',
+          message: `The upgrade to release ${target} is waiting for a backup that is at most ${scope.cr.spec.backupBeforeUpgrade?.maxAgeMinutes} minutes old (spec.backupBeforeUpgrade). Create an OpenStackBackup`,
+          involvedObject: { kind: scope.kind, name: scope.name },
+        };
       if (state === ownState || skipsWait) return undefined;
       const current = progress.find((other) =>
         state === pointOfNoReturnState
@@ -159,17 +166,13 @@ export function defineControlPlaneUpgrade(
   };
 }
 
-/**
- * Returns the end of a status message if `spec.backupBeforeUpgrade` is set and no recent backup exists. Returns
- * undefined if the upgrade does not have to wait for a backup.
- */
-function describeMissingBackup(scope: Scope): string | undefined {
+/** Returns true if `spec.backupBeforeUpgrade` is set and no recent backup exists. */
+function isBackupMissing(scope: Scope): boolean {
   const { maxAgeMinutes } = scope.cr.spec.backupBeforeUpgrade ?? {};
-  if (maxAgeMinutes === undefined) return undefined;
+  if (maxAgeMinutes === undefined) return false;
   const { type } = mariadb;
   const live = scope.lookup.get(type, { namespace: scope.namespace, name: managedResourceName(scope, 'mariadb') });
-  if (live !== undefined && scope.now - lastBackupTime(live, scope.now) <= maxAgeMinutes * 60_000) return undefined;
-  return `is waiting for a backup that is at most ${maxAgeMinutes} minutes old (spec.backupBeforeUpgrade). Create an OpenStackBackup`;
+  return !(live !== undefined && scope.now - lastBackupTime(live, scope.now) <= maxAgeMinutes * 60_000);
 }
 
 function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: UpgradeInputs): ServiceProgress | undefined {
@@ -252,6 +255,7 @@ function buildWorkflow(
     listProgress(scope).some(({ pending }) => pending === direction);
   const guards: Record<string, WorkflowGuard<ControlPlaneSpec>> = {
     'newer release requested': isPending('upgrade'),
+    'upgrade needs a backup': (scope) => listProgress(scope)[0]?.isAtTarget === false && isBackupMissing(scope),
     'older release requested': isPending('rollback'),
     'a service rejects the rollback': (scope) => listProgress(scope).some(({ rejectsRollback }) => rejectsRollback),
   };
@@ -307,8 +311,12 @@ function buildWorkflow(
         transitions: [
           { guard: 'a service rejects the rollback', target: rollbackRejectedState },
           { guard: 'older release requested', target: rollingBackState(kinds.at(-1) ?? '') },
+          { guard: 'upgrade needs a backup', target: waitingForBackupState },
           { guard: 'newer release requested', target: upgradingState(kinds[0] ?? '') },
         ],
+      },
+      [waitingForBackupState]: {
+        description: 'No service has changed yet. The upgrade starts as soon as a recent backup exists.',
       },
       ...states,
       [rollbackRejectedState]: {

@@ -1,4 +1,6 @@
 import { Builtin } from '../../../../src/kube/object.ts';
+import { Annotation } from '../../../../src/machines/engine/annotations.ts';
+import { mariadb } from '../../../../src/machines/kinds/mariadb/index.ts';
 import { testCeph } from '../../../support/ceph.ts';
 import { fakeReleaseName, registerFakeRelease } from '../../../support/fake-release.ts';
 import { namespace } from '../../../support/test-cluster.ts';
@@ -139,6 +141,19 @@ const failureAfterRejectionScenario: WorkflowScenario = {
   },
 };
 
+const recordBackup: ScenarioAction = (cluster) => {
+  const annotations = { [Annotation.backedUpAt]: new Date(cluster.now()).toISOString() };
+  return cluster.admin.mergePatch(mariadb.type, cluster.list(mariadb.type)[0]!.metadata, { metadata: { annotations } });
+};
+
+const requiredBackupScenario: WorkflowScenario = {
+  kind: controlPlane,
+  workflow,
+  title: 'upgrade that waits for a backup',
+  specs: { [controlPlane]: { release: oldRelease, backupBeforeUpgrade: {} } },
+  start: inSequence(setRelease(controlPlane, newRelease), recordBackup),
+};
+
 export const upgradeScenarios: readonly WorkflowScenario[] = [
   ...['Keystone', 'Glance', 'Cinder', 'Placement', 'Nova', 'Barbican', 'Heat'].map(serviceScenario),
   withNetworkNodes(serviceScenario('Neutron')),
@@ -159,4 +174,5 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
   },
   rollbackDuringNovaMigration(controlPlane),
   failureAfterRejectionScenario,
+  requiredBackupScenario,
 ];

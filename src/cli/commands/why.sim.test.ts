@@ -1,0 +1,79 @@
+import { afterEach, expect, it } from 'vitest';
+import { capturedStdout, cliTestCluster, runCliCommand, startCliFixture } from '../../../test/support/terminal.ts';
+import { conditionOf, isReady, keystoneStack, namespace } from '../../../test/support/test-cluster.ts';
+import { Builtin } from '../../kube/object.ts';
+import { Annotation } from '../../machines/engine/annotations.ts';
+import type { ResourceDiagnosis } from '../diagnosis.ts';
+import { fetchPodReport } from '../pod-report.ts';
+
+afterEach(() => cliTestCluster.world.stop());
+
+const controlPlane = 'OpenStackControlPlane';
+const fakeCloud = { release: '2025.2', ovnNetwork: {}, nova: { virtType: 'fake' } };
+const keystone = () => cliTestCluster.cr('Keystone', 'keystone');
+const patch = (kind: string, name: string, body: object) =>
+  cliTestCluster.admin.mergePatch(cliTestCluster.typeOf(kind), { namespace, name }, body);
+const waitFor = async (condition: () => boolean) =>
+  expect(await cliTestCluster.clock.advanceUntil(condition, 600_000)).toBe(true);
+
+async function why(resource: string): Promise<ResourceDiagnosis> {
+  await runCliCommand('why', resource, '-o', 'json');
+  return JSON.parse(capturedStdout) as ResourceDiagnosis;
+}
+
+it('reports that an upgrade needs a backup, and does not blame Keystone', async () => {
+  await startCliFixture([[controlPlane, 'c', fakeCloud]]);
+  await patch(controlPlane, 'c', { spec: { release: '2026.1', backupBeforeUpgrade: {} } });
+  await cliTestCluster.clock.advance(60_000);
+  expect(await why('oscp/c')).toMatchObject({
+    workflows: [{ name: 'Upgrade', state: 'WaitingForBackup' }],
+    root: { kind: controlPlane, reason: 'BackupRequired', needs: 'UserAction' },
+    advice: {},
+  });
+  expect(conditionOf(cliTestCluster.cr(controlPlane, 'c'), 'Stalled')?.status).not.toBe('True');
+});
+
+it.each([
+  { virtType: 'fake', isAdvised: false },
+  { virtType: 'kvm', isAdvised: true },
+])('with the $virtType driver, advises privileged Pods for OVN: $isAdvised', async ({ virtType, isAdvised }) => {
+  await startCliFixture([[controlPlane, 'c', { ...fakeCloud, nova: { virtType } }]]);
+  for (const args of [['why'], ['why', 'oscp/c'], ['status']]) {
+    await runCliCommand(...args);
+    expect(/c-ovn-controller.*clouds\.allowPrivileged/.test(capturedStdout)).toBe(isAdvised);
+  }
+});
+
+it.each([
+  { by: 'a restore', annotations: { [Annotation.restore]: 'r' }, root: { name: 'r', reason: 'RestoreInProgress' } },
+  { by: 'a user', annotations: {}, root: { reason: 'Paused' } },
+])('does not blame a finished rotation after $by has stopped a service', async ({ annotations, root }) => {
+  await startCliFixture(keystoneStack);
+  await runCliCommand('rotate', 'keystone/keystone', 'db-password');
+  await waitFor(() => !isReady(keystone()));
+  await waitFor(() => isReady(keystone()));
+  await cliTestCluster.clock.advance(60_000);
+  await patch('Keystone', 'keystone', { metadata: { annotations: { [Annotation.paused]: 'true', ...annotations } } });
+  await waitFor(() => keystone()?.status?.state === 'Paused');
+  const api = { namespace, name: 'keystone-api' };
+  await cliTestCluster.admin.mergePatch(Builtin.Deployment, api, { spec: { replicas: 0 } });
+  await waitFor(() => !isReady(keystone()));
+  const diagnosis = await why('keystone/keystone');
+  expect([diagnosis.changed, diagnosis.root]).toMatchObject([undefined, root]);
+});
+
+it('does not report a rollout as Degraded because of an old evicted Pod', async () => {
+  await startCliFixture(keystoneStack);
+  const { admin, clock, world } = cliTestCluster;
+  world.faults.inject('pod-evicted:keystone-api');
+  await waitFor(() => !isReady(keystone()));
+  world.faults.clear('pod-evicted:keystone-api');
+  await clock.advance(3_600_000);
+  expect(JSON.stringify(world.api.store.list(Builtin.Pod))).toContain('"Evicted"');
+  expect.soft(await fetchPodReport(admin, namespace, { kind: 'Deployment', name: 'keystone-api' })).toBeUndefined();
+
+  world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('keystone-api'), { readyAfterMs: 60_000 });
+  await patch('Keystone', 'keystone', { spec: { replicas: 2 } });
+  await clock.advance(30_000);
+  expect(await why('keystone/keystone')).toMatchObject({ activity: 'Progressing', root: { reason: 'RollingOut' } });
+});
