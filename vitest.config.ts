@@ -23,8 +23,8 @@ const unit: ProjectOptions[] = [
     // Test files share their worker, so that modules are loaded and optimized once.
     isolate: false,
     setupFiles: ['test/support/unit-setup.ts'],
-    // A hanging test fails within a minute. The watchdog in the setup file also applies this limit to endless loops.
-    ...timeout(0.75),
+    // The watchdog in the setup file stops endless loops by their CPU time, so this limit can allow for a busy host.
+    ...timeout(5),
   },
 ];
 

@@ -9,7 +9,7 @@ import { createTestCluster } from '../../test/support/test-cluster.ts';
 import { mentioning } from '../../test/support/messages.ts';
 import { startSandboxHttpServer } from '../sandbox/http/server.ts';
 
-it('the operator exits with an error if its HTTP port is already in use', async () => {
+it('the operator exits with an error if its HTTP port is already in use', async ({ signal }) => {
   const cloud = await createTestCluster();
   const api = await startSandboxHttpServer({ world: cloud.world, port: 0 });
   const dir = mkdtempSync(join(tmpdir(), 'operator-'));
@@ -20,7 +20,7 @@ it('the operator exits with an error if its HTTP port is already in use', async 
     writeFileSync(kubeconfig, JSON.stringify({ clusters, users, contexts, 'current-context': 's' }));
     const flags = ['--http-port', new URL(api.url).port, '--operator-namespace', 'operator'];
     const operator = spawn(process.execPath, ['src/main.ts', '--kubeconfig', kubeconfig, ...flags], {
-      timeout: 40_000,
+      signal,
       killSignal: 'SIGKILL',
     });
     const [stderr, [code]] = await Promise.all([text(operator.stderr), once(operator, 'exit')]);

@@ -33,7 +33,7 @@ beforeAll(async () => {
   await clock.advance(5_000);
   world.faults.inject('pod-crash:cloud-keystone-api');
   await clock.advance(90_000);
-}, 120_000);
+});
 afterAll(() => pages.close());
 
 it('names both failing services on the page of the control plane', async () => {
