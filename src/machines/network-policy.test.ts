@@ -115,6 +115,21 @@ it('allows every connection that a Pod is configured for, and no connection that
   expect(edges.size).toBeGreaterThan(10);
 });
 
+it('makes each client Pod wait until the policies allow its connections to MariaDB, RabbitMQ and OVN', () => {
+  const clients = templates.filter((pod) => !/^(a node|mariadb|rabbitmq|memcached|ovnnetwork)$/.test(kindOf(pod)));
+  const awaited = new Map(clients.map(({ workloadName, spec }) => [workloadName, awaitedServers(spec.containers[0])]));
+  const [database, broker] = ['c-mariadb.default.svc:3306', 'c-rabbitmq.default.svc:5671'];
+  expect(Object.fromEntries(awaited)).toMatchObject({
+    'Job/c-nova-db-create': [database],
+    'Job/c-keystone-db-sync': [database],
+    'Deployment/c-nova-conductor': [database, broker],
+    'Deployment/c-neutron-server': [database, broker, 'c-ovn-nb-db.default.svc:6641', 'c-ovn-sb-db.default.svc:6642'],
+  });
+  for (const [name, servers] of awaited) expect(servers.length === 0, name).toBe(name.includes('guard'));
+  const addresses = services.flatMap(({ name, ports = [] }) => ports.map(({ port }) => `${name}.default.svc:${port}`));
+  expect(addresses).toEqual(expect.arrayContaining([...awaited.values()].flat()));
+});
+
 it('allows unrelated Pods to reach only the APIs', () => {
   const exposed = services.flatMap(({ name, selector = {}, ports = [] }) =>
     ports
@@ -185,6 +200,8 @@ function referencedServices({ spec }: PodTemplate): [V1ServiceSpec & { name: str
   });
 }
 
+const awaitedServers = (container?: { command?: string[] }): string[] =>
+  /^wait_for_servers \d+ (.*)$/m.exec(container?.command?.[2] ?? '')?.[1]?.split(' ') ?? [];
 const matchesLabels = (labels: Readonly<Record<string, string>>, selector: Readonly<Record<string, string>>): boolean =>
   Object.entries(selector).every(([name, value]) => labels[name] === value);
 const kindOf = ({ labels, spec }: PodTemplate): string =>

@@ -162,6 +162,8 @@ export interface CacheReader {
 
 /** Settings that apply to all Pods of a custom resource. */
 export interface PodDefaults {
+  /** The `host:port` addresses for which a container waits before it starts its program. */
+  readonly servers?: readonly string[];
   /** Kernel parameters of long-running Pods. Jobs keep the kernel defaults. */
   readonly sysctls?: { name: string; value: string }[] | undefined;
   /** Environment variables of Job containers. A container's own variables take precedence. */

@@ -12,6 +12,7 @@ import { caFilePath, caFilesByMountPath } from '../tls/server-tls.ts';
 import { releaseBeforeRestoreKey, releaseBeforeRestore, schemaRelease } from './releases.ts';
 import { secretDigest, userSecret, generatedSecret, passwordGenerator } from '../resources/secret.ts';
 import { dependencyImage } from './images.ts';
+import { dependencyServers } from './server-addresses.ts';
 
 export const mysqlUid = 42434;
 
@@ -331,6 +332,7 @@ function sqlJobContainer<Spec extends DatabaseSpec>(
     name,
     image: dependencyImage(scope, 'database', 'mariadb-server'),
     user: mysqlUid,
+    servers: dependencyServers(scope, 'database'),
     command: [
       'mariadb',
       '--defaults-file=/etc/database/admin.cnf',

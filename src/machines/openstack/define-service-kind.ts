@@ -56,6 +56,7 @@ import { blockIfRejected, withServiceUpgrade, type ServiceUpgradeOptions } from 
 import { commonServiceDependencies, commonServiceFields, databaseServiceRules } from './spec-fields.ts';
 import { servicePodDefaults } from './timeouts.ts';
 import { omitUndefined } from '../../kube/object.ts';
+import { dependencyServers } from './server-addresses.ts';
 
 /** The parsed spec of a service whose own fields are `Fields`. */
 export type ServiceSpec<Fields extends z.ZodRawShape> = BaseServiceSpec & {
@@ -223,6 +224,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     ...(isKeystoneClient && { identity: identity as Dependency<unknown> }),
     ...messaging.dependencies,
   };
+  const dependencies = { ...standardDependencies, ...options.dependencies };
   const credentialRotation = defineCredentialRotation<BaseServiceSpec>(credentials, options.credentialUsers);
   const context = { url, credentialRotation };
   const steps = buildStandardSteps(options, context, { entry, isKeystoneClient, messaging, standardDependencies });
@@ -249,12 +251,15 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     },
     {
       version: 1,
-      podDefaults: (scope) => servicePodDefaults(scope, options.database?.section),
+      podDefaults: (scope) => ({
+        ...servicePodDefaults(scope, options.database?.section),
+        servers: dependencyServers(scope, ...Object.keys(dependencies)),
+      }),
       scaleTarget: workload,
       api: { port, ...omitUndefined({ hasLongTransfers }) },
       ...omitUndefined({ allowFrom: options.allowFrom }),
       checkpointSecret: 'db-password',
-      dependencies: { ...standardDependencies, ...options.dependencies },
+      dependencies,
       steps: upgrade.steps,
       workflows: [upgrade.workflow, ...credentialRotation.workflows, ...(options.workflows ?? [])],
       cleanUp: [...(isKeystoneClient ? [catalogRemovalJob()] : []), databaseDropJob(), ...messaging.cleanUp],

@@ -10,7 +10,17 @@ const launchScript = asset(import.meta.url, 'scripts/launch.sh');
  */
 export type LaunchMode = 'interruptible' | 'direct';
 
-/** Wraps the command of a container to set its open-file limit, for which a Pod spec has no field (ADR 63). */
-export function launchCommand(mode: LaunchMode, command: readonly string[]): string[] {
-  return shellCommand(launchScript, mode, ...command);
+/** Shell source that defines the function `wait_for_servers SECONDS HOST:PORT...`. */
+export const waitForServersScript = asset(import.meta.url, 'scripts/wait_for_servers.sh');
+
+/** How long a container waits for its servers. kube-router needs up to 2 s to allow the connections of a new Pod. */
+const serverWaitSeconds = 30;
+
+/**
+ * Wraps the command of a container (ADR 63). The wrapper waits for `servers`, which are `host:port` addresses. It also
+ * sets the open-file limit, for which a Pod spec has no field.
+ */
+export function launchCommand(mode: LaunchMode, command: readonly string[], servers: readonly string[] = []): string[] {
+  const wait = `${waitForServersScript}wait_for_servers ${serverWaitSeconds} ${servers.join(' ')}\n`;
+  return shellCommand(servers.length === 0 ? launchScript : wait + launchScript, mode, ...command);
 }

@@ -63,6 +63,11 @@ export interface ContainerOptions {
   /** The UID that Kolla assigns to the service. It is also used as the GID. */
   readonly user: number;
   readonly command: readonly string[];
+  /**
+   * The `host:port` addresses for which the container waits, for a bounded time, before it runs the command. Defaults
+   * to the servers in the `podDefaults` of the kind.
+   */
+  readonly servers?: readonly string[];
   readonly env?: Readonly<Record<string, string | { readonly secret: string; readonly key: string }>>;
   readonly mounts: readonly ContainerMount[];
   readonly ports?: Readonly<Record<string, number>>;
@@ -118,17 +123,17 @@ export function restrictedPodSpec<Spec>(
   restartPolicy: 'Always' | 'Never' = 'Always',
 ): V1PodSpec {
   const { initContainers = [], sidecars = [] } = options;
+  const { sysctls, servers } = scope.podDefaults();
   const volumes = new Map<string, V1Volume>();
   const emptyDirNames = new Map<string, string>();
   // A Job may use its grace period to finish, because some, such as migrations, must not be interrupted.
   const mode = restartPolicy === 'Always' ? 'interruptible' : 'direct';
   const build = (each: AdditionalContainer) =>
     buildContainer(
-      { ...each, command: launchCommand(mode, each.command) },
+      { ...each, command: launchCommand(mode, each.command, each.servers ?? servers) },
       declareVolumes(each.mounts, volumes, emptyDirNames),
     );
   const containers = [options, ...sidecars].map(build);
-  const { sysctls } = scope.podDefaults();
   return {
     restartPolicy,
     automountServiceAccountToken: false,

@@ -254,7 +254,9 @@ describe('The reference cloud', () => {
       cloud.ceph.listImages('volumes'),
     ];
     const before = await listResources();
-    expect(await runVerifyCommand()).toEqual(expectedVerifyResultsWithCinder.toSpliced(-1, 0, 'secret ok', 'stack ok'));
+    expect(await runVerifyCommand()).toEqual(
+      expectedVerifyResultsWithCinder.toSpliced(-1, 0, 'stack ok', 'secret ok', 'sign-in ok'),
+    );
     expect(await listResources()).toEqual(before);
   });
 

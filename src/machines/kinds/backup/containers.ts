@@ -13,6 +13,7 @@ import type { ContainerMount, ContainerOptions, PodScheduling } from '../../reso
 import { userSecret } from '../../resources/secret.ts';
 import { componentName, getMariaDB } from './cloud.ts';
 import type { CommonSpec } from './spec.ts';
+import { serviceAddress } from '../../openstack/server-addresses.ts';
 
 const archiveScript = asset(import.meta.url, 'scripts/archive.py');
 
@@ -120,6 +121,7 @@ export function databaseContainer(
     ...baseContainer(scope, name),
     image: getMariaDB(scope)?.spec?.image ?? kollaImage(scope, 'mariadb-server', release),
     command: ['bash', '-c', script, name, '--defaults-file=/etc/database/admin.cnf', '--ssl-ca=/etc/database/ca.crt'],
+    servers: [serviceAddress(scope, componentName(scope, 'mariadb'), 3306)],
     env: { WORK: workDirectory, ...env },
     mounts: [
       { path: workDirectory, empty: true },

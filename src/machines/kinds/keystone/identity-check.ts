@@ -107,6 +107,7 @@ function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {
         image: imageFor(scope, 'keystone'),
         user: keystoneUid,
         command: [kollaVenvBinary('python3'), '-u', '-Wignore', '-c', checkScript, check.type, settingsPath],
+        servers: [],
         env: {
           OS_AUTH_URL: `${ownServiceUrl(scope, 'api', keystoneApiPort)}/v3`,
           OS_PASSWORD: adminPassword(scope),

@@ -189,6 +189,7 @@ function guardPodSpec(scope: RenderContext<LibvirtSpec>, host: string, user: num
       image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
       user,
       command: ['sleep', 'infinity'],
+      servers: [],
       mounts: [],
       requests: { cpu: '1m', memory: '4Mi' },
       gracePeriodSeconds: 1,

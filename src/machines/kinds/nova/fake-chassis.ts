@@ -13,6 +13,7 @@ import {
   type OvnClientSpec,
 } from '../../openstack/ovn-client.ts';
 import type { NetworksSpec } from '../neutron/client.ts';
+import { serviceAddress } from '../../openstack/server-addresses.ts';
 
 /**
  * The file that `fake_chassis.py` creates after it has registered the chassis in OVN. It is in `/dev/shm`, which is
@@ -73,12 +74,14 @@ export function withFakeChassisSidecar<Spec>(
   if (network === undefined) return pod;
   const certificatePaths = Object.entries(ovnClientCertificatePaths(network));
   const isRegistered = { exec: { command: ['test', '-e', registeredMarkerPath] }, timeoutSeconds: 5 };
+  const southbound = serviceAddress(scope, `${network.name}-sb-db`, 6642);
   const { containers } = restrictedPodSpec(scope, {
     ...baseContainer,
     name: 'chassis',
+    servers: [southbound],
     command: [kollaVenvBinary('python3'), '-c', fakeChassisScript, ...certificatePaths.map(([path]) => path)],
     env: {
-      SOUTHBOUND: `${network.name}-sb-db.${scope.namespace}.svc:6642`,
+      SOUTHBOUND: southbound,
       READY_FILE: registeredMarkerPath,
       BRIDGE_MAPPINGS: fakeBridgeMappings(scope),
     },

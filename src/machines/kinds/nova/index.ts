@@ -82,6 +82,7 @@ import {
   rpcPinEnv,
   withReleaseRecorded,
 } from './upgrade.ts';
+import { dependencyServers } from '../../openstack/server-addresses.ts';
 
 type Spec = ServiceSpec<typeof novaFields>;
 
@@ -143,6 +144,7 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
       ...baseContainer,
       ...server,
       name: 'compute',
+      servers: dependencyServers(scope, 'messaging'),
       command: [...computeLauncher.command, ...server.command],
       startup: { ...server.startup, exec: { command: computeLauncher.check } },
       scheduling: scope.cr.spec,

@@ -8,6 +8,7 @@ import { memberCountSecret } from '../../openstack/member-count.ts';
 import { clusterCertificate } from '../../tls/transport-certificate.ts';
 import { asset } from '../../engine/asset.ts';
 import { clusterMemberMounts, type ServerContainer } from '../../openstack/clusterable-server.ts';
+import { waitForServersScript } from '../../resources/launch.ts';
 
 const startMemberScript = asset(import.meta.url, 'scripts/start_member.sh');
 
@@ -115,6 +116,6 @@ export function rabbitmqClusterFiles(): FileTemplates {
     'distribution.config': [
       `[{server, [${commonOptions}, {fail_if_no_peer_cert, true}]}, {client, [${commonOptions}, {server_name_indication, disable}]}].\n`,
     ],
-    'start_member.sh': [startMemberScript],
+    'start_member.sh': [waitForServersScript, startMemberScript],
   };
 }

@@ -59,6 +59,7 @@ export function cephCheckDeployment<Spec extends PodScheduling>(options: CheckOp
         image: options.image(scope),
         user: options.uid,
         command: [kollaVenvBinary('python3'), '-c', checkScript],
+        servers: [],
         env: {
           CEPH_CHECK: JSON.stringify({ fsid, monitors, targets: targets.map(({ user, pool }) => ({ user, pool })) }),
         },

@@ -18,6 +18,7 @@ import {
 } from '../messaging.ts';
 import type { RotatableCredential } from './credential.ts';
 import { isLeastPrivilegeEnabled } from './least-privilege.ts';
+import { serviceAddress } from '../server-addresses.ts';
 
 const id = brokerUserSecretId;
 const serviceRolePermissions = { permissions: { configure: '.*', write: '.*', read: '.*' } };
@@ -85,13 +86,15 @@ function userJobContainer(
     ...currentBrokerLogin(scope, role),
     permissions,
   }));
+  const address = serviceAddress(scope, broker.name, rabbitmqManagementTlsPort);
   const mountSecretKey = (secret: string, key: string) => ({ path: `/etc/broker/${key}`, secret, file: key });
   return {
     image: dependencyImage(scope, 'messaging', 'rabbitmq'),
     user: 42439,
+    servers: [address],
     command: ['python3', '-c', rabbitmqUserScript, verb],
     env: {
-      URL: `https://${broker.name}.${scope.namespace}.svc:${rabbitmqManagementTlsPort}/api`,
+      URL: `https://${address}/api`,
       VHOST: vhost,
       PREFIX: brokerUserNamePrefix(scope),
       USERS: JSON.stringify(logins),

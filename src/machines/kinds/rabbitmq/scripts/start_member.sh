@@ -32,6 +32,9 @@ forget_surplus_members() {
 if [ -e "$left_marker" ]; then rm -rf "$data" "$left_marker"; fi
 until [ -d "$data" ] || [ "$ordinal" -lt "$(member_count)" ]; do sleep 2; done
 [ -d "$data" ] || touch "$joining_marker"
+# A network policy can reject the first connections of this Pod, which would hide a running cluster from the loop below.
+# The operator prepends the definition of this function. A new cluster has no server yet, so the wait is short.
+[ -d "$data" ] || wait_for_servers 15 "$statefulset:5672"
 
 # RabbitMQ reads the peer list only if it has no data.
 cat /etc/rabbitmq/rabbitmq.conf /etc/rabbitmq/cluster.conf >/tmp/rabbitmq.conf

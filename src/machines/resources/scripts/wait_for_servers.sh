@@ -1,0 +1,18 @@
+# shellcheck shell=sh
+# Usage: wait_for_servers SECONDS HOST:PORT...
+# Waits until each server has accepted a TCP connection. After SECONDS, it logs the unreachable servers and succeeds, so
+# that the program can report its own error or run without them.
+wait_for_servers() {
+  seconds=$1
+  shift
+  # The kernel discards SIGTERM if PID 1 has no handler.
+  trap 'exit 143' TERM
+  for server; do
+    # Each attempt has its own timeout, because some network plugins drop packets instead of rejecting them.
+    # shellcheck disable=SC2016
+    timeout "$seconds" bash -c 'until timeout 5 bash -c ": <>/dev/tcp/${0/://}"; do sleep 0.2; done' "$server" 2>/dev/null ||
+      echo "$server accepted no connection within $seconds s. Check the server and the network policies." >&2 &
+  done
+  wait
+  trap - TERM
+}
