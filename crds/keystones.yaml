@@ -996,7 +996,7 @@ spec:
                         maxLength: 1024
                         pattern: ^[^\r\n\x00]*$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[^\r\n\x00]*$')
+                          - rule: "!self.matches('[\\r\\n\\x00]')"
                             message: each value must be a single line without NUL characters
                       values:
                         description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
@@ -1007,7 +1007,7 @@ spec:
                           maxLength: 1024
                           pattern: ^[^\r\n\x00]*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^[^\r\n\x00]*$')
+                            - rule: "!self.matches('[\\r\\n\\x00]')"
                               message: each value must be a single line without NUL characters
                     required:
                       - file

@@ -606,7 +606,7 @@ spec:
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                - rule: "!self.matches('[\\r\\n\\x00]')"
                                   message: each value must be a single line without NUL characters
                             values:
                               description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
@@ -617,7 +617,7 @@ spec:
                                 maxLength: 1024
                                 pattern: ^[^\r\n\x00]*$
                                 x-kubernetes-validations:
-                                  - rule: self.matches(r'^[^\r\n\x00]*$')
+                                  - rule: "!self.matches('[\\r\\n\\x00]')"
                                     message: each value must be a single line without NUL characters
                           required:
                             - file
@@ -2652,7 +2652,7 @@ spec:
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[^\r\n\x00]*$')
+                              - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
                             description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
@@ -2663,7 +2663,7 @@ spec:
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                - rule: "!self.matches('[\\r\\n\\x00]')"
                                   message: each value must be a single line without NUL characters
                         required:
                           - file
@@ -3044,7 +3044,7 @@ spec:
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[^\r\n\x00]*$')
+                              - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
                             description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
@@ -3055,7 +3055,7 @@ spec:
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                - rule: "!self.matches('[\\r\\n\\x00]')"
                                   message: each value must be a single line without NUL characters
                         required:
                           - file
@@ -3473,7 +3473,7 @@ spec:
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[^\r\n\x00]*$')
+                              - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
                             description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
@@ -3484,7 +3484,7 @@ spec:
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                - rule: "!self.matches('[\\r\\n\\x00]')"
                                   message: each value must be a single line without NUL characters
                           components:
                             description: Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.
@@ -3814,7 +3814,7 @@ spec:
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[^\r\n\x00]*$')
+                              - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
                             description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
@@ -3825,7 +3825,7 @@ spec:
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                - rule: "!self.matches('[\\r\\n\\x00]')"
                                   message: each value must be a single line without NUL characters
                         required:
                           - file
@@ -4246,7 +4246,7 @@ spec:
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[^\r\n\x00]*$')
+                              - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
                             description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
@@ -4257,7 +4257,7 @@ spec:
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                - rule: "!self.matches('[\\r\\n\\x00]')"
                                   message: each value must be a single line without NUL characters
                           components:
                             description: Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.
@@ -4678,7 +4678,7 @@ spec:
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[^\r\n\x00]*$')
+                              - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
                             description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
@@ -4689,7 +4689,7 @@ spec:
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                - rule: "!self.matches('[\\r\\n\\x00]')"
                                   message: each value must be a single line without NUL characters
                           components:
                             description: Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.
@@ -5018,7 +5018,7 @@ spec:
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[^\r\n\x00]*$')
+                              - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
                             description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
@@ -5029,7 +5029,7 @@ spec:
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                - rule: "!self.matches('[\\r\\n\\x00]')"
                                   message: each value must be a single line without NUL characters
                         required:
                           - file
@@ -5338,7 +5338,7 @@ spec:
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[^\r\n\x00]*$')
+                              - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
                             description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
@@ -5349,7 +5349,7 @@ spec:
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                - rule: "!self.matches('[\\r\\n\\x00]')"
                                   message: each value must be a single line without NUL characters
                           components:
                             description: Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.

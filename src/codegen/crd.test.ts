@@ -50,7 +50,11 @@ function* walkSchema(schema: Schema, path: string): Generator<[string, Schema]> 
  */
 function patternsIn(schema: Schema): string[] {
   const rules = schema['x-kubernetes-validations'] ?? [];
-  const patterns = rules.flatMap(({ rule }) => /^self\.matches\(r'(.+)'\)$/s.exec(rule)?.[1] ?? []);
+  const patterns = rules.flatMap(({ rule }) => {
+    const forbiddenCharacters = /^!self\.matches\('\[([^\]]+)\]'\)$/.exec(rule)?.[1];
+    if (forbiddenCharacters !== undefined) return `^[^${forbiddenCharacters}]*$`;
+    return /^self\.matches\(r'(.+)'\)$/s.exec(rule)?.[1] ?? [];
+  });
   expect([undefined, ...patterns]).toContain(schema.pattern);
   return patterns;
 }

@@ -101,7 +101,7 @@ it('keeps the CRDs and the control plane when upgrades skip the CRDs and include
   expect(listIdentities()).toEqual(expect.arrayContaining(originalIdentities));
 });
 
-it('stores a release with 20 services in its Secret', () => {
+it('fits 20 services into the release Secret and the CEL cost budget', () => {
   const chart = join(directory, 'larger');
   const addedCrds = createChartWithServices(chart, 20);
   helm('upgrade', helmReleaseName, chart, ...inNamespace, '--set=replicas=0');

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { patternStringField } from '../resources/field-validation.ts';
+import { celValidations, patternStringField } from '../resources/field-validation.ts';
 import {
   forbiddenOptionMessages,
   optionName,
@@ -88,8 +88,18 @@ const componentsField = (components: readonly string[]) =>
       'Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.',
     );
 
-const singleLineValue = () =>
-  patternStringField(1024, /^[^\r\n\x00]*$/, 'each value must be a single line without NUL characters');
+/**
+ * The API server limits the estimated cost of all CEL rules in a CRD, and this rule is the most expensive one. Its cost
+ * grows with the length of the regular expression, so it uses the shortest form: negated, and not a raw string.
+ */
+function singleLineValue() {
+  const message = 'each value must be a single line without NUL characters';
+  return z
+    .string()
+    .max(1024)
+    .regex(/^[^\r\n\x00]*$/, message)
+    .meta(celValidations({ rule: String.raw`!self.matches('[\r\n\x00]')`, message }));
+}
 
 export interface ExtraConfigRule {
   readonly rule: string;

@@ -7,7 +7,7 @@ export type ExpectedValidationError = string | { readonly rule: string | RegExp 
 export const celRuleMatching = (part: string | RegExp): ExpectedValidationError => ({ rule: part });
 
 /** The rule that checks the format of a string. */
-export const stringFormatRule = celRuleMatching(/^self\.matches\(/);
+export const stringFormatRule = celRuleMatching(/^(self\.matches\(|!self\.matches\('\[)/);
 
 /** A spec that must be rejected, with the field path and the check that must reject it. */
 export interface InvalidSpecCase {
