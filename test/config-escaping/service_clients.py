@@ -32,14 +32,22 @@ def build_body(url):
         return {"project": {"id": "project", "domain_id": "default", "name": "", "description": ""}}
     version = "v1" if "key-manager" in url.netloc else "v3"
     links = [{"rel": "self", "href": f"https://{url.netloc}/{version}"}]
-    return {"versions": [{"id": version, "status": "CURRENT", "min_version": "1.0", "max_version": "1.1", "links": links}]}
+    return {
+        "versions": [{"id": version, "status": "CURRENT", "min_version": "1.0", "max_version": "1.1", "links": links}]
+    }
 
 
 def send(_adapter, request, verify, **_):
     url = urlsplit(request.url)
     if url.path.endswith("/auth/tokens") and "password" in (identity := json.loads(request.body)["auth"]["identity"]):
         assert "domain" in identity["password"]["user"], "Keystone rejects a user name without a domain"
-    sent.append({"request": f"{request.method} {request.url}", "ca": verify, "hasServiceToken": "X-Service-Token" in request.headers})
+    sent.append(
+        {
+            "request": f"{request.method} {request.url}",
+            "ca": verify,
+            "hasServiceToken": "X-Service-Token" in request.headers,
+        }
+    )
     response = requests.Response()
     response.status_code, response.request, response.url = 200, request, request.url
     response.headers["X-Subject-Token"] = "token"

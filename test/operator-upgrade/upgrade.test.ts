@@ -64,7 +64,7 @@ it.each(oldVersions)('an upgrade from $name and a rollback rerun no Job and keep
   }),
 );
 
-it('an upgrade registers the catalog entries that the old version lacked, and reruns no other Job', () =>
+it('an upgrade registers the catalog entries that the old version lacked, and reruns no unrelated Job', () =>
   withUpgradeTestCluster(async (cluster) => {
     await cluster.installCrds(baseline);
     const operator = cluster.startOperator(baseline);
@@ -76,7 +76,9 @@ it('an upgrade registers the catalog entries that the old version lacked, and re
       const secret = cluster.contents('cloud').find(({ metadata }) => metadata.name === 'cloud-cinder-config')!;
       return atob((secret['data'] as Record<string, string>)['catalog.json'] ?? '').includes('volumev3');
     };
-    const expectedJobs = hasVolumeV3() ? [] : ['Job/cloud/cloud-cinder-endpoint-create'];
+    // After each registration, two Jobs check the application credential. They keep a valid one.
+    const jobIds = ['endpoint-create', 'app-credential-grant', 'app-credential-revoke'];
+    const expectedJobs = hasVolumeV3() ? [] : jobIds.map((id) => `Job/cloud/cloud-cinder-${id}`);
 
     const { eventCount } = cluster;
     await replaceOperator(cluster, operator, currentOperatorVersion);
