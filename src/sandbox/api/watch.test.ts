@@ -173,6 +173,13 @@ describe('watch', () => {
     expect(state).toEqual({ ended: true });
   });
 
+  it('sends bookmarks while the cluster is idle', async () => {
+    const { api, clock, seen, start } = createWatchHarness({ timeoutSeconds: 600 });
+    void start();
+    await clock.advance(120_000);
+    expect(seen).toEqual([`BOOKMARK ${api.store.version}`, `BOOKMARK ${api.store.version}`]);
+  });
+
   it('closes immediately when aborted and leaves no timers', async () => {
     const abort = new AbortController();
     const { api, clock, seen, state, start } = createWatchHarness(

@@ -6,6 +6,7 @@ import { type ObjectPredicate, parseListSelectors } from '../store/selector.ts';
 import type { StoreEvent } from '../store/store.ts';
 import type { SandboxApi } from './api.ts';
 
+/** An idle watch also gets bookmarks, as on a real API server. Without them, the operator would relist every 90 s. */
 const BOOKMARK_INTERVAL_MS = 60_000;
 
 interface DelayedEvent {
@@ -23,7 +24,6 @@ export class WatchStream implements AsyncIterableIterator<WatchEvent> {
   readonly #type: ResourceType;
   readonly #options: WatchOptions;
   readonly #lagMs: () => number;
-  readonly #sendsIdleBookmarks: boolean;
   #started = false;
   #done = false;
   #failure: ApiError | undefined;
@@ -36,22 +36,11 @@ export class WatchStream implements AsyncIterableIterator<WatchEvent> {
   #cancelDelivery: (() => void) | undefined;
   readonly #cleanups: (() => void)[] = [];
 
-  /**
-   * With `sendsIdleBookmarks`, an idle watch sends a bookmark every minute, as a real API server does. The option is
-   * off by default to keep long simulations fast.
-   */
-  constructor(
-    api: SandboxApi,
-    type: ResourceType,
-    options: WatchOptions,
-    lagMs: () => number,
-    sendsIdleBookmarks = false,
-  ) {
+  constructor(api: SandboxApi, type: ResourceType, options: WatchOptions, lagMs: () => number) {
     this.#api = api;
     this.#type = type;
     this.#options = options;
     this.#lagMs = lagMs;
-    this.#sendsIdleBookmarks = sendsIdleBookmarks;
   }
 
   [Symbol.asyncIterator](): this {
@@ -155,7 +144,7 @@ export class WatchStream implements AsyncIterableIterator<WatchEvent> {
     let cancel = (): void => {};
     const scheduleNext = (): void => {
       cancel = this.#api.clock.after(BOOKMARK_INTERVAL_MS, () => {
-        if (this.#sendsIdleBookmarks || this.#api.store.version !== this.#lastSentVersion) this.#sendBookmark();
+        this.#sendBookmark();
         scheduleNext();
       });
     };

@@ -72,7 +72,6 @@ async function* generateEvents(options: WatchRequestOptions, parameters: ListPar
     served.type,
     { ...selection, resourceVersion: startVersion, signal, ...(seconds > 0 ? { timeoutSeconds: seconds } : {}) },
     () => 0,
-    true,
   );
   try {
     for await (const event of stream) if (event.type !== 'BOOKMARK' || allowsBookmarks) yield formatEvent(event);
