@@ -33,18 +33,17 @@ export function cloneJson<T>(value: T): T {
   }
   const copy: JsonObject = {};
   for (const key in value) {
-    if (value[key] === undefined) continue;
-    if (key === '__proto__') defineOwnProperty(copy, key, cloneJson(value[key]));
-    else copy[key] = cloneJson(value[key]);
+    const item = value[key];
+    if (item !== undefined) setOwnProperty(copy, key, cloneJson(item));
   }
   return copy as T;
 }
 
-/**
- * Sets a property with `defineProperty`, because a plain assignment to the key `__proto__` would change the prototype.
- */
-function defineOwnProperty(record: JsonObject, key: string, value: unknown): void {
-  Object.defineProperty(record, key, { value, writable: true, enumerable: true, configurable: true });
+/** Sets a property with any key. A plain assignment to the key `__proto__` would change the prototype. */
+export function setOwnProperty(record: JsonObject, key: string, value: unknown): void {
+  if (key === '__proto__')
+    Object.defineProperty(record, key, { value, writable: true, enumerable: true, configurable: true });
+  else record[key] = value;
 }
 
 /**
@@ -65,8 +64,9 @@ export function shareUnchanged<T>(old: unknown, next: T): T {
   for (const key in next) {
     const item = next[key];
     if (item === undefined) continue;
-    const sharedItem = shareUnchanged(old[key], item);
-    if (sharedItem !== old[key]) isUnchanged = false;
+    const oldItem = old[key];
+    const sharedItem = oldItem === item ? item : shareUnchanged(oldItem, item);
+    if (sharedItem !== oldItem) isUnchanged = false;
     shared[key] = sharedItem;
     count++;
   }
@@ -74,14 +74,25 @@ export function shareUnchanged<T>(old: unknown, next: T): T {
 }
 
 export function isJsonEqual(a: unknown, b: unknown): boolean {
-  return shareUnchanged(a, b) === a;
+  if (a === b) return true;
+  if (Array.isArray(b))
+    return Array.isArray(a) && a.length === b.length && b.every((item, i) => isJsonEqual(a[i], item));
+  if (!isRecord(a) || !isRecord(b)) return false;
+  let count = 0;
+  for (const key in b) {
+    const item = b[key];
+    if (item === undefined) continue;
+    if (!isJsonEqual(a[key], item)) return false;
+    count++;
+  }
+  return count === Object.keys(a).length;
 }
 
 /** Freezes a value recursively. An object that is already frozen is assumed to be deeply frozen. */
 export function deepFreeze<T>(value: T): T {
   if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return value;
   if (Array.isArray(value)) for (const item of value as unknown[]) freezeChild(item);
-  else for (const key of Object.keys(value)) freezeChild((value as JsonObject)[key]);
+  else for (const key in value) freezeChild(value[key]);
   return Object.freeze(value);
 }
 

@@ -161,7 +161,7 @@ export class SandboxApi {
   }
 
   create(type: ResourceType, input: KubeObject, write: SandboxWriteOptions = {}): KubeObject {
-    return this.#create(this.registry.find(type), cloneJson(input), write);
+    return this.#create(this.registry.find(type), copyRequestObject(input), write);
   }
 
   /**
@@ -190,7 +190,7 @@ export class SandboxApi {
     if (uid !== undefined && uid !== live.metadata.uid) throw uidConflictError(type, live, uid);
     assertHasResourceVersion(served, input);
     assertResourceVersionMatches(type, live, resourceVersion);
-    return this.#update(served, live, cloneJson(input), write);
+    return this.#update(served, live, copyRequestObject(input), write);
   }
 
   mergePatch(type: ResourceType, ref: ObjectRef, patch: object, write: SandboxWriteOptions = {}): KubeObject {
@@ -231,7 +231,7 @@ export class SandboxApi {
     const live = this.find(type, ref);
     validateApplyConfigTypes(type, input, served.topology, structuralSchemaOf(served));
     const writer = writerOf(type, write, 'Apply');
-    const config = toApplyConfiguration(cloneJson(input), served.hasStatus, writer.subresource);
+    const config = toApplyConfiguration(copyRequestObject(input), served.hasStatus, writer.subresource);
     const { uid, resourceVersion } = input.metadata;
     if (live === undefined) {
       if (writer.subresource !== undefined) throw notFoundError(qualifiedResourceName(type), ref.name);
@@ -445,6 +445,12 @@ export class SandboxApi {
 }
 
 const NAME_SUFFIX_ALPHABET = 'bcdfghjklmnpqrstvwxz2456789';
+
+/** Copies an object, so that its sender cannot change the stored one. A frozen spec needs no copy. */
+function copyRequestObject(input: KubeObject): KubeObject {
+  const { spec } = input;
+  return isRecord(spec) && Object.isFrozen(spec) ? { ...cloneJson({ ...input, spec: null }), spec } : cloneJson(input);
+}
 
 function writerOf(
   type: ResourceType,

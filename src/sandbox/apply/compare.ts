@@ -1,4 +1,4 @@
-import { isRecord } from '../json.ts';
+import { isRecord, type JsonObject } from '../json.ts';
 import {
   getOrCreateChildFieldSet,
   collectAppliedFields,
@@ -41,19 +41,35 @@ function collectDiff(
     after ??= emptyValueLike(before);
   }
   if (topology.atomic !== true && isRecord(before) && isRecord(after)) {
-    for (const key in { ...before, ...after }) {
-      if (before[key] === after[key] && key in before === key in after) continue;
-      const inner = mergeTopologyOfField(topology, key);
-      const path = `f:${key}`;
-      if (!(key in after)) addPathAndDescendants(before[key], inner, getOrCreateChildFieldSet(removed, path));
-      else if (!(key in before)) addPathAndDescendants(after[key], inner, getOrCreateChildFieldSet(changed, path));
-      else diffChild(before[key], after[key], inner, changed, removed, path);
-    }
+    collectRecordDiff(before, after, topology, changed, removed);
   } else if (topology.atomic !== true && Array.isArray(before) && Array.isArray(after) && isAssociativeList(topology)) {
     collectListDiff(before, after, topology, changed, removed);
   } else if (!isSameLeaf(before, after)) {
     changed.owned = true;
     addDescendantPaths(before, topology, removed);
+  }
+}
+
+function collectRecordDiff(
+  before: JsonObject,
+  after: JsonObject,
+  topology: MergeTopology,
+  changed: FieldSet,
+  removed: FieldSet,
+): void {
+  for (const key in before)
+    if (!(key in after))
+      addPathAndDescendants(
+        before[key],
+        mergeTopologyOfField(topology, key),
+        getOrCreateChildFieldSet(removed, `f:${key}`),
+      );
+  for (const key in after) {
+    const value = after[key];
+    if (value !== undefined && value === before[key]) continue;
+    const inner = mergeTopologyOfField(topology, key);
+    if (key in before) diffChild(before[key], value, inner, changed, removed, `f:${key}`);
+    else addPathAndDescendants(value, inner, getOrCreateChildFieldSet(changed, `f:${key}`));
   }
 }
 

@@ -58,10 +58,13 @@ export function areFieldSetsEqual(a: FieldSet, b: FieldSet): boolean {
   return true;
 }
 
-/** Adds all paths of `added` to `target`, in place. */
-export function addFieldSet(target: FieldSet, added: FieldSet): void {
-  if (added.owned) target.owned = true;
-  for (const [key, child] of added.children) addFieldSet(getOrCreateChildFieldSet(target, key), child);
+/** Adds all paths of `added` to `target`, in place. Returns true if `target` changed. */
+export function addFieldSet(target: FieldSet, added: FieldSet): boolean {
+  let changed = added.owned && !target.owned;
+  if (changed) target.owned = true;
+  for (const [key, child] of added.children)
+    if (addFieldSet(getOrCreateChildFieldSet(target, key), child)) changed = true;
+  return changed;
 }
 
 /** Removes the paths of `removed` from `target`, in place. Returns true if `target` changed. */
@@ -87,12 +90,15 @@ export function findSharedFieldPaths(a: FieldSet, b: FieldSet, path = ''): strin
   return found;
 }
 
-/** Serializes a field set to the `fieldsV1` format of `metadata.managedFields`. */
-export function toFieldsV1(fields: FieldSet): JsonObject {
+const LEAF: JsonObject = Object.freeze({});
+
+/** Serializes a field set to the `fieldsV1` format of `metadata.managedFields`. The result is frozen. */
+export function toFieldsV1({ owned, children }: FieldSet): JsonObject {
+  if (children.size === 0) return LEAF;
   const serialized: JsonObject = {};
-  if (fields.owned && fields.children.size > 0) serialized['.'] = {};
-  for (const [key, child] of sortedChildren(fields)) serialized[key] = toFieldsV1(child);
-  return serialized;
+  if (owned) serialized['.'] = LEAF;
+  for (const key of [...children.keys()].sort()) serialized[key] = toFieldsV1(children.get(key)!);
+  return Object.freeze(serialized);
 }
 
 /** Parses the `fieldsV1` value of a `metadata.managedFields` entry. */

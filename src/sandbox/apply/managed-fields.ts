@@ -1,5 +1,5 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { deepFreeze, isJsonEqual, type JsonObject } from '../json.ts';
+import { deepFreeze, isJsonEqual, type JsonObject, recordAt, setOwnProperty } from '../json.ts';
 import { StatusError } from '../status-errors.ts';
 import { diffFields } from './compare.ts';
 import {
@@ -117,9 +117,12 @@ export class ManagedFieldsTracker {
         this.#invalidateOwner(other, owner);
     }
     if (isEmptyFieldSet(changed)) return;
-    const fields = this.#owners.get(key)?.fields;
-    if (fields !== undefined) addFieldSet(fields, changed);
-    this.#setOwner(key, { writer, fields: fields ?? changed, time, entry: undefined });
+    const previous = this.#owners.get(key);
+    const owner = { writer, fields: previous?.fields ?? changed, time, entry: undefined };
+    // Most updates change only fields that the writer already owns, so their serialized form is still valid.
+    const fieldsV1 =
+      previous === undefined || addFieldSet(previous.fields, changed) ? undefined : previous.entry?.fieldsV1;
+    this.#setOwner(key, { ...owner, entry: toManagedFieldsEntry(owner, fieldsV1) });
   }
 
   /**
@@ -246,7 +249,8 @@ const SYSTEM_FIELDS: FieldSet = {
   children: new Map([['f:metadata', { owned: true, children: new Map() }]]),
 };
 
-const UNOWNABLE_METADATA_FIELDS = [
+const IDENTITY_FIELDS = new Set(['apiVersion', 'kind', 'metadata']);
+const UNOWNABLE_METADATA_FIELDS = new Set([
   'name',
   'namespace',
   'creationTimestamp',
@@ -256,21 +260,26 @@ const UNOWNABLE_METADATA_FIELDS = [
   'generation',
   'managedFields',
   'resourceVersion',
-] as const;
+]);
 
 /** Returns the object without the fields that no manager can own. */
 function ownableFields(object: JsonObject): JsonObject {
-  const { apiVersion: _apiVersion, kind: _kind, metadata, ...rest } = object;
-  const fields: JsonObject = { ...(metadata as JsonObject | undefined) };
-  for (const name of UNOWNABLE_METADATA_FIELDS) delete fields[name];
-  return { ...rest, metadata: fields };
+  const fields = omitKeys(object, IDENTITY_FIELDS);
+  fields['metadata'] = omitKeys(recordAt(object, 'metadata'), UNOWNABLE_METADATA_FIELDS);
+  return fields;
+}
+
+function omitKeys(record: JsonObject, omitted: ReadonlySet<string>): JsonObject {
+  const kept: JsonObject = {};
+  for (const key in record) if (!omitted.has(key)) setOwnProperty(kept, key, record[key]);
+  return kept;
 }
 
 function managerKey({ manager, operation, subresource, apiVersion }: FieldManager): string {
   return JSON.stringify([manager, operation, operation === 'Apply' ? '' : apiVersion, subresource ?? '']);
 }
 
-function toManagedFieldsEntry({ writer, fields, time }: FieldOwner): ManagedFieldsEntry {
+function toManagedFieldsEntry({ writer, fields, time }: FieldOwner, fieldsV1 = toFieldsV1(fields)): ManagedFieldsEntry {
   const { manager, operation, apiVersion, subresource } = writer;
   return deepFreeze({
     manager,
@@ -278,7 +287,7 @@ function toManagedFieldsEntry({ writer, fields, time }: FieldOwner): ManagedFiel
     apiVersion,
     ...(time === undefined || subresource === 'scale' ? {} : { time }),
     fieldsType: 'FieldsV1',
-    fieldsV1: toFieldsV1(fields),
+    fieldsV1,
     ...(subresource === undefined ? {} : { subresource }),
   });
 }

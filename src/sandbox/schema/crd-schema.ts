@@ -1,3 +1,4 @@
+import { memoizeByIdentity } from '../../kube/memoize.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { recordAt, recordsAt, type JsonObject } from '../json.ts';
 import { notEmulatedError } from '../status-errors.ts';
@@ -21,15 +22,9 @@ export interface CompiledCrdSchema {
  * `Unsupported` if the sandbox cannot emulate the schema exactly.
  */
 export function getCompiledCrdSchema(definition: KubeObject, version: string): CompiledCrdSchema {
-  const cached = schemasByCrd.get(definition);
-  if (cached?.version === version) return cached.schema;
   const crdVersion = recordsAt(definition, 'spec', 'versions').find(({ name }) => name === version);
   if (crdVersion === undefined) throw notEmulatedError(`version ${version} of ${definition.metadata.name}`);
-  const cacheKey = JSON.stringify([crdVersion['schema'], crdVersion['subresources']]);
-  let schema = schemasByContent.get(cacheKey);
-  if (schema === undefined) schemasByContent.set(cacheKey, (schema = compile(crdVersion)));
-  schemasByCrd.set(definition, { version, schema });
-  return schema;
+  return compileOnce(crdVersion);
 }
 
 /**
@@ -40,8 +35,14 @@ export function assertCrdSchemasSupported(definition: KubeObject): void {
   for (const { name } of recordsAt(definition, 'spec', 'versions')) getCompiledCrdSchema(definition, String(name));
 }
 
-const schemasByCrd = new WeakMap<KubeObject, { version: string; schema: CompiledCrdSchema }>();
 const schemasByContent = new Map<string, CompiledCrdSchema>();
+
+const compileOnce = memoizeByIdentity((version: JsonObject) => {
+  const cacheKey = JSON.stringify([version['schema'], version['subresources']]);
+  let schema = schemasByContent.get(cacheKey);
+  if (schema === undefined) schemasByContent.set(cacheKey, (schema = compile(version)));
+  return schema;
+});
 
 function compile(version: JsonObject): CompiledCrdSchema {
   for (const subresource of Object.keys(recordAt(version, 'subresources'))) {

@@ -1,3 +1,4 @@
+import { memoizeByIdentity } from '../../kube/memoize.ts';
 import { Builtin, type KubeObject, type ResourceType, qualifiedResourceName } from '../../kube/object.ts';
 import { type MergeTopology, builtInMergeTopology, mergeTopologyFromSchema } from '../apply/topology.ts';
 import { isRecord, type JsonObject, recordAt, recordsAt } from '../json.ts';
@@ -109,7 +110,7 @@ export class ResourceTypeRegistry {
       requiresResourceVersion: true,
       isCreatedByPut: false,
       emptyObject: {},
-      topology: mergeTopologyFromSchema(recordAt(version, 'schema')['openAPIV3Schema']),
+      topology: cachedMergeTopology(recordAt(version, 'schema', 'openAPIV3Schema')),
       names: crdTypeNames(definition),
       definition,
       registeredAtVersion: existing?.registeredAtVersion ?? Number(definition.metadata.resourceVersion ?? 0),
@@ -121,6 +122,8 @@ export class ResourceTypeRegistry {
     this.#served.delete(qualifiedResourceName(resourceTypeFromCrd(definition)));
   }
 }
+
+const cachedMergeTopology = memoizeByIdentity<JsonObject, MergeTopology>(mergeTopologyFromSchema);
 
 /** Returns the resource type that a CustomResourceDefinition defines. */
 export function resourceTypeFromCrd(definition: KubeObject): ResourceType {

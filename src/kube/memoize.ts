@@ -1,0 +1,30 @@
+/** Caches the result of a pure function for as long as its argument exists. The argument must be immutable. */
+export function memoizeByIdentity<Key extends object, Value extends object | string | number>(
+  compute: (key: Key) => Value,
+): (key: Key) => Value {
+  const results = new WeakMap<Key, Value>();
+  return (key) => {
+    let result = results.get(key);
+    if (result === undefined) results.set(key, (result = compute(key)));
+    return result;
+  };
+}
+
+/**
+ * Caches up to `limit` results of a pure function, and drops the oldest first. The cache keeps the arguments in memory,
+ * so they must have a bounded size and must not contain secret values.
+ */
+export function memoizeRecent<Value extends object | string>(
+  limit: number,
+  compute: (text: string) => Value,
+): (text: string) => Value {
+  const results = new Map<string, Value>();
+  return (text) => {
+    let result = results.get(text);
+    if (result === undefined) {
+      results.set(text, (result = compute(text)));
+      if (results.size > limit) results.delete(results.keys().next().value!);
+    }
+    return result;
+  };
+}
