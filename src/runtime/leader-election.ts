@@ -86,7 +86,7 @@ export class LeaderElector {
       const limitMs = this.#renewedAt === undefined ? TIMING.renewDeadlineMs : this.#msUntilRenewDeadline();
       const request = this.#acquireOrRenew(attempt.signal);
       const timeout = sleep(this.#options.clock, limitMs, attempt.signal).then(() => {
-        if (signal.aborted) return false;
+        if (attempt.signal.aborted) return false;
         throw new ApiError('Timeout', `The request to acquire or renew Lease ${this.#name} timed out`);
       });
       // Ignore the rejection of the promise that loses the race.

@@ -53,9 +53,10 @@ export function loadTransitionCoverage(
 ): ReadonlyMap<string, TransitionCoverage> {
   const all = JSON.parse(readFileSync(join(directory, 'coverage.json'), 'utf8')) as Record<string, TransitionCoverage>;
   const entries = [...diagrams].flatMap(([kind, diagram]) => {
+    const transitions = hashTransitions(diagram);
     const entry =
       Object.values(all).find(({ hash }) => hash === diagram.hash) ??
-      Object.values(all).find(({ transitionsHash }) => transitionsHash === hashTransitions(diagram));
+      Object.values(all).find(({ transitionsHash }) => transitionsHash === transitions);
     return entry === undefined ? [] : [[kind, entry] as const];
   });
   return new Map(entries);

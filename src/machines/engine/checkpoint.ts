@@ -1,3 +1,5 @@
+import { memoizeRecent } from '../../kube/memoize.ts';
+
 /**
  * The durable record of completed work: the inputs of successful Jobs, the identity of the database, and digests of
  * generated data.
@@ -129,7 +131,7 @@ export function sanitizeUnsignedCheckpoint(annotation: string | undefined): stri
  */
 export function readCheckpoint(annotation: string | undefined, statusCopy: unknown): Checkpoint {
   const fromStatus = parseCheckpoint(statusCopy);
-  const fromAnnotation = parseCheckpoint(parseJson(annotation));
+  const fromAnnotation = parseAnnotation(annotation ?? '').checkpoint;
   return applyCheckpointPatches(emptyCheckpoint, fromStatus, {
     ...fromAnnotation,
     owner: fromStatus.owner ?? fromAnnotation.owner,
@@ -146,11 +148,22 @@ export function serializeCheckpoint(checkpoint: Checkpoint, sign?: (text: string
 
 /** Returns true if the serialized checkpoint has a valid signature over all of its fields. */
 export function hasValidCheckpointSignature(annotation: string | undefined, sign: (text: string) => string): boolean {
-  const value = parseJson(annotation);
-  if (!isObject(value) || typeof value['signature'] !== 'string') return false;
-  const { signature, ...rest } = value;
-  return signature === sign(JSON.stringify(sortKeysDeep(rest)));
+  const { signature, signedText } = parseAnnotation(annotation ?? '');
+  return typeof signature === 'string' && signature === sign(signedText);
 }
+
+/** Parses a checkpoint annotation. The result is cached, because each pass of a reconcile needs it several times. */
+const parseAnnotation = memoizeRecent(32, (annotation) => {
+  const value = parseJson(annotation);
+  const { signature, ...signed } = isObject(value) ? value : {};
+  const checkpoint = parseCheckpoint(value);
+  return {
+    checkpoint,
+    signature,
+    signedText: typeof signature === 'string' ? JSON.stringify(sortKeysDeep(signed)) : '',
+    durableText: serializeCheckpoint(durableFields(checkpoint)),
+  };
+});
 
 /**
  * The name of an extra Job input. In the checkpoint, this input marks a successful run as stale. For example, the
@@ -200,8 +213,7 @@ export function containsPatch(checkpoint: Checkpoint, patch: CheckpointPatch): b
  * `digests` do not count. These fields are safe to lose, so they do not justify an API request.
  */
 export function needsPersisting(checkpoint: Checkpoint, annotation: string | undefined): boolean {
-  const persisted = parseCheckpoint(parseJson(annotation));
-  return serializeCheckpoint(durableFields(checkpoint)) !== serializeCheckpoint(durableFields(persisted));
+  return serializeCheckpoint(durableFields(checkpoint)) !== parseAnnotation(annotation ?? '').durableText;
 }
 
 function durableFields({ owner: _, ...checkpoint }: Checkpoint): Checkpoint {
@@ -274,8 +286,9 @@ function pickString<N extends string>(value: Record<string, unknown>, name: N): 
   return typeof found === 'string' ? ({ [name]: found } as Partial<Record<N, string>>) : {};
 }
 
-function stringEntries(value: unknown): Record<string, string> {
+function stringEntries(value: unknown): Readonly<Record<string, string>> {
   if (!isObject(value)) return {};
+  if (Object.values(value).every((entry) => typeof entry === 'string')) return value as Record<string, string>;
   return Object.fromEntries(
     Object.entries(value).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
   );

@@ -17,7 +17,7 @@ export function observeWithImagePolicy(
   managed: ManagedResource<unknown>,
 ): Observation {
   const observation = managed.observe(scope);
-  const { action, ...rest } = observation;
+  const { action } = observation;
   if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;
   const image = podTemplateImages(action.object).find(
     (each) =>
@@ -33,6 +33,7 @@ export function observeWithImagePolicy(
     `${objectName} cannot be ${createdOrUpdated}: its image ${image} is not in the operator's list of allowed images (--allowed-images: ${listAllowedImages(scope.settings)}). ` +
     `Set ${imageField} to an allowed image, or add the image to the operator's --allowed-images flag`;
   const involvedObject = { kind: managed.type.kind, name };
+  const { action: _, ...rest } = observation;
   return { ...rest, health: 'blocked', reason: 'ImageNotAllowed', message, involvedObject, stalled: true };
 }
 
