@@ -14,6 +14,18 @@ const testFiles = (folder: string, { nightlyOnly }: { nightlyOnly: readonly stri
   exclude: byTier({ gate: nightlyOnly.map((name) => `test/${folder}/${name}.test.ts`), nightly: [] }),
 });
 
+/**
+ * V8 flags for tests on the simulated cluster, which allocate many short-lived objects. A larger heap needs fewer
+ * collections. Helper threads for the collector only add work, because every core already runs a test process.
+ */
+const execArgv = [
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+  '--initial-old-space-size=512',
+  '--single-threaded-gc',
+  '--no-flush-bytecode',
+];
+
 /** `npm test`: needs only Node. */
 const unit: ProjectOptions[] = [
   {
@@ -22,6 +34,7 @@ const unit: ProjectOptions[] = [
     exclude: ['**/*.sim.test.ts', '**/*.mutation.test.ts', '**/*.integration.test.ts'],
     // Test files share their worker, so that modules are loaded and optimized once.
     isolate: false,
+    execArgv,
     setupFiles: ['test/support/unit-setup.ts'],
     // The watchdog in the setup file stops endless loops by their CPU time, so this limit can allow for a busy host.
     ...timeout(5),
@@ -48,6 +61,7 @@ const sim: ProjectOptions[] = [
       nightly: [],
     }),
     isolate: false,
+    execArgv,
     ...timeout(30),
   },
 ];

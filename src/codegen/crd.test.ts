@@ -4,6 +4,7 @@ import { mentioning, messageThrownBy } from '../../test/support/messages.ts';
 import { kinds } from '../machines/index.ts';
 import { defineKind, type CrdDefinition } from '../machines/engine/kind.ts';
 import { buildCrd } from './crd.ts';
+import { cachedCrdFor } from '../../test/support/test-cluster.ts';
 
 interface Schema {
   type?: string;
@@ -35,7 +36,7 @@ interface Crd {
   spec: { group: string; names: Record<string, unknown>; scope: string; versions: [Version] };
 }
 
-const crdOf = (kind: (typeof kinds)[number]) => buildCrd(kind) as unknown as Crd;
+const crdOf = (kind: (typeof kinds)[number]) => cachedCrdFor(kind) as unknown as Crd;
 
 function* walkSchema(schema: Schema, path: string): Generator<[string, Schema]> {
   yield [path, schema];

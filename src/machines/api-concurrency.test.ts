@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createReadyCluster, type TestCluster } from '../../test/support/test-cluster.ts';
+import { minimalControlPlane, createReadyCluster, type TestCluster } from '../../test/support/test-cluster.ts';
 import { Builtin } from '../kube/object.ts';
 
 function configFiles(cloud: TestCluster, service: string): Record<string, string> {
@@ -39,25 +39,31 @@ it.each([
   },
 );
 
+const resources = { limits: { cpu: 6 } };
+const tunedSpec = {
+  ovnNetwork: {},
+  keystone: { resources },
+  nova: { resources },
+  glance: { resources, apiWorkers: 3 },
+  neutron: { apiWorkers: 5 },
+};
+
 it('each API runs one worker for each CPU core, unless apiWorkers is set', async () => {
-  const resources = { limits: { cpu: 6 } };
-  const spec = { ovnNetwork: {}, keystone: { resources }, nova: { resources }, glance: { resources, apiWorkers: 3 } };
-  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]]);
+  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', tunedSpec]]);
   expect(concurrencyOf(cloud, 'keystone', 'api')).toEqual({ threads: 1, processes: 6 });
   expect(concurrencyOf(cloud, 'nova', 'api')).toEqual({ threads: 8, processes: 6 });
   expect(concurrencyOf(cloud, 'glance', 'api')).toEqual({ threads: 32, processes: 3 });
 });
 
 it('Neutron does not assign OVN events to a process that has stopped', async () => {
-  const spec = { ovnNetwork: {}, neutron: { apiWorkers: 5 } };
-  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]]);
+  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', tunedSpec]]);
   const files = configFiles(cloud, 'neutron');
   const apiWorkers = Number(/^api_workers = (\d+)$/m.exec(files['neutron.conf'] ?? '')?.[1]);
   expect(apiWorkers).toBeGreaterThan(concurrencyOf(cloud, 'neutron', 'server').processes);
 });
 
 it('each call to another API has a timeout without high availability', async () => {
-  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', { ovnNetwork: {} }]]);
+  const cloud = await createReadyCluster([minimalControlPlane]);
   const clients = ['glance', 'placement', 'neutron', 'nova'].flatMap((service) =>
     Object.entries(configFiles(cloud, service))
       .filter(([name]) => name.endsWith('.conf'))

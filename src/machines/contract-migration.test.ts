@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../test/support/test-cluster.ts';
+import { createReadyCluster, conditionOf, isReady, type TestCluster } from '../../test/support/test-cluster.ts';
 import { fakeReleaseName, registerFakeRelease } from '../../test/support/fake-release.ts';
 import { mentioning } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
@@ -11,7 +11,8 @@ let unregisterRelease: () => void;
 
 const keystone = () => cloud.cr('Keystone', 'keystone');
 const imageOf = (release: string): string => `quay.io/openstack.kolla/keystone:${release}-ubuntu-noble`;
-const applyRelease = (release: string) => cloud.apply('Keystone', 'keystone', { image: imageOf(release), replicas: 2 });
+const specFor = (release: string) => ({ image: imageOf(release), replicas: 2 });
+const applyRelease = (release: string) => cloud.apply('Keystone', 'keystone', specFor(release));
 const waitFor = async (condition: () => boolean): Promise<void> => {
   expect(await cloud.clock.advanceUntil(condition, 1_800_000)).toBe(true);
 };
@@ -33,10 +34,15 @@ const waitForRelease = (release: string) =>
 
 beforeEach(async () => {
   unregisterRelease = registerFakeRelease();
-  cloud = await createTestCluster({ delays: 'realistic' });
+  cloud = await createReadyCluster(
+    [
+      ['MariaDB', 'mariadb'],
+      ['Memcached', 'memcached'],
+      ['Keystone', 'keystone', specFor(previousRelease)],
+    ],
+    { delays: 'realistic' },
+  );
   operator = await cloud.start();
-  for (const kind of ['MariaDB', 'Memcached']) await cloud.apply(kind, kind.toLowerCase());
-  await applyRelease(previousRelease);
   await waitForRelease(previousRelease);
 });
 afterEach(() => {

@@ -7,11 +7,12 @@ import { Builtin, type KubeObject } from '../kube/object.ts';
 type Harness = Awaited<ReturnType<typeof startKeystoneStack>>;
 
 /** Starts the Keystone stack and a Ready Glance. */
-async function startWithGlance(...args: Parameters<typeof startKeystoneStack>) {
-  const harness = await startKeystoneStack(...args);
+async function startWithGlance(specs?: Parameters<typeof startKeystoneStack>[0]) {
+  const storage = { size: '1Gi' };
+  const harness = await startKeystoneStack(specs, undefined, undefined, [['Glance', 'glance', { storage }]]);
   const { cluster } = harness;
   const applyGlance = async (spec: object = {}): Promise<void> => {
-    await cluster.apply('Glance', 'glance', { storage: { size: '1Gi' }, ...spec });
+    await cluster.apply('Glance', 'glance', { storage, ...spec });
     expect(await cluster.clock.advanceUntil(() => isAllReady(harness), 600_000)).toBe(true);
     // Allow time for repairs that are triggered after the resources become Ready.
     await cluster.clock.advance(600_000);

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { isReady, createTestCluster, type TestCluster } from '../../test/support/test-cluster.ts';
+import { createReadyCluster, type TestCluster } from '../../test/support/test-cluster.ts';
 import { mentions } from '../../test/support/messages.ts';
 import { startTestWebServer, pageMessageText, type TestWebServer } from '../../test/support/web-server.ts';
 import { ApiError } from '../kube/errors.ts';
@@ -19,7 +19,14 @@ const viewer = (...kinds: string[]): Authorizer => ({
 const keystone = '/resources/Keystone/default/keystone';
 
 beforeEach(async () => {
-  cloud = await createTestCluster();
+  cloud = await createReadyCluster(
+    [
+      ['MariaDB', 'mariadb'],
+      ['Memcached', 'memcached'],
+      ['Keystone', 'keystone', { database: { secretName: 'mine' } }],
+    ],
+    { secrets: [buildSecret('mine', 'one')] },
+  );
   const { view } = await cloud.start();
   authorizer = allowAllAuthorizer;
   const adminDryRun = createDryRunPatch(cloud.admin);
@@ -31,20 +38,19 @@ beforeEach(async () => {
     (...args) =>
       canPatch ? adminDryRun(...args) : Promise.reject(new ApiError('Forbidden', 'reader cannot patch keystones')),
   );
-  await createSecret('mine', 'one');
-  for (const kind of ['MariaDB', 'Memcached']) await cloud.apply(kind, kind.toLowerCase());
-  await cloud.apply('Keystone', 'keystone', { database: { secretName: 'mine' } });
-  await cloud.clock.advanceUntil(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
+  await cloud.clock.advance(0);
 });
 afterEach(() => pages.close());
 
 const createSecret = (name: string, password: string): Promise<unknown> =>
-  cloud.admin.create(Builtin.Secret, {
-    apiVersion: 'v1',
-    kind: 'Secret',
-    metadata: { namespace: 'default', name },
-    data: { password: Buffer.from(password).toString('base64') },
-  });
+  cloud.admin.create(Builtin.Secret, buildSecret(name, password));
+
+const buildSecret = (name: string, password: string) => ({
+  apiVersion: 'v1',
+  kind: 'Secret',
+  metadata: { namespace: 'default', name },
+  data: { password: Buffer.from(password).toString('base64') },
+});
 
 const textOf = async (path: string): Promise<string> =>
   (await pages.request(path)).text.replaceAll(/<[^>]*>/g, ' ').replaceAll(/\s+/g, ' ');

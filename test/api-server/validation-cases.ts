@@ -1,6 +1,5 @@
 import { expect } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { buildCrd } from '../../src/codegen/crd.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { listComponentSections } from '../../src/machines/kinds/control-plane/components.ts';
@@ -17,6 +16,7 @@ import { validationCasesByKind } from './validation/kinds.ts';
 import { matchesSchemaPath, listFieldConstraints, getCrdSchema } from './validation/schema-constraints.ts';
 import { extraConfigCases, withComponentCases } from './validation/extra-config.ts';
 import { commonInvalidSpecCases, invalidNameCases, sharedFieldCases } from './validation/shared-fields.ts';
+import { cachedCrdFor } from '../support/test-cluster.ts';
 
 /** A custom resource that the API server must reject. */
 export type RejectedResourceCase = InvalidSpecCase & { readonly kind: string };
@@ -48,7 +48,7 @@ export const controlPlaneSectionKinds: Readonly<Record<string, string>> = Object
 
 const controlPlaneKind = 'OpenStackControlPlane';
 
-const crdsByKind = new Map(kinds.map((kind) => [kind.type.kind, buildCrd(kind)]));
+const crdsByKind = new Map(kinds.map((kind) => [kind.type.kind, cachedCrdFor(kind)]));
 
 /** Returns the CRD of a kind. The object is the same on every call, so results derived from it can be cached. */
 export function getCrdForKind(kind: string): KubeObject {

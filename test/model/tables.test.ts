@@ -11,19 +11,18 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('$na
 
   it('has a hand-written table', () => expect(rows.length).toBeGreaterThan(0));
 
-  it.each(
-    rows.map((row) => ({
-      ...row,
-      input: JSON.stringify([row.doneUpTo, row.override, row.lifecycle, row.deletionDoneUpTo, row.isProvisioned]),
-    })),
-  )('settles in $expectedState from $storedState with $input', (row) => {
-    const { state, transitions } = nextStateFrom(
-      getCompiledMachine(kind),
-      toMachineValue(row.storedState),
-      machineInputForRow(kind, row),
-    );
-    expect(state).toBe(row.expectedState);
-    if (row.transitionCount !== undefined) expect(transitions).toHaveLength(row.transitionCount);
+  it('settles in the expected state for each row of its table', () => {
+    const mismatches = rows.flatMap((row) => {
+      const { state, transitions } = nextStateFrom(
+        getCompiledMachine(kind),
+        toMachineValue(row.storedState),
+        machineInputForRow(kind, row),
+      );
+      const isExpected =
+        state === row.expectedState && transitions.length === (row.transitionCount ?? transitions.length);
+      return isExpected ? [] : [{ row, state, transitionCount: transitions.length }];
+    });
+    expect(mismatches).toEqual([]);
   });
 });
 

@@ -31,8 +31,14 @@ import { findCelRule } from '../support/cel-rules.ts';
  */
 // detects-mutation: mariadb-replicas-without-galera
 // detects-mutation: ovn-replicas-without-raft
-it.each(rejectedResourceCases)('$kind › rejects $description', (row) => {
-  expect(validationErrorsOf(() => admit(row))).toContainEqual(expectedValidationCause(row));
+it.each(kinds.map(({ type }) => type))('$kind › rejects each invalid resource', ({ kind }) => {
+  for (const row of rejectedResourceCases.filter((candidate) => candidate.kind === kind))
+    expect
+      .soft(
+        validationErrorsOf(() => admit(row)),
+        row.description,
+      )
+      .toContainEqual(expectedValidationCause(row));
 });
 
 it.each(rejectedUpdateCases)('$kind › rejects $description', ({ patch, ...row }) => {
@@ -144,5 +150,5 @@ function validationErrorsOf(run: () => unknown): readonly { field: string; messa
     if (error.reason === 'Invalid') return error.causes.map(({ field, message }) => ({ field, message }));
     return [...error.message.matchAll(/unknown field "(.+?)"/g)].map(([message, field = '']) => ({ field, message }));
   }
-  return expect.unreachable('the resource was accepted');
+  return [];
 }

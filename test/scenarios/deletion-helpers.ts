@@ -3,10 +3,9 @@ import { createTestCli } from '../support/cli.ts';
 import { runCli } from '../../src/cli/run.ts';
 import { isApiError } from '../../src/kube/errors.ts';
 import { Builtin, refOf, qualifiedResourceName, type ObjectRef } from '../../src/kube/object.ts';
-import { buildCrd } from '../../src/codegen/crd.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { ScenarioContext, type ScenarioHarness } from './harness.ts';
-import { conditionOf } from '../support/test-cluster.ts';
+import { cachedCrdFor, conditionOf } from '../support/test-cluster.ts';
 
 /** Runs `kubectl openstack teardown --yes` and expects it to succeed. */
 export async function runTeardownCommand(ctx: ScenarioContext, ...scopeArgs: readonly string[]): Promise<void> {
@@ -36,7 +35,7 @@ export async function deleteOperatorCrds(ctx: ScenarioContext): Promise<void> {
 
 /** Applies the operator's CRDs, like `kubectl apply --server-side -k crds/`, and waits until they are established. */
 export async function applyOperatorCrds(ctx: ScenarioContext): Promise<void> {
-  for (const kind of kinds) await ctx.harness.client.apply(Builtin.CustomResourceDefinition, buildCrd(kind));
+  for (const kind of kinds) await ctx.harness.client.apply(Builtin.CustomResourceDefinition, cachedCrdFor(kind));
   await ctx.waitFor('the CRDs are established', async () => {
     const { items } = await ctx.harness.client.list(Builtin.CustomResourceDefinition);
     return items.every((crd) => conditionOf(crd, 'Established')?.status === 'True');

@@ -1,7 +1,6 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { VirtualClock } from '../../src/kube/virtual-clock.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
-import { buildCrd } from '../../src/codegen/crd.ts';
 import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
 import { kinds as allKinds } from '../../src/machines/index.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
@@ -18,6 +17,7 @@ import { SimulatedNetwork, type FaultProfile } from './network.ts';
 import { captureNormalizedState, type RunOutcome } from './oracle.ts';
 import { getPath, isConditionTrue, parseOwnerAnnotation, type InvariantContext } from './invariant-context.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
+import { cachedCrdFor } from '../support/test-cluster.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -117,7 +117,7 @@ export async function runSimulation(
     userClient.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
   await createNamespace(operatorNamespace);
   await createNamespace(namespace);
-  for (const kind of kinds) await userClient.create(Builtin.CustomResourceDefinition, buildCrd(kind));
+  for (const kind of kinds) await userClient.create(Builtin.CustomResourceDefinition, cachedCrdFor(kind));
   const snapshotEtcd = (): (() => void) => {
     const snapshot = world.api.snapshot();
     return () => {

@@ -6,13 +6,14 @@ import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 /** A value for `spec.ceph` in tests that run no Ceph client. */
 export const testCeph = { fsid: '11111111-2222-4333-8444-555555555555', monitors: ['192.0.2.1', '192.0.2.2'] };
 
-const keySecrets = parseAllDocuments(
+/** The Secrets that the default Ceph users refer to, without a namespace. */
+export const cephKeySecrets = parseAllDocuments(
   readFileSync(new URL('../../samples/sandbox/ceph-keys.yaml', import.meta.url), 'utf8'),
 ).map((document) => document.toJS() as KubeObject);
 
 /** Creates the Secrets that the default Ceph users of Glance, Cinder and Nova refer to. */
 export async function createCephKeySecrets(client: KubeClient, namespace: string): Promise<void> {
-  for (const secret of keySecrets)
+  for (const secret of cephKeySecrets)
     await client.create(Builtin.Secret, { ...secret, metadata: { ...secret.metadata, namespace } });
 }
 

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { conditionOf, isReady, createTestCluster, type TestCluster } from './test-cluster.ts';
+import { conditionOf, isReady, createReadyCluster, createTestCluster, type TestCluster } from './test-cluster.ts';
 
 export interface ClusteredResourceFixture {
   readonly cluster: TestCluster;
@@ -15,18 +15,19 @@ export interface ClusteredResourceFixture {
 }
 
 /**
- * Starts an operator on a simulated three-node cluster. Records the Pod events of one clustered resource, which the
- * caller must create.
+ * Starts an operator on a simulated three-node cluster. Records the Pod events of one clustered resource. With
+ * `initialSpec`, the resource is already Ready. Without it, the caller must create the resource.
  */
 export async function startClusteredResourceFixture(
   kind: string,
   name: string,
   pods: RegExp,
+  initialSpec?: object,
 ): Promise<ClusteredResourceFixture> {
-  const cluster = await createTestCluster({
-    nodes: ['a', 'b', 'c'].map((node) => ({ name: node })),
-    delays: 'realistic',
-  });
+  const options = { nodes: ['a', 'b', 'c'].map((node) => ({ name: node })), delays: 'realistic' } as const;
+  const cluster = await (initialSpec === undefined
+    ? createTestCluster(options)
+    : createReadyCluster([[kind, name, initialSpec]], options));
   const log: string[] = [];
   cluster.world.api.store.subscribe(Builtin.Pod, ({ type, object: { metadata } }) => {
     if (type !== 'MODIFIED' && pods.test(metadata.name)) log.push(`${type} ${metadata.name}`);
@@ -40,5 +41,6 @@ export async function startClusteredResourceFixture(
     expect(isDone, conditionOf(cr(), 'Ready')?.message).toBe(true);
     await cluster.clock.advance(30_000);
   };
+  if (initialSpec !== undefined) await waitUntilSettled();
   return { cluster, log, cr, waitUntilSettled };
 }

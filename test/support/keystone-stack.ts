@@ -1,7 +1,14 @@
 import { expect } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
 import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
-import { isReady, namespace, createReadyCluster, createTestCluster, type TestCluster } from './test-cluster.ts';
+import {
+  type ResourceManifest,
+  isReady,
+  namespace,
+  createReadyCluster,
+  createTestCluster,
+  type TestCluster,
+} from './test-cluster.ts';
 
 const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
 
@@ -9,15 +16,19 @@ export const testObjectRef = (name: string) => ({ namespace, name });
 
 /**
  * Starts an operator on a simulated cluster and deploys a MariaDB, a Memcached and a Keystone. Waits until they are
- * Ready. `prepare` runs first, on the empty cluster.
+ * Ready. `prepare` runs first, on the empty cluster. Without `prepare`, the `dependents` are also deployed.
  */
 export async function startKeystoneStack(
   specs: Partial<Record<(typeof resources)[number], object>> = {},
   prepare?: (cluster: TestCluster) => Promise<void>,
   settings = defaultOperatorConfig,
+  dependents: readonly ResourceManifest[] = [],
 ) {
   const manifests = resources.map((kind) => [kind, kind.toLowerCase(), specs[kind]] as const);
-  const cluster = prepare === undefined ? await createReadyCluster(manifests, { settings }) : await createTestCluster();
+  const cluster =
+    prepare === undefined
+      ? await createReadyCluster([...manifests, ...dependents], { settings })
+      : await createTestCluster();
   await prepare?.(cluster);
   const operators = [await cluster.start({ settings })];
   const isStackReady = (): boolean => resources.every((kind) => isReady(cluster.cr(kind, kind.toLowerCase())));

@@ -4,6 +4,7 @@ import { loadX509 } from '../../src/effects/certificate.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ResourceType, ofType, type Condition } from '../../src/kube/object.ts';
 import type { Random } from '../../src/kube/clock.ts';
+import { memoizeByIdentity } from '../../src/kube/memoize.ts';
 import { VirtualClock } from '../../src/kube/virtual-clock.ts';
 import { buildCrd } from '../../src/codegen/crd.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
@@ -13,6 +14,7 @@ import { defaultOperatorConfig } from '../../src/machines/engine/operator-config
 import { kinds as allKinds } from '../../src/machines/index.ts';
 import { createOperator, type Operator, type OperatorOptions } from '../../src/runtime/operator.ts';
 import { storageKeyFor } from '../../src/sandbox/api/identity.ts';
+import { cloneJson, deepFreeze } from '../../src/sandbox/json.ts';
 import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
 import {
   startSimulatedCluster,
@@ -56,13 +58,10 @@ export async function createTestCluster(
   return cluster;
 }
 
-const crds = new WeakMap<KindDefinition, KubeObject>();
-
-function cachedCrdFor(kind: KindDefinition): KubeObject {
-  const crd = crds.get(kind) ?? buildCrd(kind);
-  crds.set(kind, crd);
-  return crd;
-}
+/** Returns the CRD of a kind. It is frozen, so that all clusters share it and its compiled schema. */
+export const cachedCrdFor = memoizeByIdentity((kind: KindDefinition): KubeObject =>
+  deepFreeze(cloneJson(buildCrd(kind))),
+);
 
 /** A custom resource to apply. */
 export type ResourceManifest = readonly [kind: string, name: string, spec?: object | undefined];
@@ -74,6 +73,13 @@ export const keystoneStack: readonly ResourceManifest[] = [
   ['Keystone', 'keystone'],
 ];
 
+/** A small control plane. Tests that pass it to `createReadyCluster` share one deployment. */
+export const minimalControlPlane: ResourceManifest = [
+  'OpenStackControlPlane',
+  'cloud',
+  { ovnNetwork: {}, nova: { virtType: 'fake' } },
+];
+
 /**
  * Options for `createReadyCluster`. They must be JSON-serializable, because they are part of the cache key for the
  * cluster snapshot.
@@ -83,6 +89,8 @@ interface ReadyClusterOptions extends Pick<SimulatedClusterOptions, 'nodes' | 'd
   readonly settings?: OperatorConfig;
   /** The namespace of the resources. `TestCluster.apply`, `get` and `cr` always use `default`. */
   readonly namespace?: string;
+  /** The Secrets that the resources refer to. They are created first. */
+  readonly secrets?: readonly KubeObject[];
   /** The labels of the namespace that contains the resources. */
   readonly namespaceLabels?: Readonly<Record<string, string>>;
 }
@@ -100,7 +108,10 @@ export async function createReadyCluster(
   resources: readonly ResourceManifest[],
   options: ReadyClusterOptions = {},
 ): Promise<TestCluster> {
-  const key = JSON.stringify([resources.map(([kind, name, spec = {}]) => [kind, name, spec]), options]);
+  const key = JSON.stringify([
+    resources.map(([kind, name, spec = {}]) => [kind, name, spec]),
+    { settings: defaultOperatorConfig, ...options },
+  ]);
   const pending = snapshots.get(key) ?? bringUp(resources, options);
   snapshots.set(key, pending);
   const { snapshot, now } = await pending;
@@ -121,6 +132,8 @@ async function bringUp(resources: readonly ResourceManifest[], options: ReadyClu
     await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: target } });
   if (options.namespaceLabels !== undefined)
     await admin.mergePatch(Builtin.Namespace, { name: target }, { metadata: { labels: options.namespaceLabels } });
+  for (const secret of options.secrets ?? [])
+    await admin.create(Builtin.Secret, { ...secret, metadata: { ...secret.metadata, namespace: target } });
   const operator = await cluster.start({ settings });
   for (const [kind, name, spec] of resources) await cluster.apply(kind, name, spec, { namespace: target });
   const areReady = await clock.advanceUntil(() =>

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
+  createReadyCluster,
   conditionOf,
   isReady,
   namespace,
@@ -80,13 +81,19 @@ describe.each([
     JSON.stringify(object?.['spec'] ?? {}).includes(`"${image}"`);
   const specOf = (members: number) =>
     members === 1 ? {} : { ...clusteredSpecByKind[kind]!(members), spread: 'Preferred' };
+  /** Switches to a cluster in which the resource is Ready. */
+  async function startWith(members: number, image: string): Promise<void> {
+    cloud = await createReadyCluster([[kind, 'a', { ...specOf(members), image }]]);
+    operator = await cloud.start();
+    await cloud.clock.advance(300_000);
+  }
   async function deploy(members: number, image: string): Promise<void> {
     await cloud.apply(kind, 'a', { ...specOf(members), image });
     await cloud.clock.advance(300_000);
   }
 
   it.each([1, 3])('is rejected once a Pod has started the new version, with %i replicas', async (members) => {
-    await deploy(members, older);
+    await startWith(members, older);
     cloud.world.overridePodBehavior((pod) => usesImage(pod, newer) && pod.metadata.name === 'a-0', {
       neverReady: true,
     });
@@ -97,7 +104,7 @@ describe.each([
   });
 
   it.each([1, 3])('is accepted if the new image could not be pulled, with %i replicas', async (members) => {
-    await deploy(members, older);
+    await startWith(members, older);
     cloud.world.overridePodBehavior((pod) => usesImage(pod, newer), { imageMissing: true });
     await deploy(members, newer);
     expect(isResourceReady(kind)).toBe(false);
@@ -106,7 +113,7 @@ describe.each([
   });
 
   it('is rejected if the operator was down while the new version ran, and the StatefulSet is gone', async () => {
-    await deploy(1, older);
+    await startWith(1, older);
     cloud.world.api.store.subscribe(Builtin.StatefulSet, ({ object }) => {
       if (usesImage(object, newer)) operator.kill();
     });
@@ -120,7 +127,7 @@ describe.each([
   });
 
   it('is rejected after member 0 has lost its volume', async () => {
-    await deploy(3, newer);
+    await startWith(3, newer);
     await deploy(0, newer);
     await cloud.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-a-0' });
     await deploy(3, older);
@@ -129,7 +136,7 @@ describe.each([
   });
 
   it('is rejected after the status and the checkpoint were lost', async () => {
-    await deploy(3, newer);
+    await startWith(3, newer);
     operator.kill();
     const patch = { metadata: { annotations: { [Annotation.record]: null } } };
     await cloud.admin.mergePatch(Builtin.Secret, { namespace, name: checkpoint }, patch);

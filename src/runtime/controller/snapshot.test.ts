@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { isReady, createTestCluster } from '../../../test/support/test-cluster.ts';
+import { createReadyCluster, minimalControlPlane } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
 import { memcached } from '../../machines/kinds/memcached.ts';
 import { ownerReconcileKey } from './keys.ts';
@@ -13,11 +13,10 @@ interface Pod {
 }
 
 it('declares every Secret that a control plane Pod reads, so that its values can be redacted from logs', async () => {
-  const cloud = await createTestCluster();
+  const cloud = await createReadyCluster([minimalControlPlane]);
   const operator = await cloud.start();
   const { view } = operator;
-  await cloud.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
-  expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('OpenStackControlPlane', 'cloud')))).toBe(true);
+  await cloud.clock.advance(0);
   const declaredSecrets = new Map<string, ReadonlySet<string>>();
   let referenceCount = 0;
   for (const pod of cloud.world.api.list(Builtin.Pod, {}).items) {

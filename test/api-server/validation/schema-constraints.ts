@@ -1,5 +1,6 @@
 import type { KubeObject } from '../../../src/kube/object.ts';
 import type { CelRule } from '../../support/cel-rules.ts';
+import { memoizeRecent } from '../../../src/kube/memoize.ts';
 
 export interface OpenApiSchema {
   readonly type?: string;
@@ -110,13 +111,20 @@ export function listFieldPaths(value: unknown, path: string): string[] {
  * `spec.tolerations[].key`. Errors from CEL rules have map keys in brackets.
  */
 export function matchesSchemaPath(field: string, path: string): boolean {
-  const names = field
-    .replaceAll(/\[\d+\]/g, '[]')
-    .replaceAll(/\[([^[\]]+)\]/g, '.$1')
-    .split('.');
-  const patternNames = path.split('.');
+  const names = splitFieldPath(field);
+  const patternNames = splitFieldPath(path);
   return (
     names.length === patternNames.length &&
-    patternNames.every((name, index) => name === names[index] || name === names[index]?.replace(/^[^[]*/, '*'))
+    patternNames.every(
+      (name, index) => name === names[index] || (name.startsWith('*') && name === names[index]?.replace(/^[^[]*/, '*')),
+    )
   );
 }
+
+/** The result is cached, because the coverage tests compare each field with each path. */
+const splitFieldPath = memoizeRecent(Infinity, (field) =>
+  field
+    .replaceAll(/\[\d+\]/g, '[]')
+    .replaceAll(/\[([^[\]]+)\]/g, '.$1')
+    .split('.'),
+);

@@ -55,9 +55,14 @@ export function checkWorkflow(
   const { name } = workflow;
   const steps = Object.fromEntries(kind.stepNames.map((step) => [step, createStepStatus('todo')]));
   const guards = Object.keys(workflow.guards);
-  const events = satisfiedGuards.map((satisfied) => observedEvent(workflow, satisfied, steps));
+  const distinctSets = new Map(satisfiedGuards.map((satisfied) => [satisfied.toSorted().join(), satisfied]));
+  const events = [...distinctSets.values()].map((satisfied) => observedEvent(workflow, satisfied, steps));
   const edges = adjacencyMapToArray(
-    getAdjacencyMap(machine, { events, serializeState: ({ value }) => JSON.stringify(value) }),
+    getAdjacencyMap(machine, {
+      events,
+      serializeEvent: (event) => String(events.indexOf(event)),
+      serializeState: ({ value }) => JSON.stringify(value),
+    }),
   );
   const stateIn = ({ value }: { readonly value: MachineValue }): string => String(value[name]);
   const divergences = edges.flatMap(({ state, event, nextState }) => {

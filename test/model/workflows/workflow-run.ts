@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { buildCrd } from '../../../src/codegen/crd.ts';
 import type { KubeClient } from '../../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../../src/kube/object.ts';
 import { VirtualClock } from '../../../src/kube/virtual-clock.ts';
@@ -21,7 +20,7 @@ import { createFaultyClient } from '../../simulation/faulty-client.ts';
 import { writeVerbs } from '../../simulation/invariant-context.ts';
 import { SimulatedNetwork } from '../../simulation/network.ts';
 import { SimulatedProcess } from '../../simulation/process.ts';
-import { isReady, namespace, silentLogger } from '../../support/test-cluster.ts';
+import { cachedCrdFor, isReady, namespace, silentLogger } from '../../support/test-cluster.ts';
 import { shortTransitionName } from './graph.ts';
 import { InvariantMonitor, type RecordedChange } from './invariants.ts';
 import type { ScenarioAction, ScenarioCluster, ScenarioSetup, WorkflowScenario } from './scenario.ts';
@@ -132,7 +131,8 @@ export class WorkflowRun implements ScenarioCluster {
   /** Installs the CRDs in an empty cluster, starts the operator and creates the custom resources. */
   async deploy(resources: readonly KubeObject[]): Promise<void> {
     await this.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'operator' } });
-    for (const kind of this.#options.kinds) await this.admin.create(Builtin.CustomResourceDefinition, buildCrd(kind));
+    for (const kind of this.#options.kinds)
+      await this.admin.create(Builtin.CustomResourceDefinition, cachedCrdFor(kind));
     if (resources.some(({ spec }) => 'ceph' in (spec as object))) await createCephKeySecrets(this.admin, namespace);
     this.#startOperator();
     for (const resource of resources) await this.admin.create(this.#typeOf(resource.kind), resource);

@@ -1,6 +1,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createTestCli } from '../../../../test/support/cli.ts';
-import { isReady, namespace, createTestCluster, type TestCluster } from '../../../../test/support/test-cluster.ts';
+import {
+  createReadyCluster,
+  minimalControlPlane,
+  isReady,
+  namespace,
+  createTestCluster,
+  type TestCluster,
+} from '../../../../test/support/test-cluster.ts';
 import { mentioning, mentions } from '../../../../test/support/messages.ts';
 import { ApiError } from '../../../kube/errors.ts';
 import { Builtin } from '../../../kube/object.ts';
@@ -18,8 +25,10 @@ let questions: string[];
 let isConfirmed: boolean;
 let cli: CliEnvironment;
 
-beforeEach(async () => {
-  cloud = await createTestCluster();
+beforeEach(async () => connectTo(await createTestCluster()));
+
+function connectTo(next: TestCluster): void {
+  cloud = next;
   [out, err, questions, isConfirmed] = ['', '', [], false];
   cli = createTestCli({ client: cloud.admin, clock: cloud.clock, namespace }, (text) => void (out += text), {
     prompt: (question) => {
@@ -28,7 +37,7 @@ beforeEach(async () => {
     },
     printError: (text) => void (err += text),
   });
-});
+}
 
 /** Runs a command and advances the simulated clock until the command exits. */
 async function runCommand(...args: string[]): Promise<number> {
@@ -40,11 +49,8 @@ async function runCommand(...args: string[]): Promise<number> {
 }
 
 async function deployResources(policy: 'Retain' | 'Delete' = 'Retain'): Promise<void> {
+  connectTo(await createReadyCluster(resources.map((kind) => [kind, kind.toLowerCase(), { deletionPolicy: policy }])));
   await cloud.start();
-  for (const kind of resources) await cloud.apply(kind, kind.toLowerCase(), { deletionPolicy: policy });
-  expect(
-    await cloud.clock.advanceUntil(() => resources.every((kind) => isReady(cloud.cr(kind, kind.toLowerCase())))),
-  ).toBe(true);
 }
 
 /** Returns the columns of a resource's row in the table that `teardown` prints first. */
@@ -110,12 +116,10 @@ describe('kubectl openstack teardown', () => {
   });
 
   it('deletes a control plane as a unit, after the standalone resources that depend on it', async () => {
+    connectTo(await createReadyCluster([minimalControlPlane]));
     await cloud.start();
-    await cloud.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
     await cloud.apply('Keystone', 'second', { mariadbRef: 'cloud-mariadb', memcachedRef: 'cloud-memcached' });
-    expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('OpenStackControlPlane', 'cloud')), 3_600_000)).toBe(
-      true,
-    );
+    expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('Keystone', 'second')), 3_600_000)).toBe(true);
     const order: string[] = [];
     cloud.world.api.store.subscribe(undefined, ({ type, object }) => {
       if (type === 'DELETED' && (object.metadata.name === 'second' || object.kind === 'OpenStackControlPlane'))

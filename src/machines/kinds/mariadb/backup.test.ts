@@ -1,12 +1,18 @@
 import { expect, it } from 'vitest';
-import { conditionOf, namespace, createReadyCluster, type TestCluster } from '../../../../test/support/test-cluster.ts';
+import {
+  minimalControlPlane,
+  conditionOf,
+  namespace,
+  createReadyCluster,
+  type TestCluster,
+} from '../../../../test/support/test-cluster.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import { mariadb } from './index.ts';
 
 const hourMs = 3_600_000;
 
 async function startControlPlane(): Promise<TestCluster> {
-  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', { ovnNetwork: {} }]]);
+  const cloud = await createReadyCluster([minimalControlPlane]);
   await cloud.start();
   await cloud.clock.advance(60_000);
   return cloud;

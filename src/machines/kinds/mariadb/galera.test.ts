@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { conditionOf, isReady, type TestCluster } from '../../../../test/support/test-cluster.ts';
 import {
   startClusteredResourceFixture,
@@ -26,17 +26,18 @@ const loseNodeOf = (name: string) =>
   cloud.world.faults.inject(`node-lost:${(cloud.get(Builtin.Pod, name)!['spec'] as { nodeName: string }).nodeName}`);
 const cluster = { galeraEnabled: true, replicas: 3 };
 
-beforeEach(async () => {
+async function start(initialSpec?: object): Promise<void> {
   ({
     cluster: cloud,
     log: podEvents,
     cr,
     waitUntilSettled,
-  } = await startClusteredResourceFixture('MariaDB', 'm', /^m-\d$/));
-});
+  } = await startClusteredResourceFixture('MariaDB', 'm', /^m-\d$/, initialSpec));
+}
 
 describe('A Galera cluster', () => {
   it('starts all members in parallel on separate nodes, behind proxies', async () => {
+    await start();
     await applySpec(cluster);
     await waitUntilSettled();
     expect(podEvents).toEqual(['ADDED m-0', 'ADDED m-1', 'ADDED m-2']);
@@ -46,6 +47,7 @@ describe('A Galera cluster', () => {
   });
 
   it('applies priorityClassName to members and proxies', async () => {
+    await start();
     await applySpec({ ...cluster, priorityClassName: 'data' });
     await waitUntilSettled();
     const pods = cloud.world.api.store.list(Builtin.Pod, 'default');
@@ -53,12 +55,14 @@ describe('A Galera cluster', () => {
   });
 
   it('uses the default Kolla HAProxy image if the MariaDB tag is not an OpenStack release', async () => {
+    await start();
     await applySpec({ ...cluster, image: 'quay.io/openstack.kolla/mariadb-server:10.11' });
     await waitUntilSettled();
     expect(JSON.stringify(cloud.get(Builtin.Deployment, 'm-proxy')?.['spec'])).toContain('/haproxy:2026.1-');
   });
 
   it('reports too few nodes, and shares nodes if spread is Preferred', async () => {
+    await start();
     await applySpec({ galeraEnabled: true, replicas: 5 });
     const readyMessage = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
     expect(await cloud.clock.advanceUntil(() => readyMessage().includes('anti-affinity'), 900_000)).toBe(true);
@@ -71,6 +75,7 @@ describe('A Galera cluster', () => {
   });
 
   it('places each member in a different zone, and reports too few zones', async () => {
+    await start();
     const labelNode = (name: string, rack: string) =>
       cloud.admin.mergePatch(Builtin.Node, { name }, { metadata: { labels: { rack } } });
     await Promise.all([labelNode('a', '1'), labelNode('b', '1'), labelNode('c', '2')]);
@@ -86,9 +91,7 @@ describe('A Galera cluster', () => {
 
   // detects-mutation: rollout-ignores-unavailable-member
   it('replaces one member at a time, and none while another is unavailable', async () => {
-    await applySpec(cluster);
-    await waitUntilSettled();
-    podEvents.length = 0;
+    await start(cluster);
     const image = 'quay.io/openstack.kolla/mariadb-server:2026.1-mine';
     const undo = cloud.world.overridePodBehavior((pod) => pod.metadata.name === 'm-1' && imageOf(pod) === image, {
       neverReady: true,
@@ -103,6 +106,7 @@ describe('A Galera cluster', () => {
   });
 
   it('converts a single server to a cluster before adding members, and scales down one member at a time', async () => {
+    await start();
     await applySpec({});
     await waitUntilSettled();
     const [claim, { dataID }] = [
@@ -127,8 +131,7 @@ describe('A Galera cluster', () => {
 
   // detects-mutation: loss-of-all-volumes-ignored
   it('tolerates losing volumes one at a time, but requires confirmation after losing all of them', async () => {
-    await applySpec(cluster);
-    await waitUntilSettled();
+    await start(cluster);
     const { dataID } = cr()!['status'] as { dataID: string };
     const loseVolumes = async (...ordinals: readonly number[]): Promise<void> => {
       const deleteEach = (type: ResourceType, prefix: string) =>
@@ -152,6 +155,7 @@ describe('A Galera cluster', () => {
   });
 
   it('can scale back down if the new members are unschedulable', async () => {
+    await start();
     await applySpec({ ...cluster, replicas: 5 });
     expect(await cloud.clock.advanceUntil(() => members().length === 5, 600_000)).toBe(true);
     await cloud.clock.advance(60_000);
@@ -164,8 +168,7 @@ describe('A Galera cluster', () => {
   });
 
   it('is Available while a majority of members is ready', async () => {
-    await applySpec(cluster);
-    await waitUntilSettled();
+    await start(cluster);
     const availableStatus = () => conditionOf(cr(), 'Available')?.status;
     const undo = ['m-1', 'm-2'].map((name) => {
       const restore = cloud.world.overridePodBehavior((pod) => pod.metadata.name === name, { neverReady: true });
@@ -178,6 +181,7 @@ describe('A Galera cluster', () => {
   });
 
   it('stays Available while new members receive their state transfer', async () => {
+    await start();
     await applySpec({ ...cluster, replicas: 1 });
     await waitUntilSettled();
     cloud.world.overridePodBehavior(({ metadata }) => /^m-[12]$/.test(metadata.name), { neverReady: true });
@@ -191,8 +195,7 @@ describe('A Galera cluster', () => {
   it.each([{ image: 'quay.io/openstack.kolla/mariadb-server:2026.1-mine' }, { replicas: 1 }])(
     'deletes no member for %o while a member on an unreachable node still has ready containers',
     async (change) => {
-      await applySpec(cluster);
-      await waitUntilSettled();
+      await start(cluster);
       loseNodeOf('m-0');
       await cloud.clock.advance(2_000);
       expect(cr()?.['status']).toMatchObject({ cause: { reason: 'Degraded', kind: 'Pod', name: 'm-0' } });
@@ -205,8 +208,7 @@ describe('A Galera cluster', () => {
   );
 
   it('reports the missing members and their nodes when quorum is lost', async () => {
-    await applySpec(cluster);
-    await waitUntilSettled();
+    await start(cluster);
     for (const name of ['m-1', 'm-2']) loseNodeOf(name);
     // Check the status twice: before the Pods on the lost nodes are evicted (10 s) and after (10 min).
     for (const ms of [10_000, 600_000]) {
@@ -217,8 +219,7 @@ describe('A Galera cluster', () => {
   });
 
   it('can be recreated only as a cluster, never as a single server', async () => {
-    await applySpec(cluster);
-    await waitUntilSettled();
+    await start(cluster);
     const { dataID } = cr()!['status'] as { dataID: string };
     await cloud.admin.delete(cloud.typeOf('MariaDB'), { namespace: 'default', name: 'm' });
     expect(await cloud.clock.advanceUntil(() => cr() === undefined && members().length === 0, 600_000)).toBe(true);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { isReady, createTestCluster } from '../../../../test/support/test-cluster.ts';
+import { createReadyCluster, keystoneStack, isReady } from '../../../../test/support/test-cluster.ts';
 import {
   digest,
   buildLiveObject,
@@ -11,26 +11,16 @@ import { Builtin } from '../../../kube/object.ts';
 import { renderTemplate } from '../../engine/secret-template.ts';
 import { neutron } from './index.ts';
 
-const dependencies = [
-  'MariaDB/mariadb',
-  'Memcached/memcached',
-  'RabbitMQ/rabbitmq',
-  'OVNNetwork/ovn',
-  'Keystone/keystone',
-];
+const resources = [...keystoneStack, ['RabbitMQ', 'rabbitmq'], ['OVNNetwork', 'ovn'], ['Neutron', 'neutron']] as const;
 
 /** Starts Neutron and its dependencies, and records the names of the created Jobs. */
 async function startNeutron() {
-  const cloud = await createTestCluster();
-  const createdJobs: string[] = [];
+  const cloud = await createReadyCluster(resources);
+  const createdJobs = cloud.world.api.store.list(Builtin.Job).map(({ metadata }) => metadata.name);
   cloud.world.api.store.subscribe(undefined, ({ type, object }) => {
     if (type === 'ADDED' && object.kind === 'Job') createdJobs.push(object.metadata.name);
   });
   await cloud.start();
-  for (const resource of [...dependencies, 'Neutron/neutron']) {
-    const [kind = '', name = ''] = resource.split('/');
-    await cloud.apply(kind, name);
-  }
   const waitForReady = (): Promise<boolean> =>
     cloud.clock.advanceUntil(() => isReady(cloud.cr('Neutron', 'neutron')), 600_000);
   expect(await waitForReady()).toBe(true);
