@@ -1,27 +1,39 @@
 import { expect, it } from 'vitest';
 import { launchedCommand } from '../../test/support/launched-command.ts';
-import { createCephKeySecrets, testCeph } from '../../test/support/ceph.ts';
-import { startControlPlaneFixture } from '../../test/support/optional-service.ts';
-import { createReadyCluster, namespace } from '../../test/support/test-cluster.ts';
+import { cephKeySecrets, testCeph } from '../../test/support/ceph.ts';
+import { createReadyCluster } from '../../test/support/test-cluster.ts';
 import { Builtin } from '../kube/object.ts';
 import { opensslErrorWorkaroundScript } from './openstack/openssl-workaround.ts';
 import { kollaVenvPath, rpcPatchesScript } from './openstack/service-container.ts';
+
+async function createCloudWithAllApis() {
+  const spec = {
+    ovnNetwork: {},
+    nova: { virtType: 'fake' },
+    ceph: testCeph,
+    barbican: {},
+    cinder: { backup: {} },
+    heat: {},
+  };
+  const cluster = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]], { secrets: cephKeySecrets });
+  return {
+    cluster,
+    readSecretKey: (name: string, key: string) => atob(cluster.get(Builtin.Secret, name)?.data?.[key] ?? ''),
+  };
+}
 
 // Glance and Placement register their policy while the application loads.
 it.each(['keystone', 'neutron', 'nova', 'barbican'])(
   'the %s API loads its policy before concurrent requests can see it half-loaded',
   async (service) => {
-    const spec = { ovnNetwork: {}, nova: { virtType: 'fake' }, barbican: {} };
-    const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]]);
-    const settings = atob(cloud.get(Builtin.Secret, `cloud-${service}-config`)?.data?.['ready.json'] ?? '');
+    const { readSecretKey } = await createCloudWithAllApis();
+    const settings = readSecretKey(`cloud-${service}-config`, 'ready.json');
     expect(JSON.parse(settings)).toMatchObject({ preload: expect.stringContaining(`from ${service}`) as unknown });
   },
 );
 
 it('every process that uses RPC loads the patches for oslo.messaging', async () => {
-  const { cluster, deploy, readSecretKey } = await startControlPlaneFixture();
-  await createCephKeySecrets(cluster.admin, namespace);
-  await deploy({ ovnNetwork: {}, nova: { virtType: 'fake' }, ceph: testCeph, cinder: { backup: {} }, heat: {} });
+  const { cluster, readSecretKey } = await createCloudWithAllApis();
   const commandOf = (name: string) =>
     cluster.get(Builtin.Deployment, `cloud-${name}`)?.spec?.template.spec?.containers[0]?.command?.join(' ');
   const programs = [
@@ -34,9 +46,7 @@ it('every process that uses RPC loads the patches for oslo.messaging', async () 
 });
 
 it('every Python server clears the OpenSSL error queue, so that a broken connection cannot fail another one', async () => {
-  const { cluster, deploy, readSecretKey } = await startControlPlaneFixture();
-  await createCephKeySecrets(cluster.admin, namespace);
-  await deploy({ ovnNetwork: {}, nova: { virtType: 'fake' }, ceph: testCeph, cinder: { backup: {} }, heat: {} });
+  const { cluster, readSecretKey } = await createCloudWithAllApis();
   const { items } = await cluster.admin.list(Builtin.Deployment);
   const servers = items.flatMap(({ metadata, spec }) => {
     const container = spec?.template.spec?.containers[0];
