@@ -1,26 +1,37 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { conditionOf, isReady, namespace } from '../../test/support/test-cluster.ts';
 import { clusteredSpecByKind } from '../../test/support/clustered-specs.ts';
 import { startClusteredResourceFixture, type ClusteredResourceFixture } from '../../test/support/clustered-resource.ts';
 import { Builtin, type KubeObject, type StatefulSet } from '../kube/object.ts';
 import { Annotation } from './engine/annotations.ts';
+import { everyNthInGate } from '../../test/support/tier.ts';
 
-describe.each([
+const subjects = [
   { kind: 'MariaDB', statefulSet: 'c', checkpoint: 'c-root-password' },
   { kind: 'RabbitMQ', statefulSet: 'c', checkpoint: 'c-credentials' },
   { kind: 'OVNNetwork', statefulSet: 'c-nb-db', checkpoint: undefined },
-])('A $kind cluster', ({ kind, statefulSet, checkpoint }) => {
+];
+
+describe.each(subjects)('A $kind cluster', (subject) => {
+  const { kind, statefulSet, checkpoint } = subject;
+  let scenarioCount = 0;
+  /** Declares a test of the scaling code that all kinds share. In the gate, each test runs for one of the kinds. */
+  function scenario(title: string, run: () => Promise<void>): void {
+    if (everyNthInGate(subjects.length, subjects, scenarioCount++).includes(subject)) it(title, run);
+  }
+
   let { cluster, log, cr, waitUntilSettled } = {} as ClusteredResourceFixture;
-  beforeEach(async () => {
+  async function start(members: number): Promise<void> {
     ({ cluster, log, cr, waitUntilSettled } = await startClusteredResourceFixture(
       kind,
       'c',
       new RegExp(`^${statefulSet}-\\d$`),
+      specFor(members),
     ));
-  });
+  }
 
-  const scale = (members: number) =>
-    cluster.apply(kind, 'c', { ...clusteredSpecByKind[kind]!(members), spread: 'Preferred' });
+  const specFor = (members: number) => ({ ...clusteredSpecByKind[kind]!(members), spread: 'Preferred' });
+  const scale = (members: number) => cluster.apply(kind, 'c', specFor(members));
   const replicas = () =>
     (cluster.get(Builtin.StatefulSet, statefulSet)?.['spec'] as { replicas: number } | undefined)?.replicas;
   const memberCount = () =>
@@ -38,11 +49,16 @@ describe.each([
     await cluster.clock.advance(60_000);
   }
 
-  async function runAndStop(...sizes: number[]): Promise<void> {
-    for (const size of sizes) {
+  async function runAndStop(initialSize: number, ...laterSizes: number[]): Promise<void> {
+    await start(initialSize);
+    for (const size of laterSizes) {
       await scale(size);
       await waitUntilSettled();
     }
+    await stop();
+  }
+
+  async function stop(): Promise<void> {
     await scale(0);
     await cluster.clock.advance(120_000);
     log.length = 0;
@@ -56,52 +72,60 @@ describe.each([
     await cluster.admin.mergePatch(Builtin.Secret, { namespace, name: checkpoint }, patch);
   }
 
-  it.each([
+  for (const { from, to, removed } of [
     { from: 3, to: 1, removed: [2, 1] },
     { from: 5, to: 3, removed: [4, 3] },
-  ])('starts all members when it is scaled $from, 0, $to', async ({ from, to, removed }) => {
-    await runAndStop(from);
-    expect(Number(memberCount())).toBe(from);
-    await scale(to);
-    await waitUntilSettled();
-    expect(log.slice(0, from).toSorted()).toEqual(Array.from({ length: from }, (_, n) => `ADDED ${statefulSet}-${n}`));
-    expect(log.slice(from)).toEqual(removed.map((ordinal) => `DELETED ${statefulSet}-${ordinal}`));
-  });
+  ])
+    scenario(`starts all members when it is scaled ${from}, 0, ${to}`, async () => {
+      await runAndStop(from);
+      expect(Number(memberCount())).toBe(from);
+      await scale(to);
+      await waitUntilSettled();
+      expect(log.slice(0, from).toSorted()).toEqual(
+        Array.from({ length: from }, (_, n) => `ADDED ${statefulSet}-${n}`),
+      );
+      expect(log.slice(from)).toEqual(removed.map((ordinal) => `DELETED ${statefulSet}-${ordinal}`));
+    });
 
-  it('does not start members that a completed scale-down has removed', async () => {
+  scenario('does not start members that a completed scale-down has removed', async () => {
     await runAndStop(3, 1);
     await scale(1);
     await waitUntilSettled();
     expect(log).toEqual([`ADDED ${statefulSet}-0`]);
   });
 
-  it('keeps a member that holds data and cannot start, until another member is ready or its PVC is deleted', async () => {
-    await runAndStop(3);
-    cluster.world.overridePodBehavior(({ metadata }) => metadata.name === `${statefulSet}-2`, { imageMissing: true });
-    cluster.world.overridePodBehavior(({ metadata }) => /-[01]$/.test(metadata.name), { neverReady: true });
-    await scale(1);
-    await cluster.clock.advance(600_000);
-    expect([replicas(), Number(memberCount())]).toEqual([3, 3]);
-    await deleteClaim(2);
-    await cluster.admin.delete(Builtin.Pod, { namespace, name: `${statefulSet}-2` });
-    expect(await cluster.clock.advanceUntil(() => replicas() === 2, 600_000)).toBe(true);
-  });
+  scenario(
+    'keeps a member that holds data and cannot start, until another member is ready or its PVC is deleted',
+    async () => {
+      await runAndStop(3);
+      cluster.world.overridePodBehavior(({ metadata }) => metadata.name === `${statefulSet}-2`, { imageMissing: true });
+      cluster.world.overridePodBehavior(({ metadata }) => /-[01]$/.test(metadata.name), { neverReady: true });
+      await scale(1);
+      await cluster.clock.advance(600_000);
+      expect([replicas(), Number(memberCount())]).toEqual([3, 3]);
+      await deleteClaim(2);
+      await cluster.admin.delete(Builtin.Pod, { namespace, name: `${statefulSet}-2` });
+      expect(await cluster.clock.advanceUntil(() => replicas() === 2, 600_000)).toBe(true);
+    },
+  );
 
-  it('keeps a member that started and stopped before it became ready, because it may have the only copy', async () => {
-    await scale(1);
-    await waitUntilSettled();
-    cluster.world.overridePodBehavior(({ metadata }) => /-[12]$/.test(metadata.name), { neverReady: true });
-    await scale(3);
-    await cluster.clock.advance(60_000);
-    await runAndStop();
-    await deleteClaim(0);
-    cluster.world.overridePodBehavior(() => true, { imageMissing: true });
-    await scale(1);
-    await cluster.clock.advance(600_000);
-    expect([replicas(), Number(memberCount())]).toEqual([3, 3]);
-  });
+  scenario(
+    'keeps a member that started and stopped before it became ready, because it may have the only copy',
+    async () => {
+      await start(1);
+      cluster.world.overridePodBehavior(({ metadata }) => /-[12]$/.test(metadata.name), { neverReady: true });
+      await scale(3);
+      await cluster.clock.advance(60_000);
+      await stop();
+      await deleteClaim(0);
+      cluster.world.overridePodBehavior(() => true, { imageMissing: true });
+      await scale(1);
+      await cluster.clock.advance(600_000);
+      expect([replicas(), Number(memberCount())]).toEqual([3, 3]);
+    },
+  );
 
-  it('starts a member for each PVC when the status and the checkpoint are lost', async () => {
+  scenario('starts a member for each PVC when the status and the checkpoint are lost', async () => {
     await runAndStop(3);
     await deleteResourceAndCheckpoint();
     cluster.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith(statefulSet), { imageMissing: true });
@@ -110,7 +134,7 @@ describe.each([
     expect([replicas(), Number(memberCount())]).toEqual([3, 3]);
   });
 
-  it('does not start as a single server when the status and the checkpoint are lost', async () => {
+  scenario('does not start as a single server when the status and the checkpoint are lost', async () => {
     await runAndStop(3);
     await deleteResourceAndCheckpoint();
     await cluster.apply(kind, 'c', {});
@@ -119,9 +143,8 @@ describe.each([
     expect(log).toEqual([]);
   });
 
-  it('restores its size immediately when a user scales the StatefulSet down', async () => {
-    await scale(3);
-    await waitUntilSettled();
+  scenario('restores its size immediately when a user scales the StatefulSet down', async () => {
+    await start(3);
     cluster.world.overridePodBehavior(({ metadata }) => metadata.name === `${statefulSet}-0`, { neverReady: true });
     await cluster.clock.advance(60_000);
     await cluster.admin.mergePatch(Builtin.StatefulSet, { namespace, name: statefulSet }, { spec: { replicas: 1 } });
@@ -129,7 +152,7 @@ describe.each([
     expect(replicas()).toBe(3);
   });
 
-  it('scales up after the PVC of a removed member was deleted', async () => {
+  scenario('scales up after the PVC of a removed member was deleted', async () => {
     await runAndStop(3);
     await scale(1);
     await waitUntilSettled();
@@ -139,9 +162,8 @@ describe.each([
     await waitUntilSettled();
   });
 
-  it('requires no adoption of a recreated PVC that was still pending when its member was removed', async () => {
-    await scale(3);
-    await waitUntilSettled();
+  scenario('requires no adoption of a recreated PVC that was still pending when its member was removed', async () => {
+    await start(3);
     const storageClass = cluster.world.api.find(Builtin.StorageClass, { name: 'standard' })!;
     const { name, annotations = {} } = storageClass.metadata;
     // Hold new PVCs in the phase Pending by deleting their StorageClass as soon as they are created.
@@ -158,21 +180,22 @@ describe.each([
     await waitUntilSettled();
   });
 
-  it.each([0, 1])('does not adopt a copy of the PVC template that a user creates at %i replicas', async (members) => {
-    await runAndStop(3);
-    await scale(members);
-    await waitUntilSettled();
-    const { metadata, spec } = (cluster.get(Builtin.StatefulSet, statefulSet) as StatefulSet).spec!
-      .volumeClaimTemplates![0]!;
-    const { apiVersion, kind: claimKind, metadata: original } = claim(2)!;
-    await deleteClaim(2);
-    await cluster.clock.advance(10_000);
-    const copy = { apiVersion, kind: claimKind, metadata: { ...metadata, namespace, name: original.name }, spec };
-    await cluster.admin.create(Builtin.PersistentVolumeClaim, copy as KubeObject);
-    await scale(3);
-    await cluster.clock.advance(120_000);
-    expect([conditionOf(cr(), 'Stalled')?.reason, replicas()]).toEqual(['NameConflict', members]);
-  });
+  for (const members of [0, 1])
+    scenario(`does not adopt a copy of the PVC template that a user creates at ${members} replicas`, async () => {
+      await runAndStop(3);
+      await scale(members);
+      await waitUntilSettled();
+      const { metadata, spec } = (cluster.get(Builtin.StatefulSet, statefulSet) as StatefulSet).spec!
+        .volumeClaimTemplates![0]!;
+      const { apiVersion, kind: claimKind, metadata: original } = claim(2)!;
+      await deleteClaim(2);
+      await cluster.clock.advance(10_000);
+      const copy = { apiVersion, kind: claimKind, metadata: { ...metadata, namespace, name: original.name }, spec };
+      await cluster.admin.create(Builtin.PersistentVolumeClaim, copy as KubeObject);
+      await scale(3);
+      await cluster.clock.advance(120_000);
+      expect([conditionOf(cr(), 'Stalled')?.reason, replicas()]).toEqual(['NameConflict', members]);
+    });
 
   if (kind === 'MariaDB') {
     it('requires no adoption of an unconfirmed replacement PVC after its StatefulSet is deleted', async () => {

@@ -4,10 +4,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { asset } from './engine/asset.ts';
+import { everyNthInGate } from '../../test/support/tier.ts';
 
 /**
- * Runs the real startup scripts of RabbitMQ and OVN database members against stubbed tools. The tests cover every
- * combination of states in a three-member cluster. `test/e2e/ha` covers the real tools.
+ * Runs the real startup scripts of RabbitMQ and OVN database members against stubbed tools. The nightly tier covers
+ * every combination of states in a three-member cluster. `test/e2e/ha` covers the real tools.
  */
 
 /**
@@ -32,6 +33,20 @@ const scenarios: readonly ClusterScenario[] = [0, 1, 2].flatMap((ordinal) =>
   ].flatMap((rest) =>
     pairs.map((others) => ({ ordinal, ...rest, memberStates: others.toSpliced(ordinal, 0, 'member') })),
   ),
+);
+
+/** The scenarios that the gate always runs. They cause every action, and detect every injected bug below. */
+const keyScenarios = scenarios.filter(({ ordinal, hasData, memberStates }) =>
+  (hasData
+    ? [
+        '0 member,member,silent',
+        '0 member,member,gone',
+        '0 member,gone,member',
+        '2 member,member,member',
+        '2 member,silent,member',
+      ]
+    : ['0 member,new,new', '0 member,new,silent', '0 member,member,gone', '1 new,member,new']
+  ).includes(`${ordinal} ${memberStates.join()}`),
 );
 
 /**
@@ -182,14 +197,17 @@ describe.each([
       ? expectedScaleDownActions(scenario)
       : expectedWithoutData(scenario.ordinal, scenario.memberStates.toSpliced(scenario.ordinal, 1));
 
-  it.each(scenarios)('bootstraps, joins, removes members or leaves as expected in the scenario %j', (scenario) => {
-    expect(runScript(script, scenario)).toEqual(expectedActions(scenario));
-  });
+  it.each([...new Set([...keyScenarios, ...everyNthInGate(7, scenarios)])])(
+    'bootstraps, joins, removes members or leaves as expected in the scenario %j',
+    (scenario) => {
+      expect(runScript(script, scenario)).toEqual(expectedActions(scenario));
+    },
+  );
 
   it.each(injectedBugs)('fails the scenarios if it %s', (_, original, replacement) => {
     const buggyScript = script.replace(original, () => replacement);
     expect(
-      scenarios.some((scenario) => runScript(buggyScript, scenario).join() !== expectedActions(scenario).join()),
+      keyScenarios.some((scenario) => runScript(buggyScript, scenario).join() !== expectedActions(scenario).join()),
     ).toBe(true);
   });
 });

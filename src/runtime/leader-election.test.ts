@@ -6,6 +6,7 @@ import type { KubeObject } from '../kube/object.ts';
 import { sleep, type Clock } from '../kube/clock.ts';
 import { VirtualClock } from '../kube/virtual-clock.ts';
 import { LeaderElector } from './leader-election.ts';
+import { byTier } from '../../test/support/tier.ts';
 
 let virtualClock: VirtualClock;
 let server: LeaseServer;
@@ -371,7 +372,7 @@ describe('LeaderElectors under random faults', () => {
         await advanceAndCheck(90_000);
         expect(processes.filter((process) => process.elector.isLeader())).toHaveLength(1);
       }),
-      { numRuns: 60 },
+      { numRuns: byTier({ gate: 20, nightly: 60 }) },
     );
     // Check that there was a leader most of the time. Electors that never acquire the Lease would trivially satisfy "at
     // most one leader".

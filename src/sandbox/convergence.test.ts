@@ -10,8 +10,12 @@ import {
   buildPodTemplate,
   createTestCluster,
 } from './test-fixtures.ts';
+import { everyNthInGate } from '../../test/support/tier.ts';
 
-const SEEDS = Array.from({ length: 25 }, (_, i) => i);
+const SEEDS = everyNthInGate(
+  5,
+  Array.from({ length: 25 }, (_, i) => i),
+);
 const templateWithImage = (name: string, imageName: string) =>
   buildPodTemplate(name, { containers: [{ name: 'main', image: imageName }] });
 

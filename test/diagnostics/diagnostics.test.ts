@@ -10,6 +10,7 @@ import {
   type DiagnosticsHarness,
   type DiagnosticOutput,
 } from './harness.ts';
+import { everyNthInGate } from '../support/tier.ts';
 
 let harness: DiagnosticsHarness;
 beforeAll(async () => {
@@ -143,7 +144,9 @@ describe.each(faultTestCases)('$fault of $component', (faultCase) => {
   });
 });
 
-it.each(operatorOnlyFaults)('%s affects only the operator and is not reported on any resource', async (fault) => {
+const sampledFaults = everyNthInGate(3, operatorOnlyFaults);
+
+it.each(sampledFaults)('%s affects only the operator and is not reported on any resource', async (fault) => {
   const { clock, world } = harness.cloud;
   await clock.advance(15 * 60_000);
   harness.startCapture();

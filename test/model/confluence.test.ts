@@ -19,6 +19,7 @@ import {
 } from '../../src/machines/engine/machine/machine-input.ts';
 import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts';
 import { kindsByStepSequence, formatKindNames } from '../support/machines.ts';
+import { everyNthInGate } from '../support/tier.ts';
 
 /** Yields every assignment of `values` to `names`. */
 function* combinations<V>(names: readonly string[], values: readonly V[]): Generator<Record<string, V>> {
@@ -117,7 +118,9 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
         const violations: string[] = [];
         const value = toMachineValue(state);
         let decisions = 0;
-        for (const { input, fromScratch } of cases) {
+        // The gate tries each input from one stored state.
+        const states = statesOf(kind);
+        for (const { input, fromScratch } of everyNthInGate(states.length, cases, states.indexOf(state))) {
           const first = nextState(kind, { version, value }, input);
           decisions += 1;
           if (decisions % 7 === 0) {
@@ -148,9 +151,12 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
       expect(guards.length).toBeGreaterThan(kind.stepNames.length);
       const satisfiedGuards = (input: MachineInput) =>
         guards.filter(({ evaluate }) => evaluate(input).satisfied).map(({ name }) => name);
-      for (const input of allMachineInputs(kind))
-        for (const progress of stepProgressValues.filter((value) => value !== 'done'))
-          expect(satisfiedGuards(withUnfinishedAs(input, progress)), progress).toEqual(satisfiedGuards(input));
+      const unfinished = stepProgressValues.filter((value) => value !== 'done');
+      const distinguished = cases.filter(({ input }) => {
+        const expected = satisfiedGuards(input).join();
+        return unfinished.some((progress) => satisfiedGuards(withUnfinishedAs(input, progress)).join() !== expected);
+      });
+      expect(distinguished.slice(0, 3).map(({ input }) => input)).toEqual([]);
     });
 
     it('restores a nested state from the status as an XState state value', () => {

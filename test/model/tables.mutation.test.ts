@@ -31,7 +31,10 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
     it('has a table row that detects each removed transition and each removed or negated guard', () => {
       const mutants = generateMachineMutants(kind);
       expect(mutants).not.toHaveLength(0);
-      const survivors = mutants.filter(({ machine }) => rows.every((row) => satisfiesRow(kind, machine, row)));
+      const survivors = mutants.filter(({ build }) => {
+        const machine = build();
+        return rows.every((row) => satisfiesRow(kind, machine, row));
+      });
       expect(survivors.map(({ mutation }) => mutation)).toEqual([]);
     });
   },

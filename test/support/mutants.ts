@@ -6,7 +6,7 @@ import { getCompiledMachine } from '../../src/machines/engine/machine/next-state
 /** A state machine with one injected bug, and a description of that bug. */
 export interface MachineMutant {
   readonly mutation: string;
-  readonly machine: KindMachine;
+  readonly build: () => KindMachine;
 }
 
 interface TransitionConfig {
@@ -30,12 +30,14 @@ export function generateMachineMutants(kind: KindDefinition, workflow?: string):
     always.flatMap((transition, index) => {
       const { from, to, guard, workflow: region } = transition.actions.params;
       if (region !== workflow) return [];
-      const replaceWith = (mutation: string, ...replacement: TransitionConfig[]): MachineMutant => {
-        const copy = copyConfig();
-        nodesOf(copy)[nodeIndex]?.always?.splice(index, 1, ...replacement);
-        const machine = createMachine(copy as never, implementations as never) as unknown as KindMachine;
-        return { mutation: `${from} → ${to} ${mutation}`, machine };
-      };
+      const replaceWith = (mutation: string, ...replacement: TransitionConfig[]): MachineMutant => ({
+        mutation: `${from} → ${to} ${mutation}`,
+        build: () => {
+          const copy = copyConfig();
+          nodesOf(copy)[nodeIndex]?.always?.splice(index, 1, ...replacement);
+          return createMachine(copy as never, implementations as never) as unknown as KindMachine;
+        },
+      });
       if (guard === undefined) return [replaceWith('removed')];
       return [
         replaceWith('removed'),

@@ -20,7 +20,10 @@ export function byTier<T>(values: { readonly gate: T; readonly nightly: T }): T 
   return isNightly ? values.nightly : values.gate;
 }
 
-/** Returns every Nth item in the gate, starting at an offset that `TEST_SEED` selects. The nightly tier gets all items. */
-export function everyNthInGate<T>(stride: number, items: readonly T[]): readonly T[] {
-  return isNightly ? items : items.filter((_, index) => index % stride === (firstSeed - 1) % stride);
+/**
+ * Returns every Nth item in the gate, starting at an offset that `TEST_SEED` selects. The nightly tier gets all items.
+ * To sample a matrix, pass the index of the row as `shift`, so that the rows get different columns.
+ */
+export function everyNthInGate<T>(stride: number, items: readonly T[], shift = 0): readonly T[] {
+  return isNightly ? items : items.filter((_, index) => index % stride === (firstSeed - 1 + shift) % stride);
 }

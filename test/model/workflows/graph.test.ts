@@ -7,6 +7,7 @@ import { defineWorkflow, type Workflow } from '../../../src/machines/engine/work
 import { kinds } from '../../../src/machines/index.ts';
 import { generateMachineMutants } from '../../support/mutants.ts';
 import { checkWorkflow, guardsOfPaths } from './graph.ts';
+import { everyNthInGate } from '../../support/tier.ts';
 
 const kindWith = (...workflows: Workflow<unknown>[]) =>
   defineKind(
@@ -51,16 +52,17 @@ describe.each(
 
   it('fails that check if a transition is removed, or if a guard is removed or negated', () => {
     const mutants = generateMachineMutants(kind, workflow.name);
-    const isDetected = ({ machine }: (typeof mutants)[number]): boolean => {
+    const isDetected = ({ build }: (typeof mutants)[number]): boolean => {
       try {
-        return checkWorkflow(kind, workflow, machine, guardsOfPaths(workflow)).length > 0;
+        return checkWorkflow(kind, workflow, build(), guardsOfPaths(workflow)).length > 0;
       } catch (error) {
         if (!/Infinite loop/.test(String(error))) throw error;
         return true;
       }
     };
     expect(mutants).not.toHaveLength(0);
-    expect(mutants.filter((mutant) => !isDetected(mutant)).map(({ mutation }) => mutation)).toEqual([]);
+    const survivors = everyNthInGate(10, mutants).filter((mutant) => !isDetected(mutant));
+    expect(survivors.map(({ mutation }) => mutation)).toEqual([]);
   });
 });
 
