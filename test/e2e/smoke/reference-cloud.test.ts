@@ -52,10 +52,14 @@ describe('A new reference cloud', () => {
     await expectNoPodFailures();
   });
 
-  it('runs each Job once, and rolls out each Deployment once', async () => {
+  it('rolls out each Deployment once, and repeats only the Jobs that publish an endpoint', async () => {
     const jobs = await listStartedJobNames(namespace);
     expect(jobs).toEqual(expect.arrayContaining(expectedJobNames));
-    expect(jobs).toEqual([...new Set(jobs)]);
+    // The public endpoints enter the catalog after the Gateway has accepted their routes. Barbican starts with its own.
+    const publishers = services.filter((service) => service !== 'barbican').toSorted();
+    expect(jobs.filter((job, index) => jobs.indexOf(job) !== index)).toEqual(
+      publishers.map((name) => `${controlPlaneName}-${name}-${name === 'keystone' ? 'bootstrap' : 'endpoint-create'}`),
+    );
     const replicaSets = await listObjects(namespace, 'replicasets');
     const deployments = replicaSets.map(({ metadata }) => metadata.ownerReferences?.[0]?.name);
     expect(deployments).toEqual([...new Set(deployments)]);
@@ -214,7 +218,7 @@ describe('The reference cloud', () => {
       },
       reruns: [
         ...services.map((service) => `${service}-db-sync`),
-        'cinder-online-migrations',
+        'cinder-db-clean-up',
         'nova-compute-versions',
         'nova-online-migrations',
       ],
