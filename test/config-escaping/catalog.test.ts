@@ -78,6 +78,12 @@ describe('the catalog entry of a service', () => {
     ]);
   });
 
+  it('is created in one attempt, although the first connection of every request fails', async () => {
+    keystone.isUnreliable = true;
+    expect(await runEndpointCreate()).toMatchObject({ code: 0 });
+    expect(keystone.services.map(({ type }) => type)).toEqual(['identity', 'placement']);
+  });
+
   it('keeps a role that an administrator granted', async () => {
     expect(await runEndpointCreate()).toMatchObject({ code: 0 });
     keystone.grants.add('service/placement/member');

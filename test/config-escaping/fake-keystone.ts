@@ -22,7 +22,11 @@ export class FakeKeystoneServer {
   readonly endpoints: Entry[] = [];
   /** Role assignments in the form `project/user/role`, using names instead of IDs. */
   readonly grants = new Set<string>();
+  /** If set, the server closes the connection of every second request without a response. */
+  isUnreliable = false;
+  #requests = 0;
   readonly #server = createServer((request, response) => {
+    if (this.isUnreliable && this.#requests++ % 2 === 0) return void response.destroy();
     const reply = this.#handle(request).catch((error: unknown): Reply => [400, errorBody(String(error))]);
     void reply.then(([code, body, token]) => {
       if (token !== undefined) response.setHeader('X-Subject-Token', token);

@@ -15,6 +15,7 @@ import {
   readyMariaDbWithStatus,
   createRenderContext,
 } from '../support/render-context.ts';
+import { launchedCommand } from '../support/launched-command.ts';
 
 /** A custom resource and the Secrets that it reads. `secrets` maps each Secret name to its keys and values. */
 export interface ResourceFixture {
@@ -74,7 +75,9 @@ export async function renderJobContainer(
   const { action, message } = resource.observe(buildRenderContext(fixture, { objects, checkpoint: storedCheckpoint }));
   if (action?.verb !== 'create') throw new Error(`${fixture.kind.declaration.kind}/${fixture.name}: ${id}: ${message}`);
   const { containers, volumes = [] } = (action.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
-  const { command = [], env = [], volumeMounts = [] } = containers[0] ?? {};
+  // The launcher would wait for servers that exist only in a cluster.
+  const command = launchedCommand(containers[0]);
+  const { env = [], volumeMounts = [] } = containers[0] ?? {};
   const secrets = { ...fixture.secrets, [`${fixture.name}-config`]: await renderConfigFiles(fixture, rewriteForHost) };
   const readSecretValue = (secret: string, key: string): string => {
     const value = secrets[secret]?.[key];

@@ -164,7 +164,7 @@ export const operatorMutations: readonly Mutation[] = [
         code: '$KEYSTONE.$REQUEST("PUT", f"{$SCOPE}/users/{$USER[\'id\']}/roles/{$ROLE[\'id\']}")',
         replacement: 'pass',
       },
-      { before: 'def ensure_password($$$) -> None: try:', code: '$SESSION.get_token()', replacement: 'pass' },
+      { before: 'def ensure_password($$$) -> None: try:', code: 'authenticate($SESSION)', replacement: 'pass' },
     ],
   },
   {

@@ -35,14 +35,20 @@ export function isHighlyAvailable<Spec>(scope: RenderContext<Spec>): boolean {
   return specFields(scope.cr)['availability'] === 'HA' || usesClusteredDependency(scope, 'database');
 }
 
+/** The CPU request of an API Pod for each value of `spec.availability`. */
+export type ApiCpuRequests = Readonly<Record<'Single' | 'HA', string>>;
+
 /**
- * Returns the CPU request for the API Pods of a highly available service.
+ * Returns the CPU request for the API Pods of a service.
  *
- * After a node loss, all replacement Pods start at the same time and share the CPU in proportion to their requests. An
- * API therefore requests more than it needs when idle.
+ * After a node loss, all replacement Pods start at the same time and share the CPU in proportion to their requests. A
+ * highly available API therefore requests more than it needs when idle.
  */
-export function apiCpuRequest<Spec>(scope: RenderContext<Spec>, cpu = '150m'): { readonly cpu?: string } {
-  return isHighlyAvailable(scope) ? { cpu } : {};
+export function apiCpuRequest<Spec>(
+  scope: RenderContext<Spec>,
+  requests: ApiCpuRequests = { Single: '50m', HA: '150m' },
+): string {
+  return requests[isHighlyAvailable(scope) ? 'HA' : 'Single'];
 }
 
 /** Returns the spec of a custom resource of any kind, or an empty object if the resource does not exist. */

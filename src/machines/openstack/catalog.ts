@@ -179,6 +179,7 @@ function catalogContainer<Spec>(scope: RenderContext<Spec>, verb: 'create' | 're
     name: `endpoint-${verb}`,
     image: dependencyImage(scope, 'identity', 'keystone'),
     user: keystoneUid,
+    servers: [new URL(keystoneDependencyUrl(scope)).host],
     command: [kollaVenvBinary('python3'), '/etc/catalog/catalog.py', verb],
     env: { ...apiCABundleEnv(scope) },
     mounts: [

@@ -44,6 +44,7 @@ import {
 import { contractStages } from './service-upgrade.ts';
 import type { WorkloadGroup } from './upgrade-workflow.ts';
 import { uwsgiConfigFiles, uwsgiContainerOptions } from './uwsgi.ts';
+import type { ApiCpuRequests } from './availability.ts';
 
 /** Returns the container options that replace the generated `defaults`. */
 type ContainerOverrides<Spec> = (scope: RenderContext<Spec>, defaults: ContainerOptions) => Partial<ContainerOptions>;
@@ -82,8 +83,8 @@ interface ApiOptions<Spec>
   /** Set if the application is not thread-safe. Also set `workers.minimum`, so that it serves concurrent requests. */
   readonly isSingleThreaded?: true;
   readonly workers?: WorkerProfile;
-  /** The CPU request of each Pod with `availability: HA`. Defaults to `150m`. */
-  readonly haCpuRequest?: string;
+  /** The CPU request of each Pod. Defaults to `50m`, and to `150m` with `availability: HA`. */
+  readonly cpuRequests?: ApiCpuRequests;
   /**
    * A PVC that the API mounts at `path`. With a volume, the API runs as a single Pod, which stops before its
    * replacement starts. While `isEnabled` returns false, the API runs without the PVC, and an existing PVC is kept.
@@ -334,7 +335,7 @@ function housekeepingOptions(options: Options): HousekeepingOptions<BaseServiceS
 
 function apiResources(options: Options, files: (scope: Scope) => FileTemplates): ManagedResource<BaseServiceSpec>[] {
   const { api } = options;
-  const { workload: id = 'api', port, healthPath, livenessPath = healthPath, haCpuRequest, volume } = api;
+  const { workload: id = 'api', port, healthPath, livenessPath = healthPath, cpuRequests, volume } = api;
   const hasVolume = (spec: BaseServiceSpec): boolean => volume?.isEnabled(spec) === true;
   const deployment = deploymentResource<BaseServiceSpec>({
     id,
@@ -349,7 +350,7 @@ function apiResources(options: Options, files: (scope: Scope) => FileTemplates):
         directory: mainConfigPath(options).replace(/\/[^/]*$/, ''),
         port,
         healthPaths: { startupPath: healthPath, livenessPath },
-        haCpuRequest,
+        cpuRequests,
         workers: api.workers,
       });
       const claims = volume?.isEnabled(scope.cr.spec)

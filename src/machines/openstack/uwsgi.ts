@@ -8,7 +8,7 @@ import { apiCertificateDirectory, apiPortsForTlsMode, isPlainHttpServed } from '
 import { apiCertificateSecretName } from '../tls/served-certificate.ts';
 import type { TlsSpec } from '../tls/tls-spec.ts';
 import { sizeApiWorkers, type ApiWorkersSpec, type WorkerProfile } from './api-workers.ts';
-import { apiCpuRequest } from './availability.ts';
+import { apiCpuRequest, type ApiCpuRequests } from './availability.ts';
 import {
   databaseReadinessFiles,
   databaseReadinessProbe,
@@ -73,7 +73,7 @@ export function uwsgiContainerOptions<Spec>(
     readonly port: number;
     readonly healthPaths: HealthCheckPaths;
     readonly ini?: string;
-    readonly haCpuRequest?: string | undefined;
+    readonly cpuRequests?: ApiCpuRequests | undefined;
     readonly workers?: WorkerProfile | undefined;
     /** Set if the WSGI module monkey-patches with eventlet. `eventletWorkers` is then used instead of `workers`. */
     readonly isEventlet?: boolean;
@@ -112,7 +112,7 @@ export function uwsgiContainerOptions<Spec>(
       ...(hasDatabase ? [...readinessAppArguments, ...readinessRoute] : []),
     ],
     ports: apiPortsForTlsMode(tlsSpec, port),
-    requests: { ...apiCpuRequest(scope, options.haCpuRequest), memory: workers.memory },
+    requests: { cpu: apiCpuRequest(scope, options.cpuRequests), memory: workers.memory },
     // mutation-site: api-without-probes
     ...probes,
     ...(hasDatabase && databaseReadinessProbe(probes)),

@@ -4,7 +4,11 @@ import type { KubeObject } from '../../../src/kube/object.ts';
 import { resolveIngressRules, type KindDefinition } from '../../../src/machines/engine/kind.ts';
 import { kinds } from '../../../src/machines/index.ts';
 import { kubectl, listObjects } from '../support/kubectl.ts';
-import { controlPlaneNamespace as namespace, runAdminScript } from '../support/minimal-control-plane.ts';
+import {
+  controlPlaneName,
+  controlPlaneNamespace as namespace,
+  runAdminScript,
+} from '../support/minimal-control-plane.ts';
 
 interface ServicePort {
   readonly host: string;
@@ -15,7 +19,13 @@ interface ServicePort {
 
 /** Connects to every Service port from an unrelated Pod, and from one Pod of each kind. */
 export async function expectOnlyDeclaredConnections(): Promise<void> {
-  const targets = (await listObjects(namespace, 'services')).flatMap((service): ServicePort[] => {
+  // The console proxy has a Service, but it has Pods only if consoles are exposed.
+  const services = await listObjects(
+    namespace,
+    'services',
+    `--field-selector=metadata.name!=${controlPlaneName}-nova-novncproxy`,
+  );
+  const targets = services.flatMap((service): ServicePort[] => {
     const { ports, selector } = service['spec'] as { ports: { name: string; port: number }[]; selector: Labels };
     // Services that exist only for DNS declare the placeholder port `none`.
     const realPorts = ports.filter(({ name }) => name !== 'none');
@@ -28,7 +38,7 @@ export async function expectOnlyDeclaredConnections(): Promise<void> {
   const listAllowed = (client?: KindDefinition): string[] =>
     targets.flatMap((target) => (isAllowed(client, target) ? `${target.host}:${target.port}` : [])).toSorted();
 
-  expect(listAllowed()).not.toContainEqual(expect.stringMatching(/mariadb|rabbitmq|memcached|ovn/));
+  expect(listAllowed()).not.toContainEqual(expect.stringMatching(/-(mariadb|rabbitmq|memcached|ovn)/));
   expect((await runAdminScript(script)).toSorted()).toEqual(listAllowed());
   const workloads = await listObjects(namespace, 'deployments,statefulsets');
   for (const [client, { kind, metadata }] of new Map(workloads.map((each) => [kindOf(each.metadata.labels), each]))) {

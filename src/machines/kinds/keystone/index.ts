@@ -128,8 +128,8 @@ export const keystone = defineOpenStackService({
     wsgi: 'keystone.wsgi.api:application',
     healthPath: '/v3',
     livenessPath: '/healthcheck',
-    // Keystone requests more CPU than the other services, because all of them call it.
-    haCpuRequest: '300m',
+    // Keystone requests more CPU than the other services, because all of them and their Jobs call it.
+    cpuRequests: { Single: '200m', HA: '300m' },
     // Keystone is not thread-safe, and must never run with more than one thread per process.
     isSingleThreaded: true,
     workers: { minimum: 4, memoryMiB: 96 },

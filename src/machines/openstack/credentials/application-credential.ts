@@ -44,6 +44,7 @@ export const applicationCredential: RotatableCredential<LeastPrivilegeSpec> = {
   container: (scope, verb) => ({
     image: dependencyImage(scope, 'identity', 'keystone'),
     user: keystoneUid,
+    servers: [new URL(keystoneDependencyUrl(scope)).host],
     command: [kollaVenvBinary('python3'), '-c', applicationCredentialScript, verb],
     env: {
       AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,

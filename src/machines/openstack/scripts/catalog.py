@@ -10,7 +10,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from keystone_client import Keystone, create_session, read_file
+from keystone_client import Keystone, authenticate, create_session, read_file
 from keystoneauth1 import exceptions
 from keystoneauth1.identity import v3
 
@@ -44,7 +44,7 @@ def grant_role(scope_path: str, user: Any, role_name: str) -> None:
 
 def ensure_password(user: Any, password: str, session: Any) -> None:
     try:
-        session.get_token()
+        authenticate(session)
     except exceptions.Unauthorized:
         # Setting the password revokes all tokens of the user, so set it only if it differs.
         keystone.request("PATCH", f"/users/{user['id']}", user={"password": password})

@@ -14,7 +14,7 @@ from keystoneauth1.session import Session
 
 REQUEST_TIMEOUT_SECONDS = 120
 # Packets to a new Service can be dropped. The kernel would then wait for more than two minutes before a retry.
-FIRST_LOGIN_TIMEOUT_SECONDS = 15
+CONNECT_TIMEOUT_SECONDS = 15
 
 
 def read_file(path: str) -> str:
@@ -29,26 +29,30 @@ def create_session(url: str, username: str, password: str, project: str) -> Sess
     return Session(auth=auth, timeout=REQUEST_TIMEOUT_SECONDS)
 
 
+def authenticate(session: Session) -> None:
+    """Requests a token. Retries for five minutes, because Keystone may be restarting or too busy to be ready."""
+    # Only the connection has a short timeout. Repeating a slow login would add to the load on Keystone.
+    session.timeout = (CONNECT_TIMEOUT_SECONDS, REQUEST_TIMEOUT_SECONDS)
+    deadline = time.monotonic() + 300
+    while True:
+        try:
+            session.get_token()
+            return
+        except (exceptions.ConnectFailure, exceptions.RetriableConnectionFailure) as error:
+            if time.monotonic() > deadline:
+                sys.exit(f"Keystone is unreachable: {error}")
+            time.sleep(0.5)
+
+
 class Keystone:
     def __init__(self, url: str, password: str, user: str = "admin", project: str = "admin") -> None:
-        """Authenticates. Waits up to five minutes, because the API or its Service may not be available yet."""
         self.url = url
         self.session = create_session(url, user, password, project)
-        self.session.timeout = FIRST_LOGIN_TIMEOUT_SECONDS
-        deadline = time.monotonic() + 300
-        while True:
-            try:
-                self.session.get_token()
-                self.session.timeout = REQUEST_TIMEOUT_SECONDS
-                return
-            except (exceptions.ConnectFailure, exceptions.RetriableConnectionFailure) as error:
-                if time.monotonic() > deadline:
-                    sys.exit(f"Keystone at {url} is unreachable: {error}")
-                time.sleep(0.5)
+        authenticate(self.session)
 
     def request(self, method: str, path: str, **body: Any) -> Any:
         """Returns the parsed response body, or None if it is empty."""
-        reply = self.session.request(self.url + path, method, json=body or None, authenticated=True, connect_retries=6)
+        reply = self.session.request(self.url + path, method, json=body or None, authenticated=True, connect_retries=9)
         return reply.json() if reply.content else None
 
     def find_one(self, kind: str, query: str) -> Any:

@@ -9,7 +9,7 @@ runs without $CREDENTIAL and therefore deletes all of them.
 import os
 import sys
 
-from keystone_client import REQUEST_TIMEOUT_SECONDS, Keystone, read_file
+from keystone_client import Keystone, authenticate, read_file
 from keystoneauth1 import exceptions
 from keystoneauth1.identity import v3
 from keystoneauth1.session import Session
@@ -25,7 +25,7 @@ def grant() -> None:
     if name in ids:
         auth = v3.ApplicationCredential(url, application_credential_id=ids[name], application_credential_secret=secret)
         try:
-            Session(auth=auth, timeout=REQUEST_TIMEOUT_SECONDS).get_token()
+            authenticate(Session(auth=auth))
             return
         except exceptions.Unauthorized:
             # Keystone cannot update the secret of a credential.
