@@ -1,11 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { isReady, createTestCluster } from '../../test/support/test-cluster.ts';
+import { everyNthInGate } from '../../test/support/tier.ts';
 
 const kinds = ['MariaDB', 'Memcached', 'Keystone'];
-const faults = [...readFileSync('docs/reference/faults.md', 'utf8').matchAll(/^\| `([^`]+)` +\| \w+ +\|/gm)].map(
-  ([, name = '']) => name,
-);
+const documentedFaults = [
+  ...readFileSync('docs/reference/faults.md', 'utf8').matchAll(/^\| `([^`]+)` +\| \w+ +\|/gm),
+].map(([, name = '']) => name);
+const faults = everyNthInGate(3, documentedFaults);
 
 it('reconciles an idle resource once per resync period', async () => {
   const cloud = await createTestCluster();
