@@ -17,7 +17,7 @@ export const waitForServersScript = asset(import.meta.url, 'scripts/wait_for_ser
 const serverWaitSeconds = 30;
 
 /**
- * Wraps the command of a container (ADR 63). The wrapper waits for `servers`, which are `host:port` addresses. It also
+ * Wraps the command of a container (ADR 55). The wrapper waits for `servers`, which are `host:port` addresses. It also
  * sets the open-file limit, for which a Pod spec has no field.
  */
 export function launchCommand(mode: LaunchMode, command: readonly string[], servers: readonly string[] = []): string[] {
