@@ -32,19 +32,23 @@ export async function expectOnlyDeclaredConnections(): Promise<void> {
     return realPorts.map(({ port }) => ({ host: service.metadata.name, port, kind: kindOf(selector) }));
   });
   const attempts = targets.map(
-    ({ host, port }) => `timeout 20 bash -c ': <>/dev/tcp/${host}/${port} && echo ${host}:${port}' 2>/dev/null &`,
+    ({ host, port }) => `timeout 30 bash -c ': <>/dev/tcp/${host}/${port} && echo ${host}:${port}' 2>/dev/null &`,
   );
   const script = [...attempts, 'wait'].join('\n');
   const listAllowed = (client?: KindDefinition): string[] =>
     targets.flatMap((target) => (isAllowed(client, target) ? `${target.host}:${target.port}` : [])).toSorted();
 
   expect(listAllowed()).not.toContainEqual(expect.stringMatching(/-(mariadb|rabbitmq|memcached|ovn)/));
-  expect((await runAdminScript(script)).toSorted()).toEqual(listAllowed());
   const workloads = await listObjects(namespace, 'deployments,statefulsets');
-  for (const [client, { kind, metadata }] of new Map(workloads.map((each) => [kindOf(each.metadata.labels), each]))) {
-    const output = await kubectl(['exec', '-n', namespace, `${kind}/${metadata.name}`, '--', 'bash', '-c', script]);
-    expect(output.trim().split('\n').toSorted(), `from ${metadata.name}`).toEqual(listAllowed(client));
-  }
+  const clients = new Map(workloads.map((workload) => [kindOf(workload.metadata.labels), workload]));
+  // The scans run concurrently, because a blocked connection can last until its timeout.
+  await Promise.all([
+    runAdminScript(script).then((reached) => expect(reached.toSorted()).toEqual(listAllowed())),
+    ...Array.from(clients, async ([client, { kind, metadata }]) => {
+      const output = await kubectl(['exec', '-n', namespace, `${kind}/${metadata.name}`, '--', 'bash', '-c', script]);
+      expect(output.trim().split('\n').toSorted(), `from ${metadata.name}`).toEqual(listAllowed(client));
+    }),
+  ]);
 }
 
 type Labels = KubeObject['metadata']['labels'];
