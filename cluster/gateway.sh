@@ -27,7 +27,7 @@ export KUBECONFIG=$dir/kubeconfigs/admin.kubeconfig
   : >/etc/netns/$client_netns/resolv.conf
 
   cd "$dir/gateway"
-  [ -f ca.crt ] || openssl req -x509 -newkey ed25519 -nodes -days 30 -subj '/CN=Test CA' -keyout ca.key -out ca.crt
+  [ -f ca.crt ] || openssl req -x509 -newkey ed25519 -nodes -days 30 -subj '/CN=Test CA' -addext keyUsage=critical,keyCertSign -keyout ca.key -out ca.crt
   openssl req -newkey rsa:2048 -nodes -subj '/CN=public' -keyout tls.key -out tls.csr
   openssl x509 -req -in tls.csr -CA ca.crt -CAkey ca.key -days 30 -out tls.crt -extfile <(printf 'subjectAltName=%s' "$(printf ',DNS:*.%s' "$@" | cut -c 2-)")
   kubectl create namespace gateways --dry-run=client -o yaml | kubectl apply -f -
