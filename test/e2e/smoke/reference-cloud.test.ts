@@ -196,13 +196,18 @@ describe('A project member', () => {
 });
 
 describe('The reference cloud', () => {
-  it('passes the Tempest smoke tests', async () => {
+  it('stores a scheduled backup in one attempt', async () => {
+    await runScheduledBackup();
+    await expectNoPodFailures();
+  });
+
+  it.runIf(isNightly)('passes the Tempest smoke tests', async () => {
     const { passed, failed } = await runTempest(namespace, 'smoke');
     expect(failed).toEqual([]);
     expect(passed.length).toBeGreaterThanOrEqual(85);
   });
 
-  it('upgrades to the next release after a scheduled backup, while all APIs keep serving', async () => {
+  it.runIf(isNightly)('upgrades to the next release while all APIs keep serving', async () => {
     const [next = ''] = allowedUpgradeTargets(defaultRelease);
     const expectIntactWorkload = await createWorkload(cloud);
     // The traffic generator downloads an image of the admin project, in which its user is a member.
@@ -250,7 +255,7 @@ describe('The reference cloud', () => {
     await expectNoPodFailures();
   });
 
-  // This test follows the upgrade, so that a member also uses each service on the new release.
+  // In the nightly tier, this test follows the upgrade, so that a member also uses each service on the new release.
   it('passes verify, which leaves no project, user or volume behind', async () => {
     const listResources = async () => [
       await cloud.admin.json('GET', 'identity/projects'),
