@@ -135,9 +135,9 @@ ${raftMemberScript}`;
   expect(runScript(script, { ordinal: 0, hasData: true, count: 1, memberStates: ['member'] })).toEqual(expected);
 });
 
-// Like a network policy, the stubs reject connections to other members until the Pod has waited.
+// Like a network policy, the stubs reject the connections of a member without data until it has waited.
 const brokerScript = `has_waited=false; wait_for_servers() { has_waited=true; }
-connect() { [[ $1 = *127.0.0.1* ]] || { $has_waited && has_state "$1" member; }; }
+connect() { [[ $1 = *127.0.0.1* ]] || { [[ -d $data || $has_waited = true ]] && has_state "$1" member; }; }
 rabbitmq-queues() { [ $2 != grow ] || record 'replicate queues'; }
 rabbitmqctl() {
   local args=$* running=
