@@ -52,14 +52,14 @@ describe('A new reference cloud', () => {
     await expectNoPodFailures();
   });
 
-  it('rolls out each Deployment once, and repeats only the Jobs that publish an endpoint', async () => {
+  it('rolls out each Deployment once, and repeats only the registration in Keystone, at most once', async () => {
     const jobs = await listStartedJobNames(namespace);
     expect(jobs).toEqual(expect.arrayContaining(expectedJobNames));
-    // The public endpoints enter the catalog after the Gateway has accepted their routes. Barbican starts with its own.
-    const publishers = services.filter((service) => service !== 'barbican').toSorted();
-    expect(jobs.filter((job, index) => jobs.indexOf(job) !== index)).toEqual(
-      publishers.map((name) => `${controlPlaneName}-${name}-${name === 'keystone' ? 'bootstrap' : 'endpoint-create'}`),
-    );
+    // A catalog Job that starts before the Gateway has accepted the routes runs again to publish its endpoint. The
+    // operator checks the application credential after each registration.
+    const repeated = jobs.filter((job, index) => jobs.indexOf(job) !== index);
+    expect(repeated.filter((job) => !/-(bootstrap|endpoint-create|app-credential-\w+)$/.test(job))).toEqual([]);
+    expect(repeated).toEqual([...new Set(repeated)]);
     const replicaSets = await listObjects(namespace, 'replicasets');
     const deployments = replicaSets.map(({ metadata }) => metadata.ownerReferences?.[0]?.name);
     expect(deployments).toEqual([...new Set(deployments)]);
