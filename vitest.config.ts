@@ -1,4 +1,6 @@
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { plannedFiles, selectEndToEndFiles, toPlannedName } from './test/e2e/plan.ts';
 import { byTier } from './test/support/tier.ts';
 
 type ProjectOptions = NonNullable<TestProjectInlineConfiguration['test']>;
@@ -145,7 +147,7 @@ const ui: ProjectOptions[] = [
 const e2e: ProjectOptions[] = [
   {
     name: 'e2e:node',
-    include: [byTier({ gate: 'test/e2e/smoke/*.test.ts', nightly: 'test/e2e/**/*.test.ts' })],
+    include: selectEndToEndFiles(),
     exclude: ['test/e2e/schema-compatibility'],
     globalSetup: ['test/e2e/support/global-setup.ts'],
     setupFiles: ['test/e2e/support/file-setup.ts'],
@@ -154,10 +156,18 @@ const e2e: ProjectOptions[] = [
   },
   {
     name: 'e2e:schema-compatibility',
-    include: byTier({ gate: [], nightly: ['test/e2e/schema-compatibility/*.test.ts'] }),
+    include: selectEndToEndFiles().filter((file) => file.includes('/schema-compatibility/')),
     ...timeout(30),
   },
 ];
+
+/** Runs the end-to-end files in the order of their plan, because consecutive files can share a cluster. */
+class PlanSequencer extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const position = ({ moduleId }: TestSpecification): number => plannedFiles.indexOf(toPlannedName(moduleId));
+    return (await super.sort(files)).toSorted((a, b) => position(a) - position(b));
+  }
+}
 
 /** `npm run test:mutation`: checks that the other tests detect known bugs. */
 const mutation: ProjectOptions[] = [{ name: 'mutation', include: ['test/**/*.mutation.test.ts'], ...timeout(30) }];
@@ -174,6 +184,7 @@ export default defineConfig({
   test: {
     // Vitest leaves one core unused by default, which is half of a two-core CI runner.
     maxWorkers: '100%',
+    sequence: { sequencer: PlanSequencer },
     // Node runs the TypeScript files directly, which is faster than Vite's module runner. `vi.mock` is not available.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // Projects run one after the other, because each of them can use every core.

@@ -7,6 +7,12 @@ logs=${CI_LOG_DIR:-$(mktemp -d)}
 mkdir -p "$logs"
 : >"$logs/steps"
 export NO_COLOR=1 CI=${CI:-true}
+commit=$(git describe --always --dirty --exclude='*' 2>/dev/null)
+
+# A prefix for commands that must leave the CPU to the Pods. If the kernel groups processes by session (autogroup), a
+# nice value has an effect only within a session. The command therefore gets its own session with a low priority.
+# shellcheck disable=SC2016,SC2034
+low_priority=(setsid --wait bash -c '[ ! -w /proc/self/autogroup ] || echo 12 >/proc/self/autogroup; exec nice -n 12 "$@"' -)
 
 # count_tests LOG EXIT_CODE: prints "PASSED FAILED" from Vitest's summary.
 # A step without a summary counts as one test. A step that exits with an error has at least one failure.
@@ -50,6 +56,8 @@ finish() {
     total_passed=$((total_passed + passed)) total_failed=$((total_failed + failed))
   done <"$logs/steps"
   printf '%-24s %8s\nLogs: %s\n' 'total (steps overlap)' $SECONDS "$logs"
+  # scripts/test-results.ts reads this file.
+  echo "$commit $TEST_TIER $TEST_SEED $(date +%F) $(nproc) $SECONDS" >"$logs/summary"
   echo "$total_passed passed, $total_failed failed"
   [ "$total_failed" = 0 ] && [ "$total_passed" -gt 0 ]
   exit

@@ -15,23 +15,23 @@ jobs:
   list:
     runs-on: ubuntu-24.04
     outputs:
-      steps: ${{ steps.list.outputs.steps }}
+      parts: ${{ steps.list.outputs.parts }}
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - id: list
-        run: echo "steps=$(.ci/nightly --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "parts=$(.ci/nightly --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
   test:
-    name: ${{ matrix.step }}
+    name: ${{ matrix.part }}
     needs: list
     strategy:
       fail-fast: false
       matrix:
-        step: ${{ fromJSON(needs.list.outputs.steps) }}
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 340
+    timeout-minutes: 180
     container:
       image: node:24-bookworm
       options: --privileged --cgroupns=host
@@ -44,12 +44,12 @@ jobs:
           # The operator upgrade tests check out the latest release.
           fetch-depth: 0
       - uses: ./.github/actions/setup
-      - run: npm run test:nightly -- "$STEP"
+      - run: npm run test:nightly -- "$PART"
         env:
-          STEP: ${{ matrix.step }}
+          PART: ${{ matrix.part }}
           TEST_SEED: ${{ inputs.seed }}
-      - if: failure()
+      - if: always()
         uses: actions/upload-artifact@v6
         with:
-          name: logs-${{ matrix.step }}
+          name: logs-${{ matrix.part }}
           path: ${{ env.CI_LOG_DIR }}

@@ -175,7 +175,7 @@ export default defineConfig({
         collapsed: true,
         items: [
           page('Test coverage', '/test-results/coverage'),
-          page('Nightly test results', '/test-results/nightly'),
+          page('Latest test results', '/test-results/latest'),
           page('Disruption test results', '/test-results/disruptions'),
           page('Storage test results', '/test-results/storage'),
           page('Service and identity test results', '/test-results/services'),

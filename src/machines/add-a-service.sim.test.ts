@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { expectControlPlaneFeatures, startControlPlaneFixture } from '../../test/support/optional-service.ts';
 import { isReady, keystoneStack } from '../../test/support/test-cluster.ts';
-import { isNightly } from '../../test/support/tier.ts';
+import { isGate } from '../../test/support/tier.ts';
 import type { KindDefinition } from './engine/kind.ts';
 
 const recipe = readFileSync('docs/contributing/add-a-service.md', 'utf8');
@@ -53,7 +53,7 @@ describe('the service in docs/contributing/add-a-service.md', () => {
     }
   });
 
-  it.runIf(isNightly)(
+  it.skipIf(isGate)(
     'gets HA, TLS, a network policy, least privilege, an ordered upgrade and a public endpoint',
     async () => {
       const fixture = await startControlPlaneFixture(kinds);

@@ -7,7 +7,7 @@ import { Builtin, type ResourceType } from '../kube/object.ts';
 import { seededRandom } from '../sandbox/test-fixtures.ts';
 import { Annotation } from './engine/annotations.ts';
 
-const seeds = Array.from({ length: byTier({ gate: 3, nightly: 200 }) }, (_, index) => firstSeed + index);
+const seeds = Array.from({ length: byTier({ gate: 3, onDemand: 200 }) }, (_, index) => firstSeed + index);
 const STEPS = 16;
 
 describe.each([

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ScenarioContext } from '../scenarios/harness.ts';
-import { isNightly } from '../support/tier.ts';
+import { isGate } from '../support/tier.ts';
 import { startApiServerHarness } from './harness.ts';
 import { readOperatorRequests, type AuditedRequest } from './operator.ts';
 
@@ -55,7 +55,7 @@ it('reports the bring-up in its metrics', async () => {
   );
 });
 
-if (isNightly)
+if (!isGate)
   it('sends no request during an idle minute', async () => {
     expect(await requestsDuring(() => harness.sleep(60))).toEqual([]);
   });

@@ -34,12 +34,12 @@ let client: HttpKubeClient;
 
 const sectionPath = new RegExp(`^spec\\.(${Object.keys(controlPlaneSectionKinds).join('|')})\\b`);
 
-// The invalid resources to send to the real API server. The `gate` test tier sends only the first case for each
-// validation rule, because most cases repeat a rule with another kind or value. `npm test` runs all cases against the
+// The invalid resources to send to the real API server. Except in the on-demand tier, only the first case is sent for
+// each validation rule, because most cases repeat a rule with another kind or value. `npm test` runs all cases against the
 // sandbox.
 const selectedCases = byTier({
   gate: [...new Map(rejectedResourceCases.toReversed().map((row) => [ruleOf(row), row])).values()],
-  nightly: rejectedResourceCases,
+  onDemand: rejectedResourceCases,
 });
 
 /**

@@ -3,7 +3,7 @@ import { join, relative } from 'node:path';
 import { promisify } from 'node:util';
 
 /** The number of Galera simulator runs in each test tier. */
-export const galeraRunsByTier = { gate: 40, nightly: 600 };
+export const galeraRunsByTier = { gate: 40, onDemand: 600 };
 
 export interface GaleraCampaign {
   readonly firstSeed: number;

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { isNightly } from '../support/tier.ts';
+import { isGate } from '../support/tier.ts';
 import { SandboxProcess } from './sandbox.ts';
 
 /**
@@ -26,7 +26,7 @@ const otherFaults = [...table.matchAll(/^`([\w-]+):[A-Z]+`/gm)].map(([, fault = 
 // The two faults that the `gate` test tier runs. One is set by a flag, and the other over HTTP. Only the nightly tier
 // runs all faults, because each needs its own sandbox process.
 const sample = new Set(['image-missing:api', 'node-lost:sandbox-node']);
-const isSelected = (fault: string): boolean => isNightly || sample.has(fault);
+const isSelected = (fault: string): boolean => !isGate || sample.has(fault);
 
 it('documents every fault that the sandbox supports', async () => {
   const sandbox = await SandboxProcess.start();

@@ -7,7 +7,7 @@ describe('the operator follows the paths of the state machine for a cluster with
     assertModelPasses(getKindByName(name), {
       members: true,
       transitionsOnly: true,
-      every: byTier({ gate: 5, nightly: 1 }),
+      every: byTier({ gate: 5, onDemand: 1 }),
     }),
   );
 });

@@ -1,13 +1,13 @@
 import { describe, it } from 'vitest';
 import { cloudKinds } from '../../src/machines/index.ts';
-import { isNightly } from '../support/tier.ts';
+import { isOnDemand } from '../support/tier.ts';
 import { assertModelPasses } from './suite.ts';
 
 /**
- * The `gate` test tier replays only every Nth test path of a slow kind. This table gives N. These kinds are slow
- * because each path first deploys other services. Unlisted kinds and the nightly tier replay all paths.
+ * The gate and the nightly tier replay only every Nth test path of a slow kind. This table gives N. These kinds are slow
+ * because each path first deploys other services. Unlisted kinds and the on-demand tier replay all paths.
  */
-const gateStride: Readonly<Record<string, number>> = {
+const sampleStride: Readonly<Record<string, number>> = {
   ...Object.fromEntries(
     cloudKinds.filter(({ plan }) => plan.dependencies?.['identity']).map(({ type }) => [type.kind, 10]),
   ),
@@ -19,10 +19,10 @@ const gateStride: Readonly<Record<string, number>> = {
 
 describe('the operator follows the paths of the state machine', () => {
   for (const kind of cloudKinds) {
-    const stride = gateStride[kind.declaration.kind] ?? 1;
+    const stride = sampleStride[kind.declaration.kind] ?? 1;
     // Keystone represents all services in the paths with alternative faults.
     const transitionsOnly = stride > 1 && kind.declaration.kind !== 'Keystone';
-    const run = { transitionsOnly, every: isNightly ? 1 : stride };
+    const run = { transitionsOnly, every: isOnDemand ? 1 : stride };
     it(kind.declaration.kind, () => assertModelPasses(kind, run));
   }
 });

@@ -15,7 +15,7 @@ beforeAll(async () => {
 afterAll(() => stopRealCluster(clusterName));
 
 describe('the operator follows the paths of the state machine on a real API server', () => {
-  it.each(byTier({ gate: ['Keystone'], nightly: ['MariaDB', 'Keystone'] }))('%s', (name) =>
-    assertModelPasses(getKindByName(name), { real, transitionsOnly: true, every: byTier({ gate: 12, nightly: 1 }) }),
+  it.each(byTier({ gate: ['Keystone'], onDemand: ['MariaDB', 'Keystone'] }))('%s', (name) =>
+    assertModelPasses(getKindByName(name), { real, transitionsOnly: true, every: byTier({ gate: 12, onDemand: 1 }) }),
   );
 });

@@ -1,8 +1,10 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { everyNthInNightly } from '../support/tier.ts';
 import { findGaleraFailure, galeraRunsByTier, type GaleraCampaign } from '../galera-sim/simulator.ts';
 import { galeraMutations } from './galera-mutations.ts';
 import { MutationWorkspace } from './workspace.ts';
 
+const mutations = everyNthInNightly(10, galeraMutations);
 const gateSample: GaleraCampaign = { firstSeed: 1, runs: galeraRunsByTier.gate };
 
 /**
@@ -21,12 +23,12 @@ beforeAll(() => {
 
 afterAll(() => {
   console.log(
-    `Galera mutations: ${tally.detected} of ${galeraMutations.length} detected, ` +
+    `Galera mutations: ${tally.detected} of ${mutations.length} detected, ` +
       `${tally.byGate} by the gate alone (${gateSample.runs} seeds).`,
   );
 });
 
-it.for(galeraMutations.map((mutation) => [mutation.id, mutation] as const))(
+it.for(mutations.map((mutation) => [mutation.id, mutation] as const))(
   '%s',
   async ([id, mutation], { annotate, signal }) => {
     const changes = workspace.mutate(mutation);

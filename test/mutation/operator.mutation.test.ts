@@ -1,7 +1,10 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { createVitest, type TestCase, type TestSpecification, type Vitest } from 'vitest/node';
+import { everyNthInNightly } from '../support/tier.ts';
 import { operatorMutations } from './operator-mutations.ts';
 import { MutationWorkspace } from './workspace.ts';
+
+const mutations = everyNthInNightly(10, operatorMutations);
 
 let workspace: MutationWorkspace;
 /**
@@ -35,11 +38,11 @@ beforeAll(async () => {
 afterAll(() => {
   const projects = [...Map.groupBy(detectedIn, String)].map(([project, { length }]) => `${project}: ${length}`);
   console.log(
-    `Operator mutations: ${detectedIn.length} of ${operatorMutations.length} detected by the gate alone (${projects.join(', ')}).`,
+    `Operator mutations: ${detectedIn.length} of ${mutations.length} detected by the gate alone (${projects.join(', ')}).`,
   );
 });
 
-it.for(operatorMutations.map((mutation) => [mutation.id, mutation] as const))('%s', async ([, mutation]) => {
+it.for(mutations.map((mutation) => [mutation.id, mutation] as const))('%s', async ([, mutation]) => {
   const changes = workspace.mutate(mutation);
   const detector = await findDetector(mutation.id);
   expect(await runBaseline(detector), 'The detecting test must pass without the mutation').toEqual([]);

@@ -1,3 +1,4 @@
+import type { TierValues } from '../support/tier.ts';
 import { cloudWorkloads } from './control-plane-workloads.ts';
 import { cloudDataSafetyWorkloads, dataSafetyWorkloads } from './data-workloads.ts';
 import { driftWorkloads } from './drift-workloads.ts';
@@ -7,7 +8,7 @@ import { featureWorkloads } from './feature-workloads.ts';
 import type { SimulationWorkload } from './workload.ts';
 import { serviceWorkloads } from './service-workloads.ts';
 
-/** The number of simulation runs for one campaign (a group of test scenarios) in one test tier (gate or nightly). */
+/** The number of simulation runs for one campaign (a group of test scenarios) in one test tier. */
 export interface CampaignSampleSize {
   /** Number of random runs, on consecutive seeds. */
   readonly randomRuns: number;
@@ -23,42 +24,39 @@ export interface CampaignSampleSize {
   readonly pauseStride?: number;
 }
 
-/** A group of test scenarios (workloads), with the number of simulation runs for each test tier (gate and nightly). */
-export interface SimulationCampaign {
+/** A group of test scenarios (workloads), with the number of simulation runs for each test tier. */
+export interface SimulationCampaign extends TierValues<CampaignSampleSize> {
   /**
    * The test scenarios of the campaign. The seed of a random run selects one by index. Editing this list therefore
    * changes which run a seed produces.
    */
   readonly workloads: readonly SimulationWorkload[];
-  /** The gate runs every Nth scenario without faults. Defaults to 1. The nightly tier runs all of them. */
+  /** The gate runs every Nth scenario without faults. Defaults to 1. The other tiers run all of them. */
   readonly faultFreeGateStride?: number;
-  readonly gate: CampaignSampleSize;
-  readonly nightly: CampaignSampleSize;
 }
 
 export const simulationCampaigns = {
   services: {
     workloads: serviceWorkloads,
     gate: { randomRuns: 60, faultStride: 600, pauseStride: 200 },
-    nightly: { randomRuns: 1600, faultStride: 40, pauseStride: 20 },
+    onDemand: { randomRuns: 1600, faultStride: 40, pauseStride: 20 },
   },
-  drift: { workloads: driftWorkloads, gate: { randomRuns: 15 }, nightly: { randomRuns: 500 } },
-  data: { workloads: dataSafetyWorkloads, gate: { randomRuns: 25 }, nightly: { randomRuns: 320 } },
-  'etcd-restore': { workloads: etcdRestoreWorkloads, gate: { randomRuns: 8 }, nightly: { randomRuns: 120 } },
-  clusters: { workloads: clusterWorkloads, gate: { randomRuns: 10 }, nightly: { randomRuns: 100 } },
+  drift: { workloads: driftWorkloads, gate: { randomRuns: 15 }, onDemand: { randomRuns: 500 } },
+  data: { workloads: dataSafetyWorkloads, gate: { randomRuns: 25 }, onDemand: { randomRuns: 320 } },
+  'etcd-restore': { workloads: etcdRestoreWorkloads, gate: { randomRuns: 8 }, onDemand: { randomRuns: 120 } },
+  clusters: { workloads: clusterWorkloads, gate: { randomRuns: 10 }, onDemand: { randomRuns: 100 } },
   clouds: {
     workloads: cloudWorkloads,
     faultFreeGateStride: 3,
     gate: { randomRuns: 6 },
-    nightly: { randomRuns: 160, faultStride: 1400 },
+    onDemand: { randomRuns: 160, faultStride: 1400 },
   },
   features: {
     workloads: featureWorkloads,
     faultFreeGateStride: featureWorkloads.length,
     gate: { randomRuns: 0 },
-    nightly: { randomRuns: 0 },
   },
-  'cloud-data': { workloads: cloudDataSafetyWorkloads, gate: { randomRuns: 2 }, nightly: { randomRuns: 20 } },
+  'cloud-data': { workloads: cloudDataSafetyWorkloads, gate: { randomRuns: 2 }, onDemand: { randomRuns: 20 } },
 } as const satisfies Record<string, SimulationCampaign>;
 
 export type CampaignName = keyof typeof simulationCampaigns;

@@ -8,7 +8,7 @@ import { hasLabels } from '../model/cluster.ts';
 import { conditionOf, isReady, createTestCluster } from '../support/test-cluster.ts';
 import { byTier } from '../support/tier.ts';
 
-const count = byTier({ gate: 30, nightly: 200 });
+const count = byTier({ gate: 30, onDemand: 200 });
 
 it(`records one outage with few writes for each of ${count} resources that lose their database`, async () => {
   const kindNames = ['MariaDB', 'Memcached', 'Keystone'];

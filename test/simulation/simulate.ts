@@ -1,5 +1,5 @@
 /**
- * A command-line tool for the simulation. It replays one run, or performs extra runs beyond the gate and nightly tests.
+ * A command-line tool for the simulation. It replays one run, or performs extra runs beyond those of the test tiers.
  * See docs/contributing/simulation.md.
  *
  * Usage: npx node test/simulation/simulate.ts MODE CAMPAIGN [--workload NAME] [--bug NAME] [OPTIONS]

@@ -26,8 +26,8 @@ export async function assertTrialsPass(trials: readonly SimulationTrial[]): Prom
 }
 
 /**
- * Declares the Vitest tests for a campaign (a group of simulation scenarios). The test tier, gate or nightly,
- * determines the number of runs.
+ * Declares the Vitest tests for a campaign (a group of simulation scenarios). The test tier determines the
+ * number of runs.
  */
 export function describeCampaign(name: CampaignName): void {
   const { workloads, faultFreeGateStride = 1 }: SimulationCampaign = simulationCampaigns[name];

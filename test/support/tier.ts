@@ -1,29 +1,50 @@
 /**
- * Selects the test tier. Some suites run a small sample in the `gate` tier and run in full in the `nightly` tier.
+ * Selects the test tier, which determines how much of each suite runs (ADR 27).
  *
- * - `TEST_TIER`: `gate` (default) or `nightly`.
- * - `TEST_SEED`: first seed of the randomized tests, a positive integer. Defaults to 1.
+ * - `TEST_TIER`: `gate` (default), `nightly` or `on-demand`, from the smallest to the largest tier.
+ * - `TEST_SEED`: first seed of the randomized tests, a positive integer. It also selects the samples. Defaults to 1.
  *
- * `npm run test:nightly` sets both variables. Importing this module throws if either value is invalid.
+ * Importing this module throws if either value is invalid.
  */
 const { TEST_TIER: tier = 'gate', TEST_SEED: seed = '1' } = process.env;
-if (tier !== 'gate' && tier !== 'nightly') throw new Error(`TEST_TIER must be gate or nightly, but it is "${tier}"`);
+if (!['gate', 'nightly', 'on-demand'].includes(tier))
+  throw new Error(`TEST_TIER must be gate, nightly or on-demand, but it is "${tier}"`);
 if (!/^[1-9]\d{0,8}$/.test(seed))
   throw new Error(`TEST_SEED must be an integer from 1 to 999999999, but it is "${seed}"`);
 
-export const isNightly = tier === 'nightly';
+export const isGate = tier === 'gate';
+export const isOnDemand = tier === 'on-demand';
 
 export const firstSeed = Number(seed);
 
+/** A value for each tier. A tier that is omitted uses the value of the next smaller tier. */
+export interface TierValues<T> {
+  readonly gate: T;
+  readonly nightly?: T;
+  readonly onDemand?: T;
+}
+
 /** Returns the value for the test tier that `TEST_TIER` selects. */
-export function byTier<T>(values: { readonly gate: T; readonly nightly: T }): T {
-  return isNightly ? values.nightly : values.gate;
+export function byTier<T>({ gate, nightly = gate, onDemand = nightly }: TierValues<T>): T {
+  if (isGate) return gate;
+  return isOnDemand ? onDemand : nightly;
 }
 
 /**
- * Returns every Nth item in the gate, starting at an offset that `TEST_SEED` selects. The nightly tier gets all items.
+ * Returns every Nth item in the gate, starting at an offset that `TEST_SEED` selects. The other tiers get all items.
  * To sample a matrix, pass the index of the row as `shift`, so that the rows get different columns.
  */
 export function everyNthInGate<T>(stride: number, items: readonly T[], shift = 0): readonly T[] {
-  return isNightly ? items : items.filter((_, index) => index % stride === (firstSeed - 1 + shift) % stride);
+  return isGate ? everyNth(stride, items, shift) : items;
+}
+
+/** Like `everyNthInGate`, for a suite that is not in the gate and that only the on-demand tier has time to complete. */
+export function everyNthInNightly<T>(stride: number, items: readonly T[], shift = 0): readonly T[] {
+  return tier === 'nightly' ? everyNth(stride, items, shift) : items;
+}
+
+/** Returns at least one item, unless the list is empty. */
+function everyNth<T>(stride: number, items: readonly T[], shift: number): readonly T[] {
+  const offset = (firstSeed - 1 + shift) % Math.min(stride, items.length);
+  return items.filter((_, index) => index % stride === offset);
 }

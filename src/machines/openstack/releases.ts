@@ -21,8 +21,8 @@ export interface OpenStackRelease {
    */
   readonly baseDistros?: readonly string[];
   /**
-   * The older releases that can run on this release's schema, for services that support a rollback. `npm run
-   * test:nightly -- e2e-schema-compatibility` tests each entry.
+   * The older releases that can run on this release's schema, for services that support a rollback.
+   * `test/e2e/schema-compatibility` tests each entry.
    */
   readonly compatibleWith?: readonly string[];
   /**
@@ -84,8 +84,7 @@ export function allowedUpgradeTargets(current: string): readonly string[] {
 
 /**
  * Whether a service's previous release can run on the upgraded database schema. With `until-first-pod`, support ends as
- * soon as a Pod runs the newer release. `npm run test:nightly -- e2e-schema-compatibility` verifies each service's
- * value.
+ * soon as a Pod runs the newer release. `test/e2e/schema-compatibility` verifies each service's value.
  */
 export type RollbackSupport = 'supported' | 'until-first-pod' | 'unsupported';
 

@@ -13,7 +13,7 @@ import {
 } from '../support/minimal-control-plane.ts';
 import { setOperatorAnnotation } from './harness.ts';
 
-const fixture = useDeploymentFixture([controlPlaneNamespace], deployControlPlane);
+useDeploymentFixture([controlPlaneNamespace], deployControlPlane);
 
 it('is not Ready until an added compute node is mapped, and then runs an instance on it', async () => {
   await Promise.all([waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready=false', 60), scaleTo(2)]);
@@ -44,7 +44,6 @@ it('keeps a restarted compute Pod unready until Nova has stored its first heartb
 });
 
 it('deregisters a removed compute node only after its instance is deleted, and registers it again later', async () => {
-  fixture.discard();
   await scaleTo(2);
   await waitForRegistrations(0, 1);
   await expectInstanceOn(1, 'blocking');

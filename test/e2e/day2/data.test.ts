@@ -4,7 +4,13 @@ import { listStartedJobNames, listManagedResources, waitForCondition, readSecret
 import { runKubectlPlugin } from '../../support/plugin.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { readClusterInfo, getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
-import { findChangedJobs, waitForStableReady, runControlPlaneSql, readPersistentState } from '../support/disruption.ts';
+import {
+  expectRecoveryFrom,
+  findChangedJobs,
+  waitForStableReady,
+  runControlPlaneSql,
+  readPersistentState,
+} from '../support/disruption.ts';
 import { waitForApisResponding, stopTrafficGenerator } from '../support/requests.ts';
 import {
   applyControlPlane,
@@ -18,7 +24,7 @@ import { setOperatorAnnotation, deployControlPlaneWithTraffic } from './harness.
 
 const servicesWithDatabase = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 
-const fixture = useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
+useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
 
 describe('Control plane data', () => {
   it('stalls when the MariaDB volume is replaced, and has the same data after the backup is restored', async () => {
@@ -83,6 +89,15 @@ describe('Control plane data', () => {
     expect(findChangedJobs(before.jobs, after.jobs)).toEqual([...allJobs].toSorted());
   });
 
+  it('does not rerun completed Jobs after they are deleted', async () => {
+    await kubectl(['delete', 'jobs', '-n', controlPlaneNamespace, '--all']);
+    await expectRecoveryFrom({
+      description: 'Jobs deleted',
+      change: () => setOperatorAnnotation(`openstackcontrolplane/${controlPlaneName}`, `reconcile-at=${Date.now()}`),
+    });
+    expect((await readPersistentState()).jobs).toEqual({});
+  });
+
   it('keeps its data and Secrets when it is deleted with Retain and applied again', async () => {
     const before = await readPersistentState();
     const secrets = await hashGeneratedSecrets();
@@ -108,7 +123,6 @@ describe('Control plane data', () => {
   });
 
   it('deletes only the data of Glance when only Glance has deletionPolicy Delete', async () => {
-    fixture.discard();
     await stopTrafficGenerator(controlPlaneNamespace);
     const endpoints = await getEndpointIds();
     await patchControlPlaneSpec({ glance: { deletionPolicy: 'Delete' } });
@@ -137,7 +151,6 @@ describe('Control plane data', () => {
   });
 
   it('leaves no objects behind when it is deleted with deletionPolicy Delete', async () => {
-    fixture.discard();
     await patchControlPlaneSpec({ deletionPolicy: 'Delete' });
     await waitFor('the deletionPolicy to reach Nova', 30, async () => {
       const spec = (await getObject(controlPlaneNamespace, 'nova', `${controlPlaneName}-nova`))?.['spec'] as {

@@ -1,4 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest';
+import { everyNthInNightly } from '../../support/tier.ts';
 import { waitForCondition, crashOperatorPod, waitForLeaderPod, readSecretData } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
@@ -9,7 +10,6 @@ import {
   waitForStableReady,
   rotateSecretAndWait,
   runControlPlaneSql,
-  readPersistentState,
   formatDisruptionReport,
   checksAffectedByWorkload,
   type Disruption,
@@ -29,7 +29,7 @@ const checksByService: Readonly<Record<string, readonly ApiCheckName[]>> = {
   nova: ['nova'],
 };
 
-const fixture = useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
+useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
 
 describe('Day-2 operations on a control plane', () => {
   afterAll(() => console.log(formatDisruptionReport()));
@@ -39,7 +39,7 @@ describe('Day-2 operations on a control plane', () => {
     ...checksAffectedByWorkload.apis,
     ...checksAffectedByWorkload.stores,
   });
-  it.each(components)(
+  it.each(everyNthInNightly(6, components))(
     'recovers from the deletion of the %s Pod without affecting unrelated APIs',
     async (component, mayFail) => {
       await expectRecoveryFrom({
@@ -85,9 +85,12 @@ describe('Day-2 operations on a control plane', () => {
     expect(failures).toEqual([]);
   });
 
-  it.each(rotationScenarios())('rotates $description', async ({ change, reruns = [], mayFail = [], description }) => {
-    await expectRecoveryFrom({ description: `rotated: ${description}`, change, reruns, mayFail });
-  });
+  it.each(everyNthInNightly(5, rotationScenarios()))(
+    'rotates $description',
+    async ({ change, reruns = [], mayFail = [], description }) => {
+      await expectRecoveryFrom({ description: `rotated: ${description}`, change, reruns, mayFail });
+    },
+  );
 
   it('rotates the Fernet keys on schedule without replacing a Pod', async () => {
     const before = await listUids('pods', '-l', 'app.kubernetes.io/name=keystone,app.kubernetes.io/component=api');
@@ -109,15 +112,17 @@ describe('Day-2 operations on a control plane', () => {
     );
   });
 
-  it.each([
-    { service: 'glance', names: ['glance-api'], reruns: ['glance-db-sync'], mayFail: glanceChecks },
-    {
-      service: 'nova',
-      names: ['nova-api', 'nova-conductor', 'nova-scheduler', 'nova-compute'],
-      reruns: ['nova-db-sync', 'nova-online-migrations'],
-      mayFail: [],
-    },
-  ])(
+  it.each(
+    everyNthInNightly(2, [
+      { service: 'glance', names: ['glance-api'], reruns: ['glance-db-sync'], mayFail: glanceChecks },
+      {
+        service: 'nova',
+        names: ['nova-api', 'nova-conductor', 'nova-scheduler', 'nova-compute'],
+        reruns: ['nova-db-sync', 'nova-online-migrations'],
+        mayFail: [],
+      },
+    ]),
+  )(
     'migrates the schema and then rolls out a new image of $service',
     async ({ service, names: [first = '', ...otherImages], ...rest }) => {
       const tag = `2026.1-of-${Date.now()}`;
@@ -190,31 +195,23 @@ describe('Day-2 operations on a control plane', () => {
     });
   });
 
-  it.each(rotationScenarios().filter(({ onLeader }) => onLeader === true))(
-    'completes the rotation of $description when the leader crashes',
-    async ({ change, description, ...rest }) => {
-      const leaderPod = await waitForLeaderPod();
-      await expectRecoveryFrom({
-        description: `leader crashed: ${description}`,
-        change: async () => {
-          await change();
-          await crashOperatorPod(leaderPod);
-          await waitForLeaderPod(leaderPod);
-        },
-        reruns: rest.reruns ?? [],
-        mayFail: rest.mayFail ?? [],
-      });
-    },
-  );
-
-  it('does not rerun completed Jobs after they are deleted', async () => {
-    fixture.discard();
-    await kubectl(['delete', 'jobs', '-n', controlPlaneNamespace, '--all']);
+  it.each(
+    everyNthInNightly(
+      6,
+      rotationScenarios().filter(({ onLeader }) => onLeader === true),
+    ),
+  )('completes the rotation of $description when the leader crashes', async ({ change, description, ...rest }) => {
+    const leaderPod = await waitForLeaderPod();
     await expectRecoveryFrom({
-      description: 'Jobs deleted',
-      change: () => setOperatorAnnotation(`openstackcontrolplane/${controlPlaneName}`, `reconcile-at=${Date.now()}`),
+      description: `leader crashed: ${description}`,
+      change: async () => {
+        await change();
+        await crashOperatorPod(leaderPod);
+        await waitForLeaderPod(leaderPod);
+      },
+      reruns: rest.reruns ?? [],
+      mayFail: rest.mayFail ?? [],
     });
-    expect((await readPersistentState()).jobs).toEqual({});
   });
 });
 

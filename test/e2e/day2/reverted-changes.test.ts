@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import {
   waitForCondition,
@@ -10,7 +10,7 @@ import {
   untagImage,
 } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
-import { applyObject, getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
+import { applyObject, getObject, kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
 import { runOpenStackScript, keystoneImage, issueAdminToken } from '../support/openstack.ts';
 
 const namespace = 'reverted-changes';
@@ -32,6 +32,7 @@ useDeploymentFixture([namespace], async () => {
   });
   await waitForCondition(namespace, keystone, 'Ready');
 });
+afterAll(() => kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(120)]));
 
 describe('A change that is reverted before it completes', () => {
   it('starts with the user-provided database password', async () => {

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import { runSqlAsRoot, readSecretData } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import {
@@ -9,13 +9,14 @@ import {
   galeraNamespace,
   runWithWriteLoad,
 } from '../support/galera.ts';
-import { getObject, kubectl, waitFor } from '../support/kubectl.ts';
+import { getObject, kubectl, kubectlTimeoutFlag, waitFor } from '../support/kubectl.ts';
 import { waitForReadyMembers } from '../support/cluster-members.ts';
 
 useDeploymentFixture([galeraNamespace], async () => {
   await deploySingleMariaDB();
   await runWithWriteLoad();
 });
+afterAll(() => kubectl(['delete', 'namespace', galeraNamespace, kubectlTimeoutFlag(120)]));
 
 const currentPassword = async (): Promise<string> =>
   (await readSecretData(galeraNamespace, 'm-root-password'))['password'] ?? '';

@@ -25,7 +25,7 @@ import {
   formatElapsedSeconds,
   singleReplicaChecks,
   haTestBaseSpec,
-  tearDownHaControlPlane,
+  finishHaTests,
   addReportRow,
 } from './harness.ts';
 
@@ -51,7 +51,7 @@ beforeAll(async () => {
   });
   await waitForAllChecksToPass(Date.now());
 });
-afterAll(tearDownHaControlPlane);
+afterAll(finishHaTests);
 
 /**
  * Identifies a certificate to rotate. `type` and `service` are the custom resource's type and name suffix. `target`

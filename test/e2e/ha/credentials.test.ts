@@ -7,14 +7,14 @@ import {
   runControlPlaneSql,
 } from '../support/disruption.ts';
 import { controlPlaneNamespace, controlPlaneName } from '../support/minimal-control-plane.ts';
-import { deployHaControlPlane, singleReplicaChecks, tearDownHaControlPlane } from './harness.ts';
+import { deployHaControlPlane, singleReplicaChecks, finishHaTests } from './harness.ts';
 
 /** Tests the least-privilege credentials of the services, on an HA control plane under continuous requests. */
 
 // Use a request timeout of 60 seconds. The test replaces all control plane Pods on two CPU cores, which slows
 // responses.
 beforeAll(() => deployHaControlPlane(60, { leastPrivilege: true }));
-afterAll(tearDownHaControlPlane);
+afterAll(finishHaTests);
 
 it('has one broker administrator, and no service connects as that user', async () => {
   const tags = (await rabbitmqctl('list_users')).map((line) => line.replace(/^[^_]*\t|_\d{8}T\d{6}Z\t/, ' ').trim());

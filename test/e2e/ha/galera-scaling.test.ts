@@ -3,7 +3,7 @@ import { runSqlAsRoot } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import {
   expectEqualChecksums,
-  deploySingleMariaDB,
+  ensureGaleraCluster,
   getMemberChecksum,
   scaleToGaleraCluster,
   galeraNamespace,
@@ -14,11 +14,7 @@ import {
 import { getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 import { waitForReadyMembers } from '../support/cluster-members.ts';
 
-useDeploymentFixture([galeraNamespace], async () => {
-  await deploySingleMariaDB();
-  await scaleToGaleraCluster();
-  await runWithWriteLoad();
-});
+useDeploymentFixture([galeraNamespace], ensureGaleraCluster);
 
 const scale = (replicas: number) => applyMariaDB({ galeraEnabled: true, replicas, spread: 'Preferred' });
 const deleteClaim = (member: string) => kubectl(['delete', '-n', galeraNamespace, `pvc/data-${member}`]);

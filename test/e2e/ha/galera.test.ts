@@ -1,28 +1,23 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { byTier } from '../../support/tier.ts';
 import { waitForCondition, runSqlAsRoot } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { applyObject, kubectl, waitFor } from '../support/kubectl.ts';
 import {
   expectEqualChecksums,
-  deploySingleMariaDB,
+  ensureGaleraCluster,
   injectFaultUnderWriteLoad,
   findGaleraWriter,
-  scaleToGaleraCluster,
   killMariaDBProcesses,
   galeraMemberPods,
   galeraNamespace,
   waitForGaleraAgentStatus,
-  runWithWriteLoad,
 } from '../support/galera.ts';
 import { runPythonInClientPod, waitForReadyMembers } from '../support/cluster-members.ts';
 
-useDeploymentFixture([galeraNamespace], async () => {
-  await deploySingleMariaDB();
-  await runWithWriteLoad();
-  await scaleToGaleraCluster();
-});
+useDeploymentFixture([galeraNamespace], ensureGaleraCluster);
 
 it('reports an isolated member, the loss of quorum and the missing member, and recovers automatically', async () => {
   const address = await kubectl(['get', 'pod', '-n', galeraNamespace, 'm-0', '-o', 'jsonpath={.status.podIP}']);
@@ -63,8 +58,8 @@ it('reports the member that is receiving an SST', async () => {
   await waitForReadyMembers(galeraNamespace, 'mariadb/m', 3);
 });
 
-it('keeps every acknowledged row when all servers are killed simultaneously, ten times in a row', async () => {
-  for (let attempt = 1; attempt <= 10; attempt++)
+it('keeps every acknowledged row when all servers are killed simultaneously, several times in a row', async () => {
+  for (let attempt = 1; attempt <= byTier({ gate: 3, onDemand: 10 }); attempt++)
     await injectFaultUnderWriteLoad(() => killMariaDBProcesses(...galeraMemberPods));
 });
 

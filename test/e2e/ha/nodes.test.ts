@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { everyNthInNightly, isOnDemand } from '../../support/tier.ts';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { waitForLeaderPod, operatorNamespace, getResourceVersions } from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
@@ -16,29 +17,23 @@ import {
 import { stopTrafficGenerator } from '../support/requests.ts';
 import { applyControlPlane, controlPlaneNamespace, controlPlaneName } from '../support/minimal-control-plane.ts';
 import {
-  restartTraffic,
   deployHaControlPlane,
   killContainerProcesses,
-  runNodeJoinScript,
   expectFaultsTolerated,
-  failoverWindowSeconds,
-  workerNodeNumbers,
   waitForAllChecksToPass,
   formatElapsedSeconds,
   haTestBaseSpec,
-  tearDownHaControlPlane,
+  finishHaTests,
   addReportRow,
 } from './harness.ts';
+import { powerFailure, runNodeJoinScript, volumeLoss, workerNodeNumbers } from './faults.ts';
 
-/**
- * How long requests may fail after a node is lost. Kubernetes takes up to 50 s to detect the loss, and routes requests
- * to the node's Pods until then.
- */
-const nodeFailoverSeconds = 60;
+const sampledFaults = everyNthInNightly(3, ['partition', 'disconnect', 'drain']);
 const clusters = ['mariadb', 'rabbitmq', 'ovn-nb-db', 'ovn-sb-db'].map((cluster) => `${controlPlaneName}-${cluster}`);
 
-beforeAll(() => deployHaControlPlane(failoverWindowSeconds));
-afterAll(tearDownHaControlPlane);
+// Four nodes share the CPU of one host, so responses can be slow while Pods start.
+beforeAll(() => deployHaControlPlane(60));
+afterAll(finishHaTests);
 beforeEach(({ onTestFailed }) => {
   onTestFailed(async () => console.log(await dumpClusterState([controlPlaneNamespace])), 120_000);
 });
@@ -66,43 +61,45 @@ it('writes nothing in the steady state', async () => {
   expect(await getResourceVersions(controlPlaneNamespace)).toEqual(before);
 });
 
-it('stays available when two nodes can reach each other but not the API server', async () => {
-  const changeFirewallRules = (operation: '-I' | '-D') => () => {
-    for (const from of ['10.89.0.2', '10.88.1.0/24', '10.89.0.3', '10.88.2.0/24'])
-      execFileSync('iptables', [operation, 'INPUT', '-s', from, '-j', 'DROP']);
-  };
-  const description = 'node2 and node3 cannot reach the API server';
-  // Sets the replica count of the Placement, Neutron and Nova APIs. Kubernetes removes the Pods of the two disconnected
-  // nodes from every Service. Each API therefore needs a replica on the third worker node. This test must run before
-  // other faults reschedule any Pods.
-  const scale = async (replicas: number): Promise<void> => {
-    const apis = {
-      placement: { replicas },
-      neutron: { replicas },
-      nova: { ...haTestBaseSpec.nova, replicas },
+it.runIf(sampledFaults.includes('partition'))(
+  'stays available when two nodes can reach each other but not the API server',
+  async () => {
+    const changeFirewallRules = (operation: '-I' | '-D') => () => {
+      for (const from of ['10.89.0.2', '10.88.1.0/24', '10.89.0.3', '10.88.2.0/24'])
+        execFileSync('iptables', [operation, 'INPUT', '-s', from, '-j', 'DROP']);
     };
-    await applyControlPlane({ ...haTestBaseSpec, availability: 'HA', ...apis });
-    await waitForAllChecksToPass(await waitForStableReady(600));
-  };
-  await scale(3);
-  await expectFaultsTolerated(nodeFailoverSeconds, [
-    {
-      description,
-      canAffectMariaDB: true,
-      durationSeconds: 120,
-      inject: changeFirewallRules('-I'),
-      revert: changeFirewallRules('-D'),
-    },
-  ]);
-  await scale(2);
-});
+    const description = 'node2 and node3 cannot reach the API server';
+    // Sets the replica count of the Placement, Neutron and Nova APIs. Kubernetes removes the Pods of the two disconnected
+    // nodes from every Service. Each API therefore needs a replica on the third worker node. This test must run before
+    // other faults reschedule any Pods.
+    const scale = async (replicas: number): Promise<void> => {
+      const apis = {
+        placement: { replicas },
+        neutron: { replicas },
+        nova: { ...haTestBaseSpec.nova, replicas },
+      };
+      await applyControlPlane({ ...haTestBaseSpec, availability: 'HA', ...apis });
+      await waitForAllChecksToPass(await waitForStableReady(600));
+    };
+    await scale(3);
+    await expectFaultsTolerated([
+      {
+        description,
+        canAffectMariaDB: true,
+        durationSeconds: 120,
+        inject: changeFirewallRules('-I'),
+        revert: changeFirewallRules('-D'),
+      },
+    ]);
+    await scale(2);
+  },
+);
 
-it('stays available when any single Pod is killed', async () => {
+it('recovers when any single Pod is killed', async () => {
   const kill = (pod: string) =>
     kubectl(['delete', 'pod', '-n', controlPlaneNamespace, pod, '--grace-period=1', kubectlTimeoutFlag(60)]);
   await expectFaultsTolerated(
-    failoverWindowSeconds,
-    (await listComponentPods()).map((pod) => ({
+    everyNthInNightly(12, await listComponentPods()).map((pod) => ({
       description: `${pod} killed`,
       canAffectMariaDB: pod.includes('mariadb'),
       inject: () => kill(pod),
@@ -110,9 +107,9 @@ it('stays available when any single Pod is killed', async () => {
   );
 });
 
-it('stays available when the process of any single container is killed', async () => {
+it('recovers when the process of any single container is killed', async () => {
   const faults = await Promise.all(
-    (await listComponentPods()).map(async (pod) => {
+    everyNthInNightly(12, await listComponentPods(), 6).map(async (pod) => {
       const spec = (await getObject(controlPlaneNamespace, 'pod', pod))?.['spec'] as
         { containers: { name: string }[] } | undefined;
       return (spec?.containers ?? []).map((container) => ({
@@ -123,71 +120,47 @@ it('stays available when the process of any single container is killed', async (
       }));
     }),
   );
-  await expectFaultsTolerated(failoverWindowSeconds, faults.flat());
+  await expectFaultsTolerated(faults.flat());
 });
 
 it.each(clusters)('gives each member of %s a new volume with all data after it loses its volume', async (cluster) => {
   const members = [0, 1, 2].map((ordinal) => `${cluster}-${ordinal}`);
-  await expectFaultsTolerated(
-    failoverWindowSeconds,
-    members.map((member) => ({
-      description: `volume of ${member} lost`,
-      canAffectMariaDB: member.includes('mariadb'),
-      inject: async () => {
-        // Wipe the volumes that earlier faults released. The node join script does this once per cluster, before member
-        // 0 loses its volume.
-        if (member.endsWith('-0')) runNodeJoinScript(...workerNodeNumbers);
-        await kubectl(['delete', '-n', controlPlaneNamespace, `pvc/data-${member}`, '--wait=false']);
-        await kubectl(['delete', '-n', controlPlaneNamespace, `pod/${member}`, kubectlTimeoutFlag(60)]);
-      },
-    })),
-  );
+  await expectFaultsTolerated(everyNthInNightly(3, members, clusters.indexOf(cluster)).map(volumeLoss));
 });
 
 it('stays available when any node loses power for five minutes, including the node of the operator leader', async () => {
   const before = await waitForLeaderPod();
   const leaderNode = Number(nodeOf(await getObject(operatorNamespace, 'pod', before)).replace('node', ''));
-  const powerFailure = (node: number) => ({
-    description: `node${node}${node === leaderNode ? ', which runs the operator leader,' : ''} has no power`,
-    canAffectMariaDB: true,
-    durationSeconds: 300,
-    inject: () => runNodeJoinScript('--power-off', node),
-    revert: () => runNodeJoinScript(node),
-  });
-  await expectFaultsTolerated(nodeFailoverSeconds, [powerFailure(leaderNode)]);
+  await expectFaultsTolerated([powerFailure(leaderNode, 300)]);
   expect(await waitForLeaderPod()).not.toBe(before);
-  await expectFaultsTolerated(
-    nodeFailoverSeconds,
-    workerNodeNumbers.filter((node) => node !== leaderNode).map(powerFailure),
-  );
+  const otherNodes = workerNodeNumbers.filter((node) => node !== leaderNode);
+  if (isOnDemand) await expectFaultsTolerated(otherNodes.map((node) => powerFailure(node, 300)));
 });
 
-it('stays available when a node is disconnected from the network', async () => {
-  const setLinkState = (state: 'down' | 'up') => () => execFileSync('ip', ['link', 'set', 'osolan3', state]);
-  await expectFaultsTolerated(nodeFailoverSeconds, [
-    {
-      description: 'node3 is disconnected',
-      canAffectMariaDB: true,
-      durationSeconds: 120,
-      inject: setLinkState('down'),
-      revert: setLinkState('up'),
-    },
-  ]);
-});
+it.runIf(sampledFaults.includes('disconnect'))(
+  'stays available when a node is disconnected from the network',
+  async () => {
+    const setLinkState = (state: 'down' | 'up') => () => execFileSync('ip', ['link', 'set', 'osolan3', state]);
+    await expectFaultsTolerated([
+      {
+        description: 'node3 is disconnected',
+        canAffectMariaDB: true,
+        durationSeconds: 120,
+        inject: setLinkState('down'),
+        revert: setLinkState('up'),
+      },
+    ]);
+  },
+);
 
-it('stays available while each node is drained', async () => {
+it.runIf(sampledFaults.includes('drain'))('stays available while a node is drained', async () => {
   const drain = (node: number) => ({
     description: `node${node} is drained`,
     canAffectMariaDB: true,
     inject: () => kubectl(['drain', `node${node}`, '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=600s']),
     revert: () => kubectl(['uncordon', `node${node}`]),
   });
-  // Use a request timeout of 60 seconds. Each drain restarts a third of the control plane on two CPU cores, which makes
-  // responses slow.
-  await restartTraffic(60);
-  // Requests may fail briefly even during a graceful drain. One MariaDB member receives all writes, and its database
-  // sessions are dropped when it stops.
-  await expectFaultsTolerated(failoverWindowSeconds, workerNodeNumbers.map(drain));
+  await expectFaultsTolerated(everyNthInNightly(2, workerNodeNumbers).map(drain));
 });
 
 it('recovers automatically after all nodes lose power simultaneously', async () => {

@@ -17,7 +17,7 @@ import {
   waitForAllChecksToPass,
   formatElapsedSeconds,
   haTestBaseSpec,
-  tearDownHaControlPlane,
+  finishHaTests,
   addReportRow,
 } from './harness.ts';
 
@@ -28,7 +28,7 @@ beforeAll(async () => {
   await installOperator();
   await applyAndStartTraffic(10, haTestBaseSpec);
 });
-afterAll(tearDownHaControlPlane);
+afterAll(finishHaTests);
 
 const haSpec = { ...haTestBaseSpec, availability: 'HA' };
 

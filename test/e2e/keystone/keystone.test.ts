@@ -30,7 +30,7 @@ const crashNamespace = 'openstack-crash';
 const sampleArgs = ['mariadb', 'memcached', 'keystone'].flatMap((kind) => ['-f', `samples/${kind}.yaml`]);
 const jobs = ['keystone-bootstrap', 'keystone-db-create', 'keystone-db-sync'];
 
-const fixture = useDeploymentFixture([namespace, crashNamespace], async () => {
+useDeploymentFixture([namespace, crashNamespace], async () => {
   await installOperator();
   await createRestrictedNamespace(namespace);
   await kubectl(['apply', ...sampleArgs, '-n', namespace]);
@@ -244,7 +244,6 @@ describe('Keystone with MariaDB and Memcached', () => {
   });
 
   it('keeps its data when it is deleted with Retain and applied again', async () => {
-    fixture.discard();
     const password = await readSecretData(namespace, 'keystone-admin-password');
     await kubectl(['delete', '-n', namespace, 'keystone/keystone', kubectlTimeoutFlag(90)]);
     await waitFor('the managed resources of Keystone to be deleted', 90, async () => {
@@ -259,7 +258,6 @@ describe('Keystone with MariaDB and Memcached', () => {
   });
 
   it('leaves no objects behind when it is deleted with deletionPolicy Delete', async () => {
-    fixture.discard();
     for (const [, type, name] of resources) {
       await kubectl([
         'patch',

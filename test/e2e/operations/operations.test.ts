@@ -1,4 +1,4 @@
-/** Tuning, housekeeping, backups and disaster recovery. They share one cloud, because its deployment is slow. */
+/** Tuning, housekeeping, key rotation, backups and disaster recovery. They share one cloud, because its deployment is slow. */
 import { beforeAll, beforeEach } from 'vitest';
 import { namespace } from '../guest/cloud.ts';
 import { ensureServicesCloud } from '../services/cloud.ts';
@@ -11,4 +11,5 @@ beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dump
 // Each module registers its tests. The backup tests are last, because they replace the cluster.
 await import('./tuning.ts');
 await import('./housekeeping.ts');
+await import('./barbican.ts');
 await import('./backup.ts');

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { everyNthInNightly } from '../../support/tier.ts';
 import { sortByUpgradeOrder } from '../../../src/machines/kinds/control-plane/service-order.ts';
 import * as services from '../../../src/machines/kinds/services.ts';
 import { supportedReleases } from '../../../src/machines/openstack/releases.ts';
@@ -18,9 +19,13 @@ const kinds = sortByUpgradeOrder(Object.values(services)).flatMap(({ type, plan,
  * `RELEASES=2026.1,2026.2`.
  */
 const selectedReleases = process.env['RELEASES']?.split(',') ?? Object.keys(supportedReleases);
-const pairs = Object.entries(supportedReleases)
+const allPairs = Object.entries(supportedReleases)
   .flatMap(([newer, { compatibleWith = [] }]) => compatibleWith.map((older) => ({ older, newer, kinds })))
   .filter(({ older, newer }) => selectedReleases.includes(older) && selectedReleases.includes(newer));
+const pairs = everyNthInNightly(allPairs.length, allPairs).map((pair) => ({
+  ...pair,
+  kinds: everyNthInNightly(3, kinds),
+}));
 
 const chroots = new Map<string, ImageChroot>();
 let database: ImageChroot;
@@ -109,7 +114,7 @@ async function resetDatabases(service: SchemaTestService): Promise<[file: string
 
 it('the Nova upgrade check lists the compute services that are too old for a release', async () => {
   const { Nova: nova } = schemaTestServices;
-  const newest = selectedReleases.at(-1) ?? '';
+  const newest = pairs.at(-1)?.newer ?? '';
   if (nova === undefined) throw new Error('no test definition for Nova');
   const chroot = await getChroot(newest);
   for (const [file, text] of await resetDatabases(nova)) chroot.writeFile(file, text);

@@ -11,5 +11,4 @@ beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dump
 await import('./horizon.ts');
 await import('./policy.ts');
 await import('./heat.ts');
-await import('./barbican.ts');
 await import('./identity.ts');

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/releases.ts';
-import { isNightly } from '../../support/tier.ts';
+import { isGate } from '../../support/tier.ts';
 import { openPage, submitPassword } from '../services/browser.ts';
 import { listStartedJobNames, waitForCondition } from '../support/cluster.ts';
 import { patchControlPlaneSpec, showOvnNorthbound } from '../support/control-plane.ts';
@@ -31,7 +31,7 @@ import { expectOnlyDeclaredConnections } from './port-scan.ts';
 import { createImage, createServer, createWorkload, readSecret } from './workloads.ts';
 
 let cloud: ReferenceCloud;
-const fixture = useDeploymentFixture([namespace], async () => (cloud = await deployReferenceCloud()));
+useDeploymentFixture([namespace], async () => (cloud = await deployReferenceCloud()));
 
 const servicesByType = {
   'block-storage': 'cinder',
@@ -201,13 +201,13 @@ describe('The reference cloud', () => {
     await expectNoPodFailures();
   });
 
-  it.runIf(isNightly)('passes the Tempest smoke tests', async () => {
+  it.skipIf(isGate)('passes the Tempest smoke tests', async () => {
     const { passed, failed } = await runTempest(namespace, 'smoke');
     expect(failed).toEqual([]);
     expect(passed.length).toBeGreaterThanOrEqual(85);
   });
 
-  it.runIf(isNightly)('upgrades to the next release while all APIs keep serving', async () => {
+  it.skipIf(isGate)('upgrades to the next release while all APIs keep serving', async () => {
     const [next = ''] = allowedUpgradeTargets(defaultRelease);
     const expectIntactWorkload = await createWorkload(cloud);
     // The traffic generator downloads an image of the admin project, in which its user is a member.
@@ -234,7 +234,7 @@ describe('The reference cloud', () => {
     await expectNoPodFailures();
   });
 
-  it.runIf(isNightly)('restores a backup from before a rotation of credentials and keys', async () => {
+  it.skipIf(isGate)('restores a backup from before a rotation of credentials and keys', async () => {
     const expectIntactWorkload = await createWorkload(cloud);
     const { storage, backupID } = await runScheduledBackup();
     const later = await cloud.member.json('POST', 'network/v2.0/networks', { network: {} });
@@ -270,7 +270,6 @@ describe('The reference cloud', () => {
   });
 
   it('does not block the deletion of its namespace', async () => {
-    fixture.discard();
     await kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(180)]);
   });
 });

@@ -5,7 +5,7 @@ import { confirmStorageChange, startCeph, waitForReadyReason } from '../support/
 import { createRestrictedNamespace } from '../support/cluster.ts';
 import { deployControlPlane, patchControlPlaneSpec } from '../support/control-plane.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
-import { waitFor } from '../support/kubectl.ts';
+import { kubectl, kubectlTimeoutFlag, waitFor } from '../support/kubectl.ts';
 import {
   controlPlaneNamespace as namespace,
   controlPlaneRef,
@@ -74,4 +74,16 @@ it('moves a volume to another pool', async () => {
   await waitForReadyReason(namespace, controlPlaneRef, 'Ready');
   await runAdminScript('openstack volume type delete old; openstack volume delete moved');
   await waitFor('the volume to be deleted', 60, async () => ceph.listImages('vms').length === 0, 2000);
+});
+
+it('keeps the images and volumes in Ceph when the control plane is deleted with deletionPolicy Delete', async () => {
+  await runAdminScript('openstack volume create --size 1 --type new survivor');
+  await waitFor('the volume to be stored', 60, async () => ceph.listImages('vms').length === 1, 2000);
+  const listContents = () => ['images', 'vms'].map((pool) => ceph.listImages(pool));
+  const contents = listContents();
+  expect(contents).toEqual([[expect.any(String)], [expect.stringMatching(/^volume-/)]]);
+  await patchControlPlaneSpec({ deletionPolicy: 'Delete' });
+  await waitForReadyReason(namespace, controlPlaneRef, 'Ready');
+  await kubectl(['delete', '-n', namespace, controlPlaneRef, kubectlTimeoutFlag(300)]);
+  expect(listContents()).toEqual(contents);
 });

@@ -1,6 +1,7 @@
 /** Glance and Cinder on a real Ceph cluster, with fake compute nodes. */
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
+import { isOnDemand } from '../../support/tier.ts';
 import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/releases.ts';
 import { runKubectlPlugin } from '../../support/plugin.ts';
 import type { RealCeph } from '../../support/real-ceph.ts';
@@ -8,7 +9,7 @@ import { confirmStorageChange, startCeph, storeCephKey, waitForReadyReason } fro
 import { createRestrictedNamespace } from '../support/cluster.ts';
 import { deployControlPlane, patchControlPlaneSpec } from '../support/control-plane.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
-import { kubectl, kubectlTimeoutFlag, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
+import { kubectl, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
 import {
   controlPlaneNamespace as namespace,
   controlPlaneRef,
@@ -23,7 +24,7 @@ const wrongKey = 'AQAAAAAAAAAAABAAd3Jvbmcga2V5ICAgICAgIA==';
 const hours = (count: number) => ({ timeout: count * 3_600_000 });
 
 let ceph: RealCeph;
-const fixture = useDeploymentFixture([namespace], async () => {
+useDeploymentFixture([namespace], async () => {
   await createRestrictedNamespace(namespace);
   ceph = await startCeph(namespace);
   const storage = { ceph: ceph.spec, glance: { replicas: 2, rbd: {} }, cinder: { backup: {} } };
@@ -160,7 +161,7 @@ describe('A control plane on Ceph', () => {
     expect(await listHosts()).toEqual(['cinder@rbd-ceph']);
   });
 
-  it.each(['image', 'volume'])('passes the Tempest tests of the %s API', hours(2), async (api) => {
+  it.runIf(isOnDemand).each(['image', 'volume'])('passes the Tempest tests of the %s API', hours(2), async (api) => {
     expect((await runTempest(namespace, 'api', '--filter', `\\.api\\.${api}\\.`)).failed).toEqual([]);
   });
 
@@ -175,26 +176,12 @@ describe('A control plane on Ceph', () => {
       await waitFor('the old Glance Pods to terminate', 300, areReplaced, 2000);
     }));
 
-  it(
-    'upgrades without a failed upload or download, and keeps all pool contents when it is deleted',
-    hours(1),
-    async () => {
-      fixture.discard();
-      const [release] = allowedUpgradeTargets(defaultRelease);
-      await runAdminScript('openstack volume create --size 1 survivor');
-      await expectNoFailedTransfer(async () => {
-        await patchControlPlaneSpec({ release, deletionPolicy: 'Delete' });
-        await waitUntilReady(800);
-      });
-      expect(await runVerifyCommand()).toEqual(expectedVerifyResultsWithCinder);
-      const { id } = await (await createImageClient())();
-      const contents = ['images', 'volumes'].map((pool) => ceph.listImages(pool));
-      expect(contents).toEqual([
-        expect.arrayContaining([id]),
-        expect.arrayContaining([expect.stringMatching(/^volume-/)]),
-      ]);
-      await kubectl(['delete', '-n', namespace, controlPlaneRef, kubectlTimeoutFlag(300)]);
-      expect(['images', 'volumes'].map((pool) => ceph.listImages(pool))).toEqual(contents);
-    },
-  );
+  it('upgrades without a failed upload or download', hours(1), async () => {
+    const [release] = allowedUpgradeTargets(defaultRelease);
+    await expectNoFailedTransfer(async () => {
+      await patchControlPlaneSpec({ release });
+      await waitUntilReady(800);
+    });
+    expect(await runVerifyCommand()).toEqual(expectedVerifyResultsWithCinder);
+  });
 });

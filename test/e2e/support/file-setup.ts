@@ -1,7 +1,20 @@
-/** Gives each test file an empty cluster, so that a failure in one file cannot affect another. */
-import { afterAll, beforeAll } from 'vitest';
-import { startNode, stopNode } from './node.ts';
+/**
+ * Gives each test file a cluster. A file reuses the cluster of the previous file if the plan lists them together and
+ * the previous file passed. Otherwise it gets an empty cluster, so that one failure cannot cause others.
+ */
+import { afterAll, beforeAll, expect } from 'vitest';
+import { canShareCluster, toPlannedName } from '../plan.ts';
+import { handOverCluster, runClusterScript, startNode, takeOverCluster } from './node.ts';
 import { allTestedReleases } from './releases.ts';
 
-beforeAll(() => startNode(allTestedReleases));
-afterAll(() => stopNode());
+const file = toPlannedName(expect.getState().testPath ?? '');
+
+beforeAll(() => {
+  const previous = takeOverCluster();
+  if (previous !== undefined && canShareCluster(previous, file)) runClusterScript('volumes.sh');
+  else startNode(allTestedReleases);
+});
+// oxlint-disable-next-line no-empty-pattern -- Vitest requires a destructuring pattern as the first parameter.
+afterAll(({}, suite) => {
+  if ([suite, ...suite.tasks].every(({ result }) => result?.state !== 'fail')) handOverCluster(file);
+});

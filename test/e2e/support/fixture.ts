@@ -3,13 +3,6 @@ import { dumpClusterState } from './dump.ts';
 import { startNode } from './node.ts';
 import { allTestedReleases } from './releases.ts';
 
-export interface DeploymentFixture {
-  /**
-   * Marks the shared deployment as unusable for later tests. The next test, if there is one, starts with a new cluster.
-   */
-  readonly discard: () => void;
-}
-
 /**
  * Shares an expensive deployment between the tests of a file. Call it once, at the top level of the file.
  *
@@ -17,13 +10,10 @@ export interface DeploymentFixture {
  * replaces the cluster and runs `deploy` again, so that one failure does not cause others. If `deploy` fails, all
  * remaining tests fail immediately with its error.
  */
-export function useDeploymentFixture(namespaces: readonly string[], deploy: () => Promise<unknown>): DeploymentFixture {
+export function useDeploymentFixture(namespaces: readonly string[], deploy: () => Promise<unknown>): void {
   let deployment: Promise<unknown> | undefined;
   let isDeployed = false;
   let isDiscarded = false;
-  const discard = (): void => {
-    isDiscarded = true;
-  };
   const printState = async (): Promise<void> => console.log(await dumpClusterState(namespaces));
 
   beforeEach(async ({ onTestFailed }) => {
@@ -38,9 +28,8 @@ export function useDeploymentFixture(namespaces: readonly string[], deploy: () =
     await deployment;
     isDeployed = true;
     onTestFailed(async () => {
-      discard();
+      isDiscarded = true;
       await printState();
     }, 120_000);
   });
-  return { discard };
 }

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
 import { installOperator, createRestrictedNamespace, runSqlAsRoot } from './cluster.ts';
-import { applyObject, readClusterInfo, kubectl, waitFor } from './kubectl.ts';
+import { applyObject, getObject, readClusterInfo, kubectl, waitFor } from './kubectl.ts';
 import { startClientPod, runPythonInClientPod, waitForReadyMembers } from './cluster-members.ts';
 
 /** Helpers for a MariaDB resource named `m`, which runs as a single server or as a Galera cluster on one node. */
@@ -31,6 +31,13 @@ export async function deploySingleMariaDB(spec: object = {}): Promise<void> {
     { name: 'PASSWORD', valueFrom: { secretKeyRef: { name: 'm-root-password', key: 'password' } } },
   ]);
   await waitForReadyMembers(galeraNamespace, 'mariadb/m', 1);
+}
+
+/** Deploys a Galera cluster unless it exists, and writes some rows to it. */
+export async function ensureGaleraCluster(): Promise<void> {
+  if ((await getObject(galeraNamespace, 'pod', 'm-2')) === undefined) await deploySingleMariaDB();
+  await scaleToGaleraCluster();
+  await runWithWriteLoad();
 }
 
 /** Enables Galera with three members and waits until all of them are ready. */

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { toolCacheDir } from '../../support/tools.ts';
 
@@ -33,7 +33,24 @@ export function startNode(releases: readonly string[]): void {
 
 /** Stops the node, its containers and its control plane. */
 export function stopNode(): void {
+  takeOverCluster();
   if (!shouldKeepNode) runClusterScript('node-stop.sh');
+}
+
+/** Each test file runs in its own process, so the name of the cluster's last user is stored in a file. */
+const lastUserFile = join(toolCacheDir, 'clusters/node/last-test-file');
+
+/** Records that a test file has left the running cluster in a usable state. */
+export function handOverCluster(testFile: string): void {
+  writeFileSync(lastUserFile, testFile);
+}
+
+/** Returns the test file that has handed over the running cluster, if any. The cluster then counts as in use. */
+export function takeOverCluster(): string | undefined {
+  if (!existsSync(lastUserFile)) return undefined;
+  const testFile = readFileSync(lastUserFile, 'utf8');
+  rmSync(lastUserFile);
+  return testFile;
 }
 
 /** Runs a script of the folder `cluster`, and returns its output. Throws if it fails. */

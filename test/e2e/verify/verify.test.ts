@@ -1,9 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { waitForCondition, ensureOperator, createRestrictedNamespace } from '../support/cluster.ts';
+import { everyNthInNightly } from '../../support/tier.ts';
+import { waitForCondition } from '../support/cluster.ts';
+import { deployControlPlane } from '../support/control-plane.ts';
 import { readClusterInfo, getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
 import {
-  applyControlPlane,
   controlPlaneNamespace,
   controlPlaneRef,
   runAdminScript,
@@ -25,10 +26,7 @@ const areNovaServicesUp = async (): Promise<boolean> =>
 /** The tests share one control plane, so each test must undo its changes. */
 describe('kubectl openstack verify', () => {
   beforeAll(async () => {
-    await ensureOperator();
-    await createRestrictedNamespace(controlPlaneNamespace);
-    await applyControlPlane();
-    await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 420);
+    await deployControlPlane();
     initialResources = await listResources();
   });
   afterAll(() => console.log(reportRows.join('\n')));
@@ -48,7 +46,7 @@ describe('kubectl openstack verify', () => {
       expect((await startVerify().exited).code).toBe(0);
     });
 
-    it.each(verifyFaults)(
+    it.each(everyNthInNightly(6, verifyFaults))(
       '$description: fails at the $step step',
       async ({ description, step, messagePattern, inject, repair }) => {
         await inject();

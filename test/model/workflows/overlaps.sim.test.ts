@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { byTier, firstSeed, isNightly } from '../../support/tier.ts';
+import { firstSeed, isOnDemand } from '../../support/tier.ts';
 import { listPairs, replayPair } from './overlaps.ts';
 import { sampleByTier, shapeOf } from './replay.ts';
 import { registeredWorkflows } from './scenarios/index.ts';
 
 // An overlap of two control plane workflows takes minutes.
 const candidates = listPairs(registeredWorkflows).filter(
-  ({ first, second }) => isNightly || [first, second].some(({ kind }) => kind.type.kind !== 'OpenStackControlPlane'),
+  ({ first, second }) => isOnDemand || [first, second].some(({ kind }) => kind.type.kind !== 'OpenStackControlPlane'),
 );
 const pairs = sampleByTier(candidates, ({ first, second }) =>
   first.kind === second.kind ? first.workflow.name : shapeOf(second),
@@ -15,6 +15,6 @@ const pairs = sampleByTier(candidates, ({ first, second }) =>
 describe('overlapping workflows converge and keep the invariants', () => {
   it.each(pairs)('$title', async (pair) => {
     const oneState = (states: readonly string[]) => [states[firstSeed % states.length]!];
-    expect(await replayPair(pair, byTier({ gate: oneState, nightly: undefined }))).toEqual([]);
+    expect(await replayPair(pair, isOnDemand ? undefined : oneState)).toEqual([]);
   });
 });

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { isNightly } from '../../support/tier.ts';
+import { isGate, isOnDemand } from '../../support/tier.ts';
 import { replayWorkflow, sampleByTier, shapeOf } from './replay.ts';
 import { registeredWorkflows } from './scenarios/index.ts';
 
 /** These workflows take minutes. In the gate, the other simulations of Neutron and Nova cover their upgrades. */
 const nightlyOnly = ['Neutron Upgrade', 'Nova Upgrade'];
 const workflows = sampleByTier(registeredWorkflows, shapeOf).filter(
-  ({ title }) => isNightly || !nightlyOnly.includes(title),
+  ({ title }) => !isGate || !nightlyOnly.includes(title),
 );
 
 describe('the operator takes every transition of a workflow, and resumes in every state', () => {
   it.each(workflows)('$title', async (workflow) => {
-    expect((await replayWorkflow(workflow, isNightly)).problems).toEqual([]);
+    expect((await replayWorkflow(workflow, isOnDemand)).problems).toEqual([]);
   });
 });

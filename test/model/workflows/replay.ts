@@ -3,7 +3,7 @@ import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
 import type { Workflow } from '../../../src/machines/engine/workflow.ts';
 import { getPath } from '../../simulation/invariant-context.ts';
 import { namespace } from '../../support/test-cluster.ts';
-import { firstSeed, isNightly } from '../../support/tier.ts';
+import { firstSeed, isOnDemand } from '../../support/tier.ts';
 import { defaultDependenciesOf, kindOfManagedResource, mergeSpecs, testResourceName } from '../specs.ts';
 import { generatePaths } from './graph.ts';
 import type { ScenarioAction, WorkflowScenario } from './scenario.ts';
@@ -228,11 +228,11 @@ export function stopInNewStates(replay: Replay, options: StopOptions): Promise<W
 }
 
 /**
- * Selects the items for the test tier. The gate tests one item of each group with the same key, and `TEST_SEED` selects
- * that item. The nightly tier tests all items.
+ * Selects the items for the test tier. The on-demand tier tests all items. The other tiers test one item of each group
+ * with the same key, and `TEST_SEED` selects that item.
  */
 export function sampleByTier<T>(items: readonly T[], keyOf: (item: T) => string): readonly T[] {
-  return isNightly
+  return isOnDemand
     ? items
     : [...Map.groupBy(items, keyOf).values()].map((group) => group[(firstSeed - 1) % group.length]!);
 }

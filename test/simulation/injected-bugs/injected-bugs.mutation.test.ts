@@ -1,4 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest';
+import { everyNthInNightly } from '../../support/tier.ts';
 import { assertTrialsPass } from '../suite.ts';
 import { findDetectingTrial, gateTrialsForBug, injectedBugsByCampaign, targetedTrialsForBug } from './search.ts';
 
@@ -13,7 +14,7 @@ afterAll(() => {
 
 for (const [campaign, bugs] of injectedBugsByCampaign) {
   describe(`${campaign} › detects the injected bug`, () => {
-    for (const bug of bugs) {
+    for (const bug of everyNthInNightly(10, bugs)) {
       it(bug.name, async () => {
         tally.tested += 1;
         const inGate = await findDetectingTrial(await gateTrialsForBug(campaign, bug), bug);

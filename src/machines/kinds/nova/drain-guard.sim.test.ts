@@ -4,7 +4,7 @@ import { computeNodeTaint, nodeOf, startComputeCluster } from '../../../../test/
 import { type DrainTool, drainTools } from '../../../../test/support/drain.ts';
 import { mentioning } from '../../../../test/support/messages.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
-import { isNightly } from '../../../../test/support/tier.ts';
+import { isGate } from '../../../../test/support/tier.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { recordAt } from '../../../sandbox/json.ts';
 
@@ -68,7 +68,7 @@ describe.each([
     },
   },
 ])('with $title', ({ inGate, spec }) => {
-  const tools = Object.entries(drainTools).filter(([name]) => isNightly || inGate.includes(name));
+  const tools = Object.entries(drainTools).filter(([name]) => !isGate || inGate.includes(name));
 
   it.each(tools)('a drain by %s finishes only when no instances remain', async (_, tool) => {
     const cloud = await startCloud(spec);

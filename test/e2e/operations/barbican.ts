@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { api, apiText, cloudName, namespace } from '../guest/cloud.ts';
 import { readSecretData, runSqlAsRoot } from '../support/cluster.ts';
 import { kubectl } from '../support/kubectl.ts';
-import { enableService, rotateAndWait, waitForReadyCondition } from './optional-service.ts';
+import { rotateAndWait, waitForReadyCondition } from '../services/optional-service.ts';
 
 const kekSecret = `${cloudName}-barbican-kek`;
 const payload = 'correct horse battery staple';
@@ -16,7 +16,6 @@ describe('Barbican', () => {
   const readPayload = () => apiText('keyManager', `${secretPath}/payload`);
 
   beforeAll(async () => {
-    await enableService('barbican');
     const body = { payload, payload_content_type: 'text/plain' };
     const { secret_ref: url } = await api<{ secret_ref: string }>('keyManager', 'POST', '/secrets', body);
     secretPath = url.slice(url.indexOf('/secrets/'));
