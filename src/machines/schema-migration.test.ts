@@ -13,7 +13,9 @@ import { recordAt } from '../sandbox/json.ts';
 import { Annotation } from './engine/annotations.ts';
 import { defaultOperatorConfig } from './engine/operator-config.ts';
 
-const migrationMs = 3 * defaultOperatorConfig.jobDeadlineSeconds * 1000;
+// A short deadline saves the periodic reconciles of several virtual hours.
+const settings = { ...defaultOperatorConfig, jobDeadlineSeconds: 900 };
+const migrationMs = 1.5 * settings.jobDeadlineSeconds * 1000;
 const resources = { requests: { memory: '1Gi' } };
 let cloud: TestCluster;
 let operator: { kill(): void };
@@ -34,7 +36,7 @@ async function expectMigrationToSucceed(): Promise<void> {
 
 beforeEach(async () => {
   cloud = await createReadyCluster(keystoneStack);
-  operator = await cloud.start();
+  operator = await cloud.start({ settings });
   const oldJobUid = cloud.get(Builtin.Job, 'keystone-db-sync')?.metadata.uid;
   cloud.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('keystone-db-sync'), { runMs: migrationMs });
   await patch({ spec: { release: '2026.2' } });

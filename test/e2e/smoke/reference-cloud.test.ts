@@ -81,11 +81,11 @@ describe('A new reference cloud', () => {
   });
 
   it('changes nothing when the catalog Jobs run again', async () => {
-    const clients = services.filter((service) => service !== 'keystone');
-    const results = await Promise.all(
-      clients.map((name) => rerunJobPod(`${controlPlaneName}-${name}-endpoint-create`)),
-    );
-    expect(results).toEqual(clients.map(() => ({ ok: true, text: '' })));
+    for (const service of services.filter((name) => name !== 'keystone'))
+      expect(await rerunJobPod(`${controlPlaneName}-${service}-endpoint-create`), service).toEqual({
+        ok: true,
+        text: '',
+      });
   });
 
   it('lets unrelated Pods reach only the APIs, and each service only its dependencies', expectOnlyDeclaredConnections);

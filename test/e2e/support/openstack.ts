@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import type { V1PodStatus } from '@kubernetes/client-node';
 import { adminClientPodSpec } from '../../../src/cli/commands/verify/admin-pod.ts';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { defaultRelease } from '../../../src/machines/openstack/releases.ts';
@@ -45,13 +46,20 @@ export async function runPodToCompletion(pod: KubeObject): Promise<PodRunResult>
     env: [...(container.env ?? []), { name: 'PYTHONWARNINGS', value: 'ignore' }],
   }));
   await applyObject({ ...pod, spec: { ...spec, containers } });
-  const phase = await waitFor(`Pod/${name} to terminate`, 90, async () => {
-    const status = (await getObject(namespace, 'pod', name))?.['status'] as { phase?: string } | undefined;
-    return ['Succeeded', 'Failed'].includes(status?.phase ?? '') && status?.phase;
+  let status: V1PodStatus | undefined;
+  const hasTerminated = async (): Promise<boolean> => {
+    status = (await getObject(namespace, 'pod', name))?.['status'] as V1PodStatus | undefined;
+    return ['Succeeded', 'Failed'].includes(status?.phase ?? '');
+  };
+  const readLog = () => kubectl(['logs', '-n', namespace, name]);
+  // Each poll starts a kubectl process, which competes with the Pod for the CPU.
+  await waitFor(`Pod/${name} to terminate`, 90, hasTerminated, 1000).catch(async (cause: unknown) => {
+    const state = JSON.stringify(status?.containerStatuses?.[0]?.state ?? status?.conditions);
+    throw new Error(`Pod/${name} did not terminate. State: ${state}. Log: ${await readLog().catch(String)}`, { cause });
   });
-  const text = await kubectl(['logs', '-n', namespace, name]);
+  const text = await readLog();
   await kubectl(['delete', 'pod', '-n', namespace, name, '--wait=false']);
-  return { ok: phase === 'Succeeded', text };
+  return { ok: status?.phase === 'Succeeded', text };
 }
 
 /** Returns a token from `openstack token issue`. Throws if the command fails. */
