@@ -9,10 +9,13 @@ mkdir -p "$logs"
 export NO_COLOR=1 CI=${CI:-true}
 commit=$(git describe --always --dirty --exclude='*' 2>/dev/null)
 
-# A prefix for commands that must leave the CPU to the Pods. If the kernel groups processes by session (autogroup), a
-# nice value has an effect only within a session. The command therefore gets its own session with a low priority.
-# shellcheck disable=SC2016,SC2034
-low_priority=(setsid --wait bash -c '[ ! -w /proc/self/autogroup ] || echo 12 >/proc/self/autogroup; exec nice -n 12 "$@"' -)
+launcher=()
+# lower_priority: makes the later steps of this subshell leave the CPU to the Pods. If the kernel groups processes by
+# session (autogroup), a nice value has an effect only within a session. Each step therefore gets its own session.
+lower_priority() {
+  # shellcheck disable=SC2016
+  launcher=(setsid --wait bash -c '[ ! -w /proc/self/autogroup ] || echo 12 >/proc/self/autogroup; exec nice -n 12 "$@"' -)
+}
 
 # count_tests LOG EXIT_CODE: prints "PASSED FAILED" from Vitest's summary.
 # A step without a summary counts as one test. A step that exits with an error has at least one failure.
@@ -33,7 +36,7 @@ step() {
   echo "$name" >>"$logs/steps"
   # A step that is killed before it finishes counts as failed.
   echo "0 1 0" >"$logs/$name.result"
-  timeout --kill-after=30 "${limit}m" "$@" >"$logs/$name.log" 2>&1 </dev/null
+  "${launcher[@]}" timeout --kill-after=30 "${limit}m" "$@" >"$logs/$name.log" 2>&1 </dev/null
   code=$?
   echo "$(count_tests "$logs/$name.log" $code) $((SECONDS - start))" >"$logs/$name.result"
   case $code in

@@ -31,7 +31,7 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 340
     container:
       image: node:24-bookworm
       options: --privileged --cgroupns=host

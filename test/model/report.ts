@@ -4,6 +4,7 @@ import type { ModelCluster } from './cluster.ts';
 import { buildFaultCatalog } from './fault-catalog.ts';
 import { transitionName, describeModelTransition, buildPathModel, type ModelPath } from './graph.ts';
 import type { InjectableFault } from './faults.ts';
+import { everyNth } from '../support/tier.ts';
 import { replayPath, type ReplayResult } from './replay.ts';
 import { kindOfManagedResource, defaultDependenciesOf, defineReferrerKind } from './specs.ts';
 import { reviewedUnreachableTransitions } from './unreachable.ts';
@@ -80,8 +81,9 @@ export async function runModelTest(kind: KindDefinition, options: ModelOptions):
   const replays: ReplayResult[] = [];
   const skipped: ModelPath[] = [];
   const replayAll = async (plans: readonly ReplayPlan[]): Promise<void> => {
-    skipped.push(...plans.filter((_, index) => index % every !== 0).map(({ path }) => path));
-    const queue = plans.filter((_, index) => index % every === 0).values();
+    const sample = everyNth(every, plans);
+    skipped.push(...plans.filter((plan) => !sample.includes(plan)).map(({ path }) => path));
+    const queue = sample.values();
     const runWorker = async (): Promise<void> => {
       for (const { path, preferredFault } of queue)
         replays.push(await replayPath(subject, path, await open(involved), preferredFault));

@@ -43,8 +43,8 @@ export function everyNthInNightly<T>(stride: number, items: readonly T[], shift 
   return tier === 'nightly' ? everyNth(stride, items, shift) : items;
 }
 
-/** Returns at least one item, unless the list is empty. */
-function everyNth<T>(stride: number, items: readonly T[], shift: number): readonly T[] {
+/** Returns every Nth item in any tier. The result has at least one item, unless the list is empty. */
+export function everyNth<T>(stride: number, items: readonly T[], shift = 0): readonly T[] {
   const offset = (firstSeed - 1 + shift) % Math.min(stride, items.length);
   return items.filter((_, index) => index % stride === offset);
 }

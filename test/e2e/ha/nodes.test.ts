@@ -70,8 +70,7 @@ it.runIf(sampledFaults.includes('partition'))(
     };
     const description = 'node2 and node3 cannot reach the API server';
     // Sets the replica count of the Placement, Neutron and Nova APIs. Kubernetes removes the Pods of the two disconnected
-    // nodes from every Service. Each API therefore needs a replica on the third worker node. This test must run before
-    // other faults reschedule any Pods.
+    // nodes from every Service. Each API therefore needs a replica on the third worker node.
     const scale = async (replicas: number): Promise<void> => {
       const apis = {
         placement: { replicas },
@@ -82,6 +81,7 @@ it.runIf(sampledFaults.includes('partition'))(
       await waitForAllChecksToPass(await waitForStableReady(600));
     };
     await scale(3);
+    for (const api of ['keystone api', 'placement api', 'neutron server', 'nova api']) await spreadOverNodes(api);
     await expectFaultsTolerated([
       {
         description,
@@ -193,6 +193,21 @@ it('has identical data on each Galera member after all writes', async () => {
   });
   expect(checksums).not.toMatch(/NULL|\t0$/m);
 });
+
+/** Replaces Pods of a component that share a node. A rollout can leave them there, because anti-affinity is preferred. */
+async function spreadOverNodes(component: string): Promise<void> {
+  await waitFor(`${component} to run on each node`, 300, async () => {
+    await waitForStableReady(300);
+    const pods = await listComponentPods(component);
+    const nodes = await Promise.all(
+      pods.map(async (pod) => nodeOf(await getObject(controlPlaneNamespace, 'pod', pod))),
+    );
+    const surplus = pods.find((_, index) => nodes.indexOf(nodes[index] ?? '') !== index);
+    if (surplus !== undefined)
+      await kubectl(['delete', 'pod', '-n', controlPlaneNamespace, surplus, '--ignore-not-found']);
+    return surplus === undefined;
+  });
+}
 
 function nodeOf(pod: KubeObject | undefined): string {
   return (pod?.['spec'] as { nodeName?: string } | undefined)?.nodeName ?? '';

@@ -27,11 +27,13 @@ const pairs = everyNthInNightly(allPairs.length, allPairs).map((pair) => ({
   kinds: everyNthInNightly(3, kinds),
 }));
 
+const newest = pairs.at(-1)?.newer ?? selectedReleases.at(-1) ?? '';
+
 const chroots = new Map<string, ImageChroot>();
 let database: ImageChroot;
 
 beforeAll(async () => {
-  await buildImageLayers([...new Set(pairs.flatMap(({ older, newer }) => [older, newer]))]);
+  await buildImageLayers([...new Set([newest, ...pairs.flatMap(({ older, newer }) => [older, newer])])]);
   database = await ImageChroot.open();
   await database.run('mariadb-install-db', '--user=mysql', '--datadir=/var/lib/mysql', '--skip-test-db');
   await database.run('install', '-d', '-o', 'mysql', '/run/mysqld');
@@ -114,7 +116,6 @@ async function resetDatabases(service: SchemaTestService): Promise<[file: string
 
 it('the Nova upgrade check lists the compute services that are too old for a release', async () => {
   const { Nova: nova } = schemaTestServices;
-  const newest = pairs.at(-1)?.newer ?? '';
   if (nova === undefined) throw new Error('no test definition for Nova');
   const chroot = await getChroot(newest);
   for (const [file, text] of await resetDatabases(nova)) chroot.writeFile(file, text);

@@ -77,11 +77,23 @@ it('moves a volume to another pool', async () => {
 });
 
 it('keeps the images and volumes in Ceph when the control plane is deleted with deletionPolicy Delete', async () => {
-  await runAdminScript('openstack volume create --size 1 --type new survivor');
+  const backends = [{ name: 'new', pool: 'vms' }];
+  ceph.setCapabilities('cinder', 'profile rbd pool=vms, profile rbd-read-only pool=images');
+  const hasImage = ceph.listImages('images').length > 0;
+  await patchControlPlaneSpec({
+    ceph: ceph.spec,
+    cinder: { backends },
+    ...(!hasImage && { glance: { rbd: { keepFileStore: true } } }),
+  });
+  await waitForReadyReason(namespace, controlPlaneRef, 'Ready', 400);
+  await runAdminScript(
+    `head -c 1048576 /dev/urandom | openstack image create --disk-format raw survivor
+     openstack volume create --size 1 --type new survivor`,
+  );
   await waitFor('the volume to be stored', 60, async () => ceph.listImages('vms').length === 1, 2000);
   const listContents = () => ['images', 'vms'].map((pool) => ceph.listImages(pool));
   const contents = listContents();
-  expect(contents).toEqual([[expect.any(String)], [expect.stringMatching(/^volume-/)]]);
+  expect(contents).toEqual([expect.arrayContaining([expect.any(String)]), [expect.stringMatching(/^volume-/)]]);
   await patchControlPlaneSpec({ deletionPolicy: 'Delete' });
   await waitForReadyReason(namespace, controlPlaneRef, 'Ready');
   await kubectl(['delete', '-n', namespace, controlPlaneRef, kubectlTimeoutFlag(300)]);
