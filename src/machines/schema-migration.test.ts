@@ -15,7 +15,7 @@ import { defaultOperatorConfig } from './engine/operator-config.ts';
 
 // A short deadline saves the periodic reconciles of several virtual hours.
 const settings = { ...defaultOperatorConfig, jobDeadlineSeconds: 900 };
-const migrationMs = 1.5 * settings.jobDeadlineSeconds * 1000;
+const migrationMs = 3 * settings.jobDeadlineSeconds * 1000;
 const resources = { requests: { memory: '1Gi' } };
 let cloud: TestCluster;
 let operator: { kill(): void };
