@@ -10,8 +10,9 @@ import { cpus, loadavg } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { powerFailure, runFault, volumeLoss } from '../test/e2e/ha/faults.ts';
 import { deployHaControlPlane, haTestBaseSpec, singleReplicaChecks } from '../test/e2e/ha/harness.ts';
-import { createRestrictedNamespace, waitForCondition } from '../test/e2e/support/cluster.ts';
-import { applyObject, getObject, waitFor } from '../test/e2e/support/kubectl.ts';
+import { waitForReadyReason } from '../test/e2e/support/ceph.ts';
+import { createRestrictedNamespace } from '../test/e2e/support/cluster.ts';
+import { applyObject } from '../test/e2e/support/kubectl.ts';
 import { controlPlaneName, controlPlaneNamespace } from '../test/e2e/support/minimal-control-plane.ts';
 import { buildOperatorImage, startNode, stopNode } from '../test/e2e/support/node.ts';
 import { readApiCheckResults } from '../test/e2e/support/requests.ts';
@@ -47,9 +48,7 @@ async function deploySecondControlPlane(): Promise<void> {
     spec: haTestBaseSpec,
   });
   // The nodes have too little allocatable CPU for the last Jobs of Nova.
-  const hasNeutron = () => getObject('neighbor', 'neutron', `${controlPlaneName}-neutron`);
-  await waitFor('the second Neutron', 600, hasNeutron, 5000);
-  await waitForCondition('neighbor', `neutron/${controlPlaneName}-neutron`, 'Ready', 600);
+  await waitForReadyReason('neighbor', `neutron/${controlPlaneName}-neutron`, 'Ready', 600);
 }
 
 async function measure(name: string, run: () => Promise<unknown>): Promise<void> {
