@@ -51,9 +51,9 @@ const sim: ProjectOptions[] = [
     // Each of these files takes minutes.
     exclude: byTier({
       gate: [
-        'certificates',
-        'node-groups',
-        'node-rollout',
+        'tls/certificates',
+        'openstack/nodes/node-groups',
+        'openstack/nodes/node-rollout',
         'kinds/barbican/control-plane',
         'kinds/cinder/control-plane',
         'kinds/control-plane/tls-migration',

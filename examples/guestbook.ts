@@ -2,12 +2,12 @@ import * as z from 'zod';
 import { defineKind } from '../src/machines/engine/kind.ts';
 import type { RenderContext } from '../src/machines/engine/render-context.ts';
 import { defineWorkflow } from '../src/machines/engine/workflow.ts';
-import { jobResource } from '../src/machines/resources/job.ts';
+import { jobResource } from '../src/machines/resources/jobs/job.ts';
 import { optionalResource } from '../src/machines/resources/optional-resource.ts';
-import { restrictedPodSpec } from '../src/machines/resources/pod-spec.ts';
-import { listComponentPods } from '../src/machines/resources/pods.ts';
-import { generatedSecret, passwordGenerator } from '../src/machines/resources/secret.ts';
-import { deploymentResource } from '../src/machines/resources/workload.ts';
+import { restrictedPodSpec } from '../src/machines/resources/pods/pod-spec.ts';
+import { listComponentPods } from '../src/machines/resources/pods/pods.ts';
+import { generatedSecret, passwordGenerator } from '../src/machines/resources/data/secret.ts';
+import { deploymentResource } from '../src/machines/resources/workloads/workload.ts';
 
 const spec = z.strictObject({
   version: z.int().min(1).max(99).default(1).describe('Version of the application.'),

@@ -1,5 +1,5 @@
 import type { KindDefinition } from '../src/machines/engine/kind.ts';
-import { isOpenStackService } from '../src/machines/openstack/service-descriptor.ts';
+import { isOpenStackService } from '../src/machines/openstack/service/service-descriptor.ts';
 
 /** Returns the text of docs/reference/image-requirements.md with its table of OpenStack API images regenerated. */
 export function updateApiImageTable(page: string, kinds: readonly KindDefinition[]): string {

@@ -2,7 +2,7 @@
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { defaultOperatorConfig } from './machines/engine/operator-config.ts';
 import type { OperatorConfig } from './machines/engine/render-context.ts';
-import { supportedReleases, defaultRelease } from './machines/openstack/releases.ts';
+import { supportedReleases, defaultRelease } from './machines/openstack/upgrade/releases.ts';
 import { UsageError } from './usage-error.ts';
 import { version } from './version.ts';
 

@@ -1,6 +1,6 @@
 import { globSync, readFileSync } from 'node:fs';
 import { describe, expect, expectTypeOf, it } from 'vitest';
-import type { KeystoneSpec } from './machines/openstack/identity.ts';
+import type { KeystoneSpec } from './machines/openstack/service/identity.ts';
 import { Builtin, ofType, type KubeObject, type ResourceType } from './kube/object.ts';
 import type { Cached, CachedJob, CachedPod, CachedSecret } from './machines/engine/render-context.ts';
 import { mariadb } from './machines/kinds/mariadb/index.ts';
@@ -8,8 +8,8 @@ import { keystone } from './machines/kinds/keystone/index.ts';
 import { neutron } from './machines/kinds/neutron/index.ts';
 import { nova } from './machines/kinds/nova/index.ts';
 import { ovnNetwork } from './machines/kinds/ovn/index.ts';
-import type { DatabaseServerStatus } from './machines/openstack/database.ts';
-import type { OvnConnectionInfo, OvnClientSpec } from './machines/openstack/ovn-client.ts';
+import type { DatabaseServerStatus } from './machines/openstack/database/database.ts';
+import type { OvnConnectionInfo, OvnClientSpec } from './machines/openstack/nodes/ovn-client.ts';
 
 /**
  * Matches a type assertion (`as`) on the `spec` or `status` of an object. The form `cr.spec as NamedType` is

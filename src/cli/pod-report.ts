@@ -2,7 +2,7 @@ import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, type ResourceType, type Workload, type Pod, omitUndefined } from '../kube/object.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
-import { hasTerminalPhase } from '../machines/resources/pods.ts';
+import { hasTerminalPhase } from '../machines/resources/pods/pods.ts';
 import { listEventsForObject } from '../runtime/controller/list-events.ts';
 import type { ResourceRef } from '../web/root-cause.ts';
 import { findFailingContainer } from '../web/children.ts';

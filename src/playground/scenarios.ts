@@ -1,6 +1,6 @@
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { StoredResource } from '../machines/engine/status/stored-status.ts';
-import { allowedUpgradeTargets, defaultRelease } from '../machines/openstack/releases.ts';
+import { allowedUpgradeTargets, defaultRelease } from '../machines/openstack/upgrade/releases.ts';
 import type { IconName } from '../web/pages/icon-shapes.ts';
 
 /** The fields of an OpenStackControlPlane that the scenarios read. */

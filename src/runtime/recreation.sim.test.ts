@@ -10,7 +10,7 @@ import {
 import { mentioning } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
-import { specRelease } from '../machines/openstack/releases.ts';
+import { specRelease } from '../machines/openstack/upgrade/releases.ts';
 
 const controlPlane = 'OpenStackControlPlane';
 const basic = { ovnNetwork: {}, nova: { virtType: 'fake' }, deletionPolicy: 'Delete' };

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { renderCloudsYaml } from '../../src/cli/commands/clouds-yaml.ts';
 import { adminUserIdentity } from '../../src/cli/commands/verify/admin-pod.ts';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { hostileValues, randomUnicodeValues } from './hostile-values.ts';
 import { FakeKeystoneServer } from './fake-keystone.ts';
 import { pythonPathForRelease } from './package-options.ts';

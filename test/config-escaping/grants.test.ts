@@ -7,7 +7,7 @@ import {
   createDatabaseSql,
   dropDatabaseSql,
   type ServiceDatabase,
-} from '../../src/machines/openstack/database.ts';
+} from '../../src/machines/openstack/database/database.ts';
 import { createRenderContext } from '../support/render-context.ts';
 import { runSubprocess } from './subprocess.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';

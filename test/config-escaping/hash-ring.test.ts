@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { reloadHashRingScript } from '../../src/machines/kinds/neutron/index.ts';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 

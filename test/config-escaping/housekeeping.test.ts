@@ -7,7 +7,7 @@ import { glance } from '../../src/machines/kinds/glance/index.ts';
 import { heat } from '../../src/machines/kinds/heat/index.ts';
 import { keystone } from '../../src/machines/kinds/keystone/index.ts';
 import { nova } from '../../src/machines/kinds/nova/index.ts';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { testCeph } from '../support/ceph.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { pythonPathForRelease } from './package-options.ts';

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { keystone } from '../../src/machines/kinds/keystone/index.ts';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { prepareSchemaJob } from './schema-job.ts';

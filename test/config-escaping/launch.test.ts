@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { waitForServersScript } from '../../src/machines/resources/launch.ts';
-import { restrictedPodSpec } from '../../src/machines/resources/pod-spec.ts';
+import { waitForServersScript } from '../../src/machines/resources/pods/launch.ts';
+import { restrictedPodSpec } from '../../src/machines/resources/pods/pod-spec.ts';
 import { createRenderContext } from '../support/render-context.ts';
 import { startContainerProcess } from './container-process.ts';
 import { runSubprocess } from './subprocess.ts';

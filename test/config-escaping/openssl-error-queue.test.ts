@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { opensslErrorWorkaroundScript } from '../../src/machines/openstack/openssl-workaround.ts';
+import { opensslErrorWorkaroundScript } from '../../src/machines/openstack/pods/openssl-workaround.ts';
 import { runSubprocess } from './subprocess.ts';
 
 /**

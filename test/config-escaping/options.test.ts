@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import {
   isOptionAccepted,
   kindByConfigFile,

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { runSubprocess } from './subprocess.ts';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 
 const releases = Object.keys(supportedReleases);
 export const oldestAndNewestRelease = [releases[0] ?? '', releases.at(-1) ?? ''];

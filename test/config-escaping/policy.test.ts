@@ -7,8 +7,8 @@ import {
   invalidPolicyExitCode,
   policyCheckArguments,
   policyOverridesField,
-} from '../../src/machines/openstack/policy.ts';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+} from '../../src/machines/openstack/service/policy.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { kindByConfigFile } from '../support/options.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';

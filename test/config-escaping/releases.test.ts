@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { listWsgiApplications, renderSamples, type RenderedSamples } from '../support/rendered-samples.ts';
 import {
   type PackageOptionList,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
-import { rpcPatchesScript } from '../../src/machines/openstack/service-container.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
+import { rpcPatchesScript } from '../../src/machines/openstack/service/service-container.ts';
 import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { renderControlPlane, type RenderedSamples } from '../support/rendered-samples.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';

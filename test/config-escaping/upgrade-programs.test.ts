@@ -6,7 +6,7 @@ import { renderTemplate } from '../../src/machines/engine/secret-template.ts';
 import { glance } from '../../src/machines/kinds/glance/index.ts';
 import { heat } from '../../src/machines/kinds/heat/index.ts';
 import { keystone } from '../../src/machines/kinds/keystone/index.ts';
-import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { computeVersionCheckScript } from '../../src/machines/kinds/nova/upgrade.ts';
 import { placement } from '../../src/machines/kinds/placement.ts';
 import { acceptedBrokerUrls } from '../support/broker-urls.ts';

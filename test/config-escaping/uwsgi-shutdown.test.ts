@@ -6,10 +6,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { kollaVenvPath } from '../../src/machines/openstack/service-container.ts';
-import { renderUwsgiConfig, uwsgiContainerOptions, uwsgiStartupFiles } from '../../src/machines/openstack/uwsgi.ts';
-import { withConnectionDraining } from '../../src/machines/resources/connection-draining.ts';
-import { restrictedPodSpec } from '../../src/machines/resources/pod-spec.ts';
+import { kollaVenvPath } from '../../src/machines/openstack/service/service-container.ts';
+import {
+  renderUwsgiConfig,
+  uwsgiContainerOptions,
+  uwsgiStartupFiles,
+} from '../../src/machines/openstack/service/uwsgi.ts';
+import { withConnectionDraining } from '../../src/machines/resources/pods/connection-draining.ts';
+import { restrictedPodSpec } from '../../src/machines/resources/pods/pod-spec.ts';
 import { apiCertificateDirectory } from '../../src/machines/tls/api-tls.ts';
 import { createRenderContext } from '../support/render-context.ts';
 import { startContainerProcess } from './container-process.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { forbiddenOptionMessages } from '../../src/machines/openstack/forbidden-options.ts';
+import { forbiddenOptionMessages } from '../../src/machines/openstack/config/forbidden-options.ts';
 import { kindByConfigFile, formatOptionVerdicts, optionNamesForFile, parseOptionList } from '../support/options.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { supportedReleases, type OpenStackRelease } from '../../src/machines/openstack/releases.ts';
+import { supportedReleases, type OpenStackRelease } from '../../src/machines/openstack/upgrade/releases.ts';
 
 /**
  * The name of a fictional OpenStack release. In this release, Keystone, Glance and Neutron have a contract migration,

@@ -2,7 +2,7 @@ import { digest, buildLiveObject, now, buildComponentPod, createRenderContext } 
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import type { Observation } from '../../src/machines/engine/managed-resource.ts';
 import type { RenderContext } from '../../src/machines/engine/render-context.ts';
-import { jobResource } from '../../src/machines/resources/job.ts';
+import { jobResource } from '../../src/machines/resources/jobs/job.ts';
 
 export interface JobFixtureSpec {
   readonly image: string;

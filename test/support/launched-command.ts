@@ -1,5 +1,5 @@
 import type { V1Container } from '@kubernetes/client-node';
-import { launchCommand } from '../../src/machines/resources/launch.ts';
+import { launchCommand } from '../../src/machines/resources/pods/launch.ts';
 
 /** Returns the command of a container without the launcher that precedes it. */
 export function launchedCommand(container: Pick<V1Container, 'command'> | undefined): string[] {

@@ -5,8 +5,8 @@ import {
   forbiddenOptionMessages,
   optionName,
   restrictedOptionNames,
-} from '../../src/machines/openstack/forbidden-options.ts';
-import { isOpenStackService } from '../../src/machines/openstack/service-descriptor.ts';
+} from '../../src/machines/openstack/config/forbidden-options.ts';
+import { isOpenStackService } from '../../src/machines/openstack/service/service-descriptor.ts';
 import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts';
 import {
   getCrdForKind,

@@ -1,9 +1,9 @@
 import { buildLiveObject, ownershipAnnotationsFor, createRenderContext } from './render-context.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
-import { restrictedPodSpec } from '../../src/machines/resources/pod-spec.ts';
-import { statefulSetResource } from '../../src/machines/resources/stateful-set.ts';
-import { deploymentResource } from '../../src/machines/resources/workload.ts';
+import { restrictedPodSpec } from '../../src/machines/resources/pods/pod-spec.ts';
+import { statefulSetResource } from '../../src/machines/resources/workloads/stateful-set.ts';
+import { deploymentResource } from '../../src/machines/resources/workloads/workload.ts';
 
 export interface WorkloadFixtureSpec {
   readonly replicas?: number;

@@ -6,7 +6,7 @@ import { Builtin, refOf } from '../../kube/object.ts';
 import { asset } from '../../machines/engine/asset.ts';
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 import { Annotation, Label } from '../../machines/engine/annotations.ts';
-import { isPodReady } from '../../machines/resources/pods.ts';
+import { isPodReady } from '../../machines/resources/pods/pods.ts';
 import { UsageError } from '../../usage-error.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { selectResourceOfKind } from '../resource-entries.ts';

@@ -11,7 +11,7 @@ import { deploymentFixture, workloadRenderContext, buildLiveWorkload } from '../
 import { Builtin } from '../../kube/object.ts';
 import { keystone } from '../kinds/keystone/index.ts';
 import { mariadb } from '../kinds/mariadb/index.ts';
-import { jobResource } from '../resources/job.ts';
+import { jobResource } from '../resources/jobs/job.ts';
 import { Annotation } from './annotations.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
 import type { ManagedResource } from './managed-resource.ts';

@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { defineKind } from '../engine/kind.ts';
-import { ingressNetworkPolicy, networkPolicyField } from '../resources/network-policy.ts';
-import { restrictedPodSpec, minimalResourceRequests } from '../resources/pod-spec.ts';
-import { serviceResource } from '../resources/service.ts';
-import { deploymentResource } from '../resources/workload.ts';
+import { ingressNetworkPolicy, networkPolicyField } from '../resources/network/network-policy.ts';
+import { restrictedPodSpec, minimalResourceRequests } from '../resources/pods/pod-spec.ts';
+import { serviceResource } from '../resources/network/service.ts';
+import { deploymentResource } from '../resources/workloads/workload.ts';
 import {
   deletionPolicyField,
   imageField,
@@ -11,8 +11,8 @@ import {
   serviceMetadataFields,
   releaseField,
   releaseMatchesImageRules,
-} from '../openstack/spec-fields.ts';
-import { imageFor } from '../openstack/images.ts';
+} from '../openstack/config/spec-fields.ts';
+import { imageFor } from '../openstack/pods/images.ts';
 
 const spec = z.strictObject({
   replicas: z

@@ -1,5 +1,5 @@
-import { defineOpenStackService } from '../openstack/define-service.ts';
-import { cacheConfigSection } from '../openstack/oslo-config.ts';
+import { defineOpenStackService } from '../openstack/service/define-service.ts';
+import { cacheConfigSection } from '../openstack/config/oslo-config.ts';
 
 export const placementApiPort = 8778;
 

@@ -4,13 +4,13 @@ import { conditionOf, isReady, createTestCluster, type TestCluster } from '../..
 import { Builtin } from '../../kube/object.ts';
 import { defineKind } from '../engine/kind.ts';
 import { buildKindMachine } from '../engine/machine/machine.ts';
-import { deploymentVolume } from './volume.ts';
-import { jobResource } from './job.ts';
-import { restrictedPodSpec } from './pod-spec.ts';
-import { deploymentResource } from './workload.ts';
+import { deploymentVolume } from './data/volume.ts';
+import { jobResource } from './jobs/job.ts';
+import { restrictedPodSpec } from './pods/pod-spec.ts';
+import { deploymentResource } from './workloads/workload.ts';
 import { resourcePerName } from './for-each.ts';
-import { deletionPolicyField, imageField } from '../openstack/spec-fields.ts';
-import { imageFor } from '../openstack/images.ts';
+import { deletionPolicyField, imageField } from '../openstack/config/spec-fields.ts';
+import { imageFor } from '../openstack/pods/images.ts';
 
 const spec = z.strictObject({
   backends: z.array(z.string().max(16)).max(8).default([]),

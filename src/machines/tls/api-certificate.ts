@@ -4,7 +4,7 @@ import { CertificateSecretID } from '../engine/certificates.ts';
 import { type ManagedResource, type Observation, unneeded } from '../engine/managed-resource.ts';
 import type { ConditionInput } from '../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
-import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../resources/secret.ts';
+import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../resources/data/secret.ts';
 import { subtractPemBundle } from './ca-bundle.ts';
 import { certManagerCertificate } from './cert-manager.ts';
 import { dayMs } from './lifetime.ts';

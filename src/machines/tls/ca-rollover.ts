@@ -4,8 +4,8 @@ import { shortKeyID } from '../engine/certificates.ts';
 import type { CheckpointPatch } from '../engine/checkpoint.ts';
 import { cachedPerContext, managedResourceName, type CachedPod, type RenderContext } from '../engine/render-context.ts';
 import { defineWorkflow, type Workflow } from '../engine/workflow.ts';
-import { certificatesOfPod } from '../resources/pod-certificates.ts';
-import { isNodeUnreachable } from '../resources/pods.ts';
+import { certificatesOfPod } from '../resources/pods/pod-certificates.ts';
+import { isNodeUnreachable } from '../resources/pods/pods.ts';
 import { getCachedSecret } from './candidate-certificate.ts';
 import { earliestExpiryTime } from './lifetime.ts';
 

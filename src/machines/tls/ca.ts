@@ -2,7 +2,7 @@ import type { ParsedCertificate, PrivateKeyType, CertificateSubject } from '../e
 import type { ManagedResource, SecretVersionRef } from '../engine/managed-resource.ts';
 import { isTrustedSecret } from '../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
-import { generatedSecret } from '../resources/secret.ts';
+import { generatedSecret } from '../resources/data/secret.ts';
 import { caLifetime, certificateRenewalTime, certificateValidityPeriod } from './lifetime.ts';
 import { defaultCertificateSubject, getCachedSecret } from './candidate-certificate.ts';
 

@@ -2,7 +2,7 @@ import type { CertificateRequest, ParsedCertificate } from '../engine/certificat
 import type { ManagedResource, Observation, SecretGenerators } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type CachedSecret } from '../engine/render-context.ts';
 import type { Workflow } from '../engine/workflow.ts';
-import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../resources/secret.ts';
+import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../resources/data/secret.ts';
 import { mergePemBundles } from './ca-bundle.ts';
 import { defineCARollover, type CARollover, type CARolloverOptions } from './ca-rollover.ts';
 import { selfSignedCASecret, readSigningCA, type SigningCA } from './ca.ts';

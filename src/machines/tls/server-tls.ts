@@ -5,7 +5,7 @@ import { managedResourceName, type RenderContext } from '../engine/render-contex
 import type { SecretValueRef, SecretTemplate } from '../engine/secret-template.ts';
 import { certificateWithDedicatedCA, type InternalCertificate } from './internal-certificate.ts';
 import { apiTrustBundleTemplate } from './served-certificate.ts';
-import { secretDigest } from '../resources/secret.ts';
+import { secretDigest } from '../resources/data/secret.ts';
 import type { TlsSpec } from './tls-spec.ts';
 
 /**

@@ -6,7 +6,7 @@ import { Builtin, type KubeObject, type Wire } from '../../kube/object.ts';
 import { sleep, type Clock } from '../../kube/clock.ts';
 import { Annotation, Label } from '../../machines/engine/annotations.ts';
 import { isValidJobOutput } from '../../machines/engine/job-outputs.ts';
-import { findPodFailure } from '../../machines/resources/pods.ts';
+import { findPodFailure } from '../../machines/resources/pods/pods.ts';
 import { lastExternalDataWriteTime } from '../cache/transform.ts';
 import { secretSearchTerms, redactSecrets } from './redact-secrets.ts';
 

@@ -4,14 +4,14 @@ import { Builtin, type KubeObject, type ResourceType, type Workload, asWorkload 
 import { Annotation } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { CachedSecret } from '../../machines/engine/render-context.ts';
-import { jobPhase, jobFingerprint } from '../../machines/resources/job.ts';
-import { podFingerprint, podOutcomeFingerprint } from '../../machines/resources/pods.ts';
+import { jobPhase, jobFingerprint } from '../../machines/resources/jobs/job.ts';
+import { podFingerprint, podOutcomeFingerprint } from '../../machines/resources/pods/pods.ts';
 import {
   daemonSetRolloutStatus,
   deploymentRolloutStatus,
   type RolloutStatus,
   statefulSetRolloutStatus,
-} from '../../machines/resources/rollout.ts';
+} from '../../machines/resources/workloads/rollout.ts';
 
 /**
  * How a change affects the custom resource that watches the object. `none` needs no reconcile. `messageOnly` can change only

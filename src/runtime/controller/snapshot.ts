@@ -25,7 +25,7 @@ import {
   type FailedJobAttempts,
 } from '../../machines/engine/status/stored-status.ts';
 import type { ReferringResource, ClusterSnapshot, RenderInputs } from '../../machines/engine/cluster-snapshot.ts';
-import { nodeNamesOf } from '../../machines/resources/daemon-set.ts';
+import { nodeNamesOf } from '../../machines/resources/workloads/daemon-set.ts';
 import type { Caches } from '../cache/caches.ts';
 import { maxSpecBytes } from '../cache/transform.ts';
 import type { ReconcileContext } from './context.ts';

@@ -8,10 +8,10 @@ import { readCheckpoint } from '../../machines/engine/checkpoint.ts';
 import { defineKind } from '../../machines/engine/kind.ts';
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
 import { readStatusCheckpoint } from '../../machines/engine/status/stored-status.ts';
-import { deletionPolicyField } from '../../machines/openstack/spec-fields.ts';
-import { addJobOutputsToObservation, withWriteAheadOutputs } from '../../machines/resources/checkpoint-outputs.ts';
-import { generatedSecret, passwordGenerator } from '../../machines/resources/secret.ts';
-import { serviceResource } from '../../machines/resources/service.ts';
+import { deletionPolicyField } from '../../machines/openstack/config/spec-fields.ts';
+import { addJobOutputsToObservation, withWriteAheadOutputs } from '../../machines/resources/jobs/checkpoint-outputs.ts';
+import { generatedSecret, passwordGenerator } from '../../machines/resources/data/secret.ts';
+import { serviceResource } from '../../machines/resources/network/service.ts';
 
 const spec = z.strictObject({ deletionPolicy: deletionPolicyField });
 type Spec = z.output<typeof spec>;

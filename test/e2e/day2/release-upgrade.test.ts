@@ -1,5 +1,5 @@
 import { beforeAll, beforeEach, expect, it } from 'vitest';
-import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/releases.ts';
+import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { getObject, listObjects, waitFor } from '../support/kubectl.ts';
 import { expectRecoveryFrom } from '../support/disruption.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { TlsSpec } from '../../../src/machines/openstack/spec-fields.ts';
+import type { TlsSpec } from '../../../src/machines/openstack/config/spec-fields.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { applyObject, getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
 import {

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { installOperator, createRestrictedNamespace } from '../support/cluster.ts';
 import { applyObject, getObject, kubectl, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 import { waitForReadyMembers } from '../support/cluster-members.ts';
-import { ovnTlsArgs } from '../../../src/machines/openstack/ovn-client.ts';
+import { ovnTlsArgs } from '../../../src/machines/openstack/nodes/ovn-client.ts';
 
 /** Tests that OVN databases on one node keep their networks when they are clustered, disrupted and scaled down. */
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { housekeepingConditionType } from '../../../src/machines/openstack/housekeeping.ts';
+import { housekeepingConditionType } from '../../../src/machines/openstack/service/housekeeping.ts';
 import { conditionOf } from '../../support/test-cluster.ts';
 import { api, cloudName, namespace } from '../guest/cloud.ts';
 import { patchCloud } from '../services/cloud.ts';

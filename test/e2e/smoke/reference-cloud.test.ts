@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/releases.ts';
+import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
 import { isGate } from '../../support/tier.ts';
 import { openPage, submitPassword } from '../services/browser.ts';
 import { listStartedJobNames, waitForCondition } from '../support/cluster.ts';

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { isOnDemand } from '../../support/tier.ts';
-import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/releases.ts';
+import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
 import { runKubectlPlugin } from '../../support/plugin.ts';
 import type { RealCeph } from '../../support/real-ceph.ts';
 import { confirmStorageChange, startCeph, storeCephKey, waitForReadyReason } from '../support/ceph.ts';

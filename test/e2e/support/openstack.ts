@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { V1PodStatus } from '@kubernetes/client-node';
 import { adminClientPodSpec } from '../../../src/cli/commands/verify/admin-pod.ts';
 import type { KubeObject } from '../../../src/kube/object.ts';
-import { defaultRelease } from '../../../src/machines/openstack/releases.ts';
+import { defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
 import { applyObject, getObject, kubectl, waitFor } from './kubectl.ts';
 
 /** Whether a Pod succeeded, and its log. */

@@ -5,7 +5,7 @@ import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { asset } from '../../../machines/engine/asset.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
-import { nodeRoleLabel } from '../../../machines/openstack/node-agent.ts';
+import { nodeRoleLabel } from '../../../machines/openstack/nodes/node-agent.ts';
 import { CommandError, ExitCode, timeoutOption, type CommandContext, type CommandDefinition } from '../../command.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 import { loadResources } from '../../resources.ts';

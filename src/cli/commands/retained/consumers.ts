@@ -1,7 +1,7 @@
 import type { KubeClient } from '../../../kube/client.ts';
 import { Builtin, type KubeObject, ofType } from '../../../kube/object.ts';
 import { Annotation } from '../../../machines/engine/annotations.ts';
-import { isJobFinished } from '../../../machines/resources/job.ts';
+import { isJobFinished } from '../../../machines/resources/jobs/job.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 import { listPaginated } from '../../retained.ts';
 

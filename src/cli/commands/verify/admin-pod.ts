@@ -1,6 +1,6 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { caFileName } from '../../../machines/tls/server-tls.ts';
-import { keystoneApiUrl, keystoneUid } from '../../../machines/openstack/identity.ts';
+import { keystoneApiUrl, keystoneUid } from '../../../machines/openstack/service/identity.ts';
 import type { TlsSpec } from '../../../machines/tls/tls-spec.ts';
 
 type Container = V1PodSpec['containers'][number];

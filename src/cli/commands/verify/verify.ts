@@ -5,8 +5,8 @@ import { asset } from '../../../machines/engine/asset.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { sleep } from '../../../kube/clock.ts';
-import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/identity.ts';
-import { isOpenStackService } from '../../../machines/openstack/service-descriptor.ts';
+import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/service/identity.ts';
+import { isOpenStackService } from '../../../machines/openstack/service/service-descriptor.ts';
 import { selectResourceOfKind, type ResourceEntry } from '../../resource-entries.ts';
 import {
   ExitCode,

@@ -8,13 +8,13 @@ import { defineKind, type KindDefinition } from '../../engine/kind.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { lastBackupTime } from '../../openstack/backup-time.ts';
-import { qualifiedDatabaseName } from '../../openstack/database.ts';
-import { dbSyncJobId } from '../../openstack/db-sync.ts';
-import { schemaRelease } from '../../openstack/releases.ts';
-import { upgradeWorkflowName } from '../../openstack/upgrade-workflow.ts';
-import { getLiveJob, type BlockedResult } from '../../resources/job.ts';
-import { backupJob, findActiveMigration } from '../../resources/migration-job.ts';
+import { lastBackupTime } from '../../openstack/database/backup-time.ts';
+import { qualifiedDatabaseName } from '../../openstack/database/database.ts';
+import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
+import { schemaRelease } from '../../openstack/upgrade/releases.ts';
+import { upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts';
+import { getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
+import { backupJob, findActiveMigration } from '../../resources/jobs/migration-job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import {
   annotate,

@@ -7,8 +7,8 @@ import type { Action } from '../../engine/managed-resource.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { dependencyUnavailable } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
-import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
-import type { BlockedResult } from '../../resources/job.ts';
+import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
+import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { refOf, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import type { CommonSpec } from './spec.ts';
 

@@ -4,16 +4,16 @@ import { asset } from '../../engine/asset.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
-import { mysqlUid } from '../../openstack/database.ts';
-import { kollaImage } from '../../openstack/images.ts';
-import { releaseForNewResources, specRelease } from '../../openstack/releases.ts';
-import { kollaVenvBinary } from '../../openstack/service-container.ts';
-import { jobResource } from '../../resources/job.ts';
-import type { ContainerMount, ContainerOptions, PodScheduling } from '../../resources/pod-spec.ts';
-import { userSecret } from '../../resources/secret.ts';
+import { mysqlUid } from '../../openstack/database/database.ts';
+import { kollaImage } from '../../openstack/pods/images.ts';
+import { releaseForNewResources, specRelease } from '../../openstack/upgrade/releases.ts';
+import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
+import type { ContainerMount, ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
+import { userSecret } from '../../resources/data/secret.ts';
 import { componentName, getMariaDB } from './cloud.ts';
 import type { CommonSpec } from './spec.ts';
-import { serviceAddress } from '../../openstack/server-addresses.ts';
+import { serviceAddress } from '../../openstack/pods/server-addresses.ts';
 
 const archiveScript = asset(import.meta.url, 'scripts/archive.py');
 

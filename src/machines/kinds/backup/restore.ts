@@ -10,12 +10,12 @@ import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { isTrustedSecret } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
-import { dbSyncJobId } from '../../openstack/db-sync.ts';
-import { specRelease } from '../../openstack/releases.ts';
-import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
+import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
+import { specRelease } from '../../openstack/upgrade/releases.ts';
+import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import { objectNameField } from '../../resources/field-validation.ts';
-import { getLiveJob, isBlocked, type BlockedResult } from '../../resources/job.ts';
-import { rotateAction, secretDigest, userSecret } from '../../resources/secret.ts';
+import { getLiveJob, isBlocked, type BlockedResult } from '../../resources/jobs/job.ts';
+import { rotateAction, secretDigest, userSecret } from '../../resources/data/secret.ts';
 import {
   annotate,
   componentName,

@@ -8,7 +8,7 @@ import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts'
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
-import { cronScheduleField, latestScheduledTime, nextScheduledTime } from '../../resources/schedule.ts';
+import { cronScheduleField, latestScheduledTime, nextScheduledTime } from '../../resources/jobs/schedule.ts';
 import { describeObject, isWaiting, requireMariaDB } from './cloud.ts';
 import { publicKeySecret, s3Credentials } from './containers.ts';
 import { backupFields, keepField, minimalCommonSpec } from './spec.ts';

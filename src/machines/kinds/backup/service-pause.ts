@@ -11,8 +11,8 @@ import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
-import { findActiveBackup } from '../../resources/migration-job.ts';
-import { hasPodFinished, isPodTerminating } from '../../resources/pods.ts';
+import { findActiveBackup } from '../../resources/jobs/migration-job.ts';
+import { hasPodFinished, isPodTerminating } from '../../resources/pods/pods.ts';
 import {
   annotate,
   componentName,

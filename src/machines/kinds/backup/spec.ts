@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
-import { schedulingFields } from '../../openstack/spec-fields.ts';
+import { schedulingFields } from '../../openstack/config/spec-fields.ts';
 import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
 
 const s3Field = z.strictObject({

@@ -6,7 +6,7 @@ import { API_GROUP, API_VERSION } from '../../engine/custom-resource.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
 import type { Action, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import type { BlockedResult } from '../../resources/job.ts';
+import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { annotate } from './cloud.ts';
 
 /**

@@ -3,7 +3,7 @@ import { startControlPlaneFixture } from '../../../../test/support/optional-serv
 import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';
 import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
-import { specRelease } from '../../openstack/releases.ts';
+import { specRelease } from '../../openstack/upgrade/releases.ts';
 import type { TlsSpec } from '../../tls/tls-spec.ts';
 
 const base = { ovnNetwork: {}, nova: { virtType: 'fake' } };

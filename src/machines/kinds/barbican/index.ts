@@ -1,9 +1,9 @@
 /** Barbican, the Key Manager service. */
 
 import { asset } from '../../engine/asset.ts';
-import { ownServiceUrl, resolvePublicUrl } from '../../openstack/api.ts';
-import { defineOpenStackService } from '../../openstack/define-service.ts';
-import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
+import { ownServiceUrl, resolvePublicUrl } from '../../openstack/service/api.ts';
+import { defineOpenStackService } from '../../openstack/service/define-service.ts';
+import { castellanRestrictedOptions } from '../../openstack/config/forbidden-options.ts';
 import { kekOption, kekSecret, projectKeysScript, withKekRotation } from './kek.ts';
 
 const port = 9311;

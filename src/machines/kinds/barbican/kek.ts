@@ -14,20 +14,20 @@ import type { ReconcileStep } from '../../engine/kind.ts';
 import { unneeded, type Action, type ManagedResource, type SecretGenerator } from '../../engine/managed-resource.ts';
 import { managedResourceName, type CachedSecret, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
-import { databaseJobMutex, describeExistingDatabase, verifyDatabaseDataID } from '../../openstack/database.ts';
-import type { BaseServiceSpec as Spec } from '../../openstack/define-service-kind.ts';
-import { kollaVenvBinary } from '../../openstack/service-container.ts';
+import { databaseJobMutex, describeExistingDatabase, verifyDatabaseDataID } from '../../openstack/database/database.ts';
+import type { BaseServiceSpec as Spec } from '../../openstack/service/define-service-kind.ts';
+import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
 import { findUnsettled, withHold } from '../../resources/hold.ts';
-import { jobResource } from '../../resources/job.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
-import type { ContainerOptions } from '../../resources/pod-spec.ts';
-import { hasPodFinished, listComponentPods } from '../../resources/pods.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { hasPodFinished, listComponentPods } from '../../resources/pods/pods.ts';
 import {
   generatedSecret,
   hasUnrecordedRotation,
   rotateAction,
   withoutRotationRequest,
-} from '../../resources/secret.ts';
+} from '../../resources/data/secret.ts';
 
 type Scope = RenderContext<Spec>;
 type Steps = Readonly<Record<'SecretsReady' | 'Deployed', ReconcileStep<Spec>>>;

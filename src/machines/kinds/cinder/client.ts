@@ -1,6 +1,6 @@
 /** The API address and the Ceph settings of Cinder, for the services that use it. */
 
-import { internalApiUrl, type ApiServiceRef } from '../../openstack/api.ts';
+import { internalApiUrl, type ApiServiceRef } from '../../openstack/service/api.ts';
 
 export const cinderApiPort = 8776;
 

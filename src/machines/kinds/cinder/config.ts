@@ -2,10 +2,10 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
 import { cephConfigPath, radosTimeoutSeconds } from '../../openstack/ceph/client.ts';
 import { isLeastPrivilegeEnabled } from '../../openstack/credentials/least-privilege.ts';
-import { keystoneAuthOptions } from '../../openstack/identity.ts';
-import { barbicanSectionsWithServiceToken } from '../../openstack/key-manager.ts';
-import { kollaVenvBinary } from '../../openstack/service-container.ts';
-import { apiCallTimeoutOptions } from '../../openstack/timeouts.ts';
+import { keystoneAuthOptions } from '../../openstack/service/identity.ts';
+import { barbicanSectionsWithServiceToken } from '../../openstack/service/key-manager.ts';
+import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
+import { apiCallTimeoutOptions } from '../../openstack/config/timeouts.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import type { CinderSpec } from './spec.ts';
 

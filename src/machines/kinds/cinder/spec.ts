@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { cephClusterField, cephPoolField, cephUserFields } from '../../openstack/ceph/spec.ts';
-import type { ServiceSpec } from '../../openstack/define-service-kind.ts';
-import { imageTagRequiredRules } from '../../openstack/images.ts';
+import type { ServiceSpec } from '../../openstack/service/define-service-kind.ts';
+import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
 import { patternStringField } from '../../resources/field-validation.ts';
 
 const backendSchema = z.strictObject({

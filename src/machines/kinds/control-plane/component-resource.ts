@@ -7,7 +7,7 @@ import { buildManagedObject } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady, dependencyUnavailable } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, readStoredStatus } from '../../engine/status/stored-status.ts';
-import { specRelease } from '../../openstack/releases.ts';
+import { specRelease } from '../../openstack/upgrade/releases.ts';
 import { isLastApplied, serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { clearEmptiedMaps } from './emptied-maps.ts';

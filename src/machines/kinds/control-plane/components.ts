@@ -1,8 +1,8 @@
 import { omitUndefined, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import { cachedPerContext, managedResourceName, type RenderContext, type Cached } from '../../engine/render-context.ts';
-import { releaseForNewResources, specRelease, type ImageSpec } from '../../openstack/releases.ts';
-import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
+import { releaseForNewResources, specRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
+import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import { keystone } from '../keystone/index.ts';
 import { mariadb } from '../mariadb/index.ts';
 import { memcached } from '../memcached.ts';

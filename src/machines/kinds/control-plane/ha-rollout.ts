@@ -2,9 +2,9 @@ import type { KubeObject } from '../../../kube/object.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
-import { clusterEnabledFields, specFields } from '../../openstack/availability.ts';
-import type { ServerOptionsSpec } from '../../openstack/server-options.ts';
-import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
+import { clusterEnabledFields, specFields } from '../../openstack/service/availability.ts';
+import type { ServerOptionsSpec } from '../../openstack/config/server-options.ts';
+import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import { galeraOptionKeys } from '../mariadb/tuning.ts';
 
 interface AvailabilitySpec {

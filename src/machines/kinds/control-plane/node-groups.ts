@@ -3,8 +3,8 @@
 import * as z from 'zod';
 import { omitUndefined } from '../../../kube/object.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
-import { availabilityZoneField, nodeGroupsField } from '../../openstack/node-groups.ts';
-import { schedulingFields } from '../../openstack/spec-fields.ts';
+import { availabilityZoneField, nodeGroupsField } from '../../openstack/nodes/node-groups.ts';
+import { schedulingFields } from '../../openstack/config/spec-fields.ts';
 import { computeExtraConfigField } from '../nova/node-groups.ts';
 import { gatewayNeedsMappingRule, nodeNetworkFields } from '../ovn/node-network.ts';
 

@@ -2,7 +2,7 @@
 
 import type { z } from 'zod';
 import { omitUndefined } from '../../../kube/object.ts';
-import { extraMetadataFields, schedulingFields } from '../../openstack/spec-fields.ts';
+import { extraMetadataFields, schedulingFields } from '../../openstack/config/spec-fields.ts';
 
 const { labels, annotations } = extraMetadataFields('apiServer');
 const replaced = 'A component that sets the same field uses its own value instead.';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { CelValidationRule, KindDefinition } from '../../engine/kind.ts';
-import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
-import { annotationsField } from '../../openstack/spec-fields.ts';
+import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
+import { annotationsField } from '../../openstack/config/spec-fields.ts';
 import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
 import { noVncProxyPort } from '../nova/consoles.ts';
 import { nova } from '../nova/index.ts';

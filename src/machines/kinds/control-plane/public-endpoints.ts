@@ -5,7 +5,7 @@ import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
-import { isOpenStackService } from '../../openstack/service-descriptor.ts';
+import { isOpenStackService } from '../../openstack/service/service-descriptor.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { isAwaitingBackendTls, isNewApi, routeBackendWeights } from './backend-tls.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { OpenStackServiceKind, ServiceDescriptor } from '../../openstack/service-descriptor.ts';
+import type { OpenStackServiceKind, ServiceDescriptor } from '../../openstack/service/service-descriptor.ts';
 import { barbican, glance, keystone, neutron, nova, placement } from '../services.ts';
 import { sortByUpgradeOrder, sortCallersFirst } from './service-order.ts';
 

@@ -1,5 +1,5 @@
-import { identityCatalogType } from '../../openstack/identity.ts';
-import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
+import { identityCatalogType } from '../../openstack/service/identity.ts';
+import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 
 /**
  * Returns the services in upgrade order. Each service follows its dependencies and its `upgradeAfter` kinds. Services

@@ -11,7 +11,7 @@ import { installStubCrd } from '../../../../test/support/install-crd.ts';
 import { mentioning } from '../../../../test/support/messages.ts';
 import type { CertificateAuthority } from '../../../effects/certificate.ts';
 import { Builtin, Certificate } from '../../../kube/object.ts';
-import type { TlsSpec } from '../../openstack/spec-fields.ts';
+import type { TlsSpec } from '../../openstack/config/spec-fields.ts';
 
 const apis = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
 const minimalSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };

@@ -2,7 +2,7 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
-import { hasPodFinished } from '../../resources/pods.ts';
+import { hasPodFinished } from '../../resources/pods/pods.ts';
 import { tlsModes } from '../../tls/tls-spec.ts';
 import type { ComponentHold } from './component-resource.ts';
 import {

@@ -4,17 +4,21 @@ import { cachedPerContext, managedResourceName, type RenderContext } from '../..
 import { dependencyNotReady } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
-import { lastBackupTime } from '../../openstack/backup-time.ts';
+import { lastBackupTime } from '../../openstack/database/backup-time.ts';
 import {
   isSchemaCompatible,
   releaseInImageTag,
   schemaRelease,
   specRelease,
   type RollbackSupport,
-} from '../../openstack/releases.ts';
-import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
-import { migratingSchemaState } from '../../openstack/service-upgrade.ts';
-import { releaseRejectedState, rollbackStatePrefix, upgradeWorkflowName } from '../../openstack/upgrade-workflow.ts';
+} from '../../openstack/upgrade/releases.ts';
+import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
+import { migratingSchemaState } from '../../openstack/upgrade/service-upgrade.ts';
+import {
+  releaseRejectedState,
+  rollbackStatePrefix,
+  upgradeWorkflowName,
+} from '../../openstack/upgrade/upgrade-workflow.ts';
 import { mariadb } from '../mariadb/index.ts';
 import type { ControlPlaneSpec } from './spec.ts';
 

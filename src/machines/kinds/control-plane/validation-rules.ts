@@ -1,5 +1,5 @@
 import type { CelValidationRule } from '../../engine/kind.ts';
-import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
+import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import { hasNoGaleraOptions } from '../mariadb/tuning.ts';
 import { nodeGroupValidationRules } from './node-groups.ts';
 

@@ -1,13 +1,13 @@
 /** Glance, the Image service, which stores images on a volume or in Ceph. */
 
 import { asset } from '../../engine/asset.ts';
-import { getServiceDatabase } from '../../openstack/database.ts';
-import { defineOpenStackService } from '../../openstack/define-service.ts';
-import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
-import { barbicanClientSection } from '../../openstack/key-manager.ts';
-import { cacheConfigSection, databaseConfigSection } from '../../openstack/oslo-config.ts';
-import { desiredRelease } from '../../openstack/releases.ts';
-import { kollaVenvBinary, relaxedGcScript } from '../../openstack/service-container.ts';
+import { getServiceDatabase } from '../../openstack/database/database.ts';
+import { defineOpenStackService } from '../../openstack/service/define-service.ts';
+import { castellanRestrictedOptions } from '../../openstack/config/forbidden-options.ts';
+import { barbicanClientSection } from '../../openstack/service/key-manager.ts';
+import { cacheConfigSection, databaseConfigSection } from '../../openstack/config/oslo-config.ts';
+import { desiredRelease } from '../../openstack/upgrade/releases.ts';
+import { kollaVenvBinary, relaxedGcScript } from '../../openstack/service/service-container.ts';
 import { glanceRestrictedOptions } from './restricted-options.ts';
 import {
   glanceCeph,

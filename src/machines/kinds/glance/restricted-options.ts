@@ -1,4 +1,4 @@
-import type { RestrictedOptions } from '../../openstack/forbidden-options.ts';
+import type { RestrictedOptions } from '../../openstack/config/forbidden-options.ts';
 
 /** The options of Glance that `extraConfig` must not set, or that need special validation. */
 export const glanceRestrictedOptions: RestrictedOptions = {

@@ -3,16 +3,16 @@
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { iniTemplate, type IniSections } from '../../engine/secret-template.ts';
-import { domainPasswordSecretId } from '../../openstack/catalog.ts';
-import { describeExistingDatabase } from '../../openstack/database.ts';
-import type { BaseServiceSpec } from '../../openstack/define-service-kind.ts';
-import { defineOpenStackService } from '../../openstack/define-service.ts';
-import { middlewareSections } from '../../openstack/component-config.ts';
-import { getKeystoneRegion, keystoneAuthOptions, keystoneDependencyUrl } from '../../openstack/identity.ts';
-import { imageTagRequiredRules } from '../../openstack/images.ts';
-import { messagingProbePorts, type MessagingSpec } from '../../openstack/messaging.ts';
-import { tcpConnectedProbes } from '../../openstack/service-container.ts';
-import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
+import { domainPasswordSecretId } from '../../openstack/service/catalog.ts';
+import { describeExistingDatabase } from '../../openstack/database/database.ts';
+import type { BaseServiceSpec } from '../../openstack/service/define-service-kind.ts';
+import { defineOpenStackService } from '../../openstack/service/define-service.ts';
+import { middlewareSections } from '../../openstack/config/component-config.ts';
+import { getKeystoneRegion, keystoneAuthOptions, keystoneDependencyUrl } from '../../openstack/service/identity.ts';
+import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
+import { messagingProbePorts, type MessagingSpec } from '../../openstack/service/messaging.ts';
+import { tcpConnectedProbes } from '../../openstack/service/service-container.ts';
+import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');

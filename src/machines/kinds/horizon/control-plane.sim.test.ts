@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { startControlPlaneFixture } from '../../../../test/support/optional-service.ts';
 import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { specRelease } from '../../openstack/releases.ts';
+import { specRelease } from '../../openstack/upgrade/releases.ts';
 
 const base = { ovnNetwork: {}, nova: { virtType: 'fake' }, horizon: {} };
 const exposedAs = (method: object) => ({ public: { domains: ['example.org'], ...method } });

@@ -10,22 +10,28 @@ import { asset } from '../../engine/asset.ts';
 import { defineKind } from '../../engine/kind.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, secretContentDigest, type RenderContext } from '../../engine/render-context.ts';
-import { apiEndpointColumn, apiService, apiStatusFields, buildApiStatus, ownServiceUrl } from '../../openstack/api.ts';
-import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
-import { checkKeystoneExists } from '../../openstack/identity.ts';
-import { imageFor } from '../../openstack/images.ts';
-import { checkReleaseCompatibility } from '../../openstack/release-check.ts';
-import { configFileMounts, kollaVenvBinary } from '../../openstack/service-container.ts';
-import type { ServiceDescriptor } from '../../openstack/service-descriptor.ts';
-import { commonServiceDependencies, releaseMatchesImageRules } from '../../openstack/spec-fields.ts';
-import { servicePodDefaults } from '../../openstack/timeouts.ts';
-import { renderUwsgiConfig, uwsgiContainerOptions, uwsgiStartupFiles } from '../../openstack/uwsgi.ts';
-import { drainTimeoutSeconds } from '../../resources/connection-draining.ts';
-import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
-import { podDisruptionBudget } from '../../resources/pdb.ts';
-import { restrictedPodSpec } from '../../resources/pod-spec.ts';
-import { generatedSecret } from '../../resources/secret.ts';
-import { deploymentResource } from '../../resources/workload.ts';
+import {
+  apiEndpointColumn,
+  apiService,
+  apiStatusFields,
+  buildApiStatus,
+  ownServiceUrl,
+} from '../../openstack/service/api.ts';
+import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
+import { checkKeystoneExists } from '../../openstack/service/identity.ts';
+import { imageFor } from '../../openstack/pods/images.ts';
+import { checkReleaseCompatibility } from '../../openstack/upgrade/release-check.ts';
+import { configFileMounts, kollaVenvBinary } from '../../openstack/service/service-container.ts';
+import type { ServiceDescriptor } from '../../openstack/service/service-descriptor.ts';
+import { commonServiceDependencies, releaseMatchesImageRules } from '../../openstack/config/spec-fields.ts';
+import { servicePodDefaults } from '../../openstack/config/timeouts.ts';
+import { renderUwsgiConfig, uwsgiContainerOptions, uwsgiStartupFiles } from '../../openstack/service/uwsgi.ts';
+import { drainTimeoutSeconds } from '../../resources/pods/connection-draining.ts';
+import { ingressNetworkPolicy } from '../../resources/network/network-policy.ts';
+import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
+import { restrictedPodSpec } from '../../resources/pods/pod-spec.ts';
+import { generatedSecret } from '../../resources/data/secret.ts';
+import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { apiCertificateResources, certificateExpiryConditions } from '../../tls/api-certificate.ts';
 import { keyDirectory, renderSettings, staticDirectory } from './settings.ts';
 import { horizonSpec, type HorizonSpec } from './spec.ts';

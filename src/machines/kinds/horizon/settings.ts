@@ -1,7 +1,7 @@
 /** The Django settings of Horizon (ADR 46). */
 
 import type { RenderContext, ResolvedDependency } from '../../engine/render-context.ts';
-import { getKeystoneRegion, keystoneDependencyUrl } from '../../openstack/identity.ts';
+import { getKeystoneRegion, keystoneDependencyUrl } from '../../openstack/service/identity.ts';
 import { apiCAFileOption, catalogCacheKey } from '../../tls/api-tls.ts';
 import { oidcIdentityProviderId, oidcProtocol, type OidcSpec } from '../keystone/oidc-spec.ts';
 import type { HorizonSpec } from './spec.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { commonServiceFields, dependencyRefField, patternStringField } from '../../openstack/spec-fields.ts';
+import { commonServiceFields, dependencyRefField, patternStringField } from '../../openstack/config/spec-fields.ts';
 
 const { mariadbRef: _, memcachedRef: __, database: ___, leastPrivilege: ____, ...sharedFields } = commonServiceFields;
 

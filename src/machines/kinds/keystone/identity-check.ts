@@ -9,20 +9,25 @@ import type { ConditionInput } from '../../engine/kind.ts';
 import type { FileTemplates, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretTemplate, SecretValueRef } from '../../engine/secret-template.ts';
-import { ownServiceUrl } from '../../openstack/api.ts';
-import { configSourceDigest } from '../../openstack/config-secret.ts';
-import { getDatabaseInstanceID } from '../../openstack/database.ts';
-import type { BaseServiceSpec } from '../../openstack/define-service-kind.ts';
-import { keystoneAdminPasswordRef, keystoneApiPort, keystoneUid, type KeystoneSpec } from '../../openstack/identity.ts';
-import { imageFor } from '../../openstack/images.ts';
-import { withKeystoneClient } from '../../openstack/keystone-client-script.ts';
-import { configFileMounts, kollaVenvBinary } from '../../openstack/service-container.ts';
+import { ownServiceUrl } from '../../openstack/service/api.ts';
+import { configSourceDigest } from '../../openstack/config/config-secret.ts';
+import { getDatabaseInstanceID } from '../../openstack/database/database.ts';
+import type { BaseServiceSpec } from '../../openstack/service/define-service-kind.ts';
+import {
+  keystoneAdminPasswordRef,
+  keystoneApiPort,
+  keystoneUid,
+  type KeystoneSpec,
+} from '../../openstack/service/identity.ts';
+import { imageFor } from '../../openstack/pods/images.ts';
+import { withKeystoneClient } from '../../openstack/service/keystone-client-script.ts';
+import { configFileMounts, kollaVenvBinary } from '../../openstack/service/service-container.ts';
 import { findUnsettled, withHold } from '../../resources/hold.ts';
 import { optionalWorkload } from '../../resources/optional-resource.ts';
-import { minimalResourceRequests, restrictedPodSpec } from '../../resources/pod-spec.ts';
-import { isPodTerminating, listComponentPods } from '../../resources/pods.ts';
-import { secretDigest } from '../../resources/secret.ts';
-import { deploymentResource } from '../../resources/workload.ts';
+import { minimalResourceRequests, restrictedPodSpec } from '../../resources/pods/pod-spec.ts';
+import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
+import { secretDigest } from '../../resources/data/secret.ts';
+import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 
 /** Maps the tens digit of an exit code of `check_identity.py` to the cause of the failure. */

@@ -4,30 +4,30 @@ import * as z from 'zod';
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
-import { resolvePublicUrl, type ApiEndpointSpec } from '../../openstack/api.ts';
+import { resolvePublicUrl, type ApiEndpointSpec } from '../../openstack/service/api.ts';
 import {
   databaseJobMutex,
   describeExistingDatabase,
   getDatabaseInstanceID,
   verifyDatabaseDataID,
-} from '../../openstack/database.ts';
-import type { ServiceSpec } from '../../openstack/define-service-kind.ts';
-import { defineOpenStackService } from '../../openstack/define-service.ts';
-import { extraConfigRule } from '../../openstack/extra-config.ts';
-import { optionName } from '../../openstack/forbidden-options.ts';
+} from '../../openstack/database/database.ts';
+import type { ServiceSpec } from '../../openstack/service/define-service-kind.ts';
+import { defineOpenStackService } from '../../openstack/service/define-service.ts';
+import { extraConfigRule } from '../../openstack/config/extra-config.ts';
+import { optionName } from '../../openstack/config/forbidden-options.ts';
 import {
   identityCatalogType,
   keystoneAdminPasswordRef,
   keystoneApiPort,
   keystoneUid,
-} from '../../openstack/identity.ts';
-import { withKeystoneClient } from '../../openstack/keystone-client-script.ts';
-import { cacheConfigSection } from '../../openstack/oslo-config.ts';
-import { kollaVenvBinary, withRelaxedPythonGc } from '../../openstack/service-container.ts';
+} from '../../openstack/service/identity.ts';
+import { withKeystoneClient } from '../../openstack/service/keystone-client-script.ts';
+import { cacheConfigSection } from '../../openstack/config/oslo-config.ts';
+import { kollaVenvBinary, withRelaxedPythonGc } from '../../openstack/service/service-container.ts';
 import { objectNameField, patternStringField } from '../../resources/field-validation.ts';
-import { jobResource } from '../../resources/job.ts';
-import type { ContainerMount, ContainerOptions } from '../../resources/pod-spec.ts';
-import { generatedSecret, passwordGenerator, secretDigest, userSecret } from '../../resources/secret.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
+import type { ContainerMount, ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { generatedSecret, passwordGenerator, secretDigest, userSecret } from '../../resources/data/secret.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { caFilePath } from '../../tls/server-tls.ts';
 import { identityChecks } from './identity-check.ts';

@@ -10,12 +10,12 @@ import type { CelValidationRule } from '../../engine/kind.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections, SecretTemplate, SecretValueRef } from '../../engine/secret-template.ts';
-import { ownServiceUrl, type ApiEndpointSpec } from '../../openstack/api.ts';
-import { keystoneApiPort } from '../../openstack/identity.ts';
-import { auxiliaryImage } from '../../openstack/images.ts';
-import { desiredRelease, type ImageSpec } from '../../openstack/releases.ts';
-import { minimalResourceRequests, type ContainerOptions } from '../../resources/pod-spec.ts';
-import { generatedSecret, passwordGenerator, userSecret } from '../../resources/secret.ts';
+import { ownServiceUrl, type ApiEndpointSpec } from '../../openstack/service/api.ts';
+import { keystoneApiPort } from '../../openstack/service/identity.ts';
+import { auxiliaryImage } from '../../openstack/pods/images.ts';
+import { desiredRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
+import { minimalResourceRequests, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { generatedSecret, passwordGenerator, userSecret } from '../../resources/data/secret.ts';
 import { jsonWithSecret, type IdentityCheck } from './identity-check.ts';
 import { oidcIdentityProviderId, oidcProtocol, type OidcSpec } from './oidc-spec.ts';
 

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { Annotation } from '../../engine/annotations.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { lastBackupTime } from '../../openstack/backup-time.ts';
+import { lastBackupTime } from '../../openstack/database/backup-time.ts';
 
 /**
  * The spec field for the maximum age of the last backup, in hours. After that time, the `BackedUp` condition expires.

@@ -7,12 +7,12 @@ import { defineKind } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { iniTemplate } from '../../engine/secret-template.ts';
 import { mariadbAccountFiles } from './accounts.ts';
-import { preventDowngrade } from '../../openstack/downgrade-guard.ts';
-import { diskSpaceProbeScript } from '../../resources/disk-space-probe.ts';
-import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
+import { preventDowngrade } from '../../openstack/upgrade/downgrade-guard.ts';
+import { diskSpaceProbeScript } from '../../resources/pods/disk-space-probe.ts';
+import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { backedUpCondition, backupMaxAgeHoursField } from './backup.ts';
-import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
-import { replicatedVolumes, getReplicatedDataID } from '../../resources/replicated-volumes.ts';
+import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
+import { replicatedVolumes, getReplicatedDataID } from '../../resources/clustering/replicated-volumes.ts';
 import {
   galeraConfigSections,
   galeraProxyResources,
@@ -25,15 +25,15 @@ import {
   mariadbStatefulSetOptions,
 } from './galera.ts';
 import { serverCertificateFiles, defineServerCertificate } from '../../tls/server-tls.ts';
-import { findMissingClaim, singleReplicaVolume } from '../../resources/volume.ts';
-import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network-policy.ts';
-import { deferUpdatesDuringMigrations } from '../../resources/migration-job.ts';
-import { serviceResource } from '../../resources/service.ts';
+import { findMissingClaim, singleReplicaVolume } from '../../resources/data/volume.ts';
+import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network/network-policy.ts';
+import { deferUpdatesDuringMigrations } from '../../resources/jobs/migration-job.ts';
+import { serviceResource } from '../../resources/network/service.ts';
 import { singleOrClusteredResource } from '../../resources/for-each.ts';
-import { deletionPolicyField, spreadField } from '../../openstack/spec-fields.ts';
-import { imageFor } from '../../openstack/images.ts';
-import { tcpKeepaliveSysctls } from '../../openstack/timeouts.ts';
-import { serverOptionsField } from '../../openstack/server-options.ts';
+import { deletionPolicyField, spreadField } from '../../openstack/config/spec-fields.ts';
+import { imageFor } from '../../openstack/pods/images.ts';
+import { tcpKeepaliveSysctls } from '../../openstack/config/timeouts.ts';
+import { serverOptionsField } from '../../openstack/config/server-options.ts';
 import { hasNoGaleraOptions, mariadbOptionGroups, mariadbTuning } from './tuning.ts';
 import { asset, shellCommand } from '../../engine/asset.ts';
 import {
@@ -42,7 +42,7 @@ import {
   clusterableServerRules,
   clusteringField,
   type ServerContainer,
-} from '../../openstack/clusterable-server.ts';
+} from '../../openstack/clustering/clusterable-server.ts';
 
 const checkVersionScript = asset(import.meta.url, 'scripts/check_version.sh');
 const startScript = asset(import.meta.url, 'scripts/start.sh');

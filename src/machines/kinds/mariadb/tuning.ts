@@ -6,9 +6,9 @@ import {
   serverOptions,
   type ServerOptionGroup,
   type ServerOptionsSpec,
-} from '../../openstack/server-options.ts';
-import type { PodScheduling } from '../../resources/pod-spec.ts';
-import type { StorageSpec } from '../../resources/volume.ts';
+} from '../../openstack/config/server-options.ts';
+import type { PodScheduling } from '../../resources/pods/pod-spec.ts';
+import type { StorageSpec } from '../../resources/data/volume.ts';
 
 /** The Galera options that must be set inside `wsrep_provider_options` instead of as separate server options. */
 const providerOptionKeys = ['gcache.size', 'gcs.fc_limit'];

@@ -5,27 +5,27 @@ import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
-import { middlewareSections } from '../../openstack/component-config.ts';
-import type { ServiceSpec } from '../../openstack/define-service-kind.ts';
-import { defineOpenStackService } from '../../openstack/define-service.ts';
-import { keystoneAuthOptions } from '../../openstack/identity.ts';
-import { imageTagRequiredRules } from '../../openstack/images.ts';
-import { nodeAgentsStep } from '../../openstack/node-agent.ts';
-import { countReadyNodes, toNodesStatus } from '../../openstack/node-availability.ts';
-import { nodePriorityClassField, nodeRolloutField } from '../../openstack/node-rollout.ts';
-import { cacheConfigSection } from '../../openstack/oslo-config.ts';
+import { middlewareSections } from '../../openstack/config/component-config.ts';
+import type { ServiceSpec } from '../../openstack/service/define-service-kind.ts';
+import { defineOpenStackService } from '../../openstack/service/define-service.ts';
+import { keystoneAuthOptions } from '../../openstack/service/identity.ts';
+import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
+import { nodeAgentsStep } from '../../openstack/nodes/node-agent.ts';
+import { countReadyNodes, toNodesStatus } from '../../openstack/nodes/node-availability.ts';
+import { nodePriorityClassField, nodeRolloutField } from '../../openstack/nodes/node-rollout.ts';
+import { cacheConfigSection } from '../../openstack/config/oslo-config.ts';
 import {
   getOvnConnectionInfo,
   ovnClientCertificateFiles,
   ovnClientCertificatePaths,
   ovnClientLivenessProbe,
   ovnConfigSection,
-} from '../../openstack/ovn-client.ts';
-import { dependencyRefField, hostNameField } from '../../openstack/spec-fields.ts';
-import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../openstack/timeouts.ts';
-import { sizeApiWorkers } from '../../openstack/api-workers.ts';
+} from '../../openstack/nodes/ovn-client.ts';
+import { dependencyRefField, hostNameField } from '../../openstack/config/spec-fields.ts';
+import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../openstack/config/timeouts.ts';
+import { sizeApiWorkers } from '../../openstack/service/api-workers.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
+import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { metadataProxySecret, neutronApiPort } from './client.ts';
 import { metadataAgentConfigFiles, metadataAgentDaemonSet } from './metadata-agent.ts';
 import { dnsServersOption, ml2Options, networkDefaults, networkFields, providerNetworkSections } from './networks.ts';

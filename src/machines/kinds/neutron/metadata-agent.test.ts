@@ -4,7 +4,11 @@ import { digest, buildLiveObject, createRenderContext } from '../../../../test/s
 import { Builtin } from '../../../kube/object.ts';
 import { renderTemplate } from '../../engine/secret-template.ts';
 import { neutron } from './index.ts';
-import { ovnClientCertificateFiles, ovnClientCertificatePaths, ovnConfigSection } from '../../openstack/ovn-client.ts';
+import {
+  ovnClientCertificateFiles,
+  ovnClientCertificatePaths,
+  ovnConfigSection,
+} from '../../openstack/nodes/ovn-client.ts';
 import { metadataAgentConfigFiles, type MetadataAgentSpec } from './metadata-agent.ts';
 
 const network = buildLiveObject(Builtin.Service, 'mariadb', {

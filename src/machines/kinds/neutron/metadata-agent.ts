@@ -2,20 +2,20 @@ import { tlsPort } from '../../engine/ingress-rules.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { iniTemplate } from '../../engine/secret-template.ts';
-import { configSourceDigest } from '../../openstack/config-secret.ts';
-import { relatedServiceImage } from '../../openstack/images.ts';
-import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
-import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '../../openstack/kolla-pod.ts';
-import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
+import { configSourceDigest } from '../../openstack/config/config-secret.ts';
+import { relatedServiceImage } from '../../openstack/pods/images.ts';
+import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../../openstack/pods/openssl-workaround.ts';
+import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '../../openstack/pods/kolla-pod.ts';
+import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import {
   getOvnConnectionInfo,
   ovnClientCertificatePaths,
   ovnClientLivenessProbe,
   ovnConfigSection,
-} from '../../openstack/ovn-client.ts';
-import type { ImageSpec } from '../../openstack/releases.ts';
+} from '../../openstack/nodes/ovn-client.ts';
+import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { daemonSetResource } from '../../resources/daemon-set.ts';
+import { daemonSetResource } from '../../resources/workloads/daemon-set.ts';
 import { shouldClientsUseTls } from '../../tls/api-tls.ts';
 import { caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
 import type { TlsSpec } from '../../tls/tls-spec.ts';

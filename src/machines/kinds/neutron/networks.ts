@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import type { IniSections } from '../../engine/secret-template.ts';
-import { providerNetworkNameField } from '../../openstack/ovn-client.ts';
+import { providerNetworkNameField } from '../../openstack/nodes/ovn-client.ts';
 import { celValidations, patternStringField } from '../../resources/field-validation.ts';
 
 const ethernetMtu = 1500;

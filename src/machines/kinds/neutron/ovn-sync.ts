@@ -1,9 +1,13 @@
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { invalidateForNewData, type JobInputs, type CheckpointPatch } from '../../engine/checkpoint.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { checkpointPatchForAcceptedData, databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database.ts';
-import { jobResource } from '../../resources/job.ts';
-import type { ContainerOptions } from '../../resources/pod-spec.ts';
+import {
+  checkpointPatchForAcceptedData,
+  databaseJobMutex,
+  verifyDatabaseDataID,
+} from '../../openstack/database/database.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 
 const syncJobId = 'ovn-sync';
 

@@ -1,4 +1,4 @@
-import type { BrokerAccess } from '../../openstack/messaging.ts';
+import type { BrokerAccess } from '../../openstack/service/messaging.ts';
 
 const computeQueuePattern = 'nova|reply_.*|compute.*';
 /** Matches the notification queues. The sender of a notification also declares its queue. */

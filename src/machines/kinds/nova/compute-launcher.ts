@@ -6,7 +6,7 @@
 
 import { asset } from '../../engine/asset.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
-import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from '../../openstack/service-container.ts';
+import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from '../../openstack/service/service-container.ts';
 
 const key = 'run_compute.py';
 const path = `/etc/nova/${key}`;

@@ -2,24 +2,32 @@ import { asset } from '../../engine/asset.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { IniSections, SecretTemplate } from '../../engine/secret-template.ts';
-import { dependencyApiRef, type ApiEndpointSpec } from '../../openstack/api.ts';
-import { componentConfigKey, entriesForComponent, renderComponentConfigs } from '../../openstack/component-config.ts';
-import { getServiceDatabase } from '../../openstack/database.ts';
-import { getKeystoneRegion, keystoneAuthOptions, keystoneAuthtokenSection } from '../../openstack/identity.ts';
-import { barbicanSectionsWithServiceToken } from '../../openstack/key-manager.ts';
-import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from '../../openstack/messaging.ts';
-import { defaultGroupName, getNodeGroup } from '../../openstack/node-groups.ts';
+import { dependencyApiRef, type ApiEndpointSpec } from '../../openstack/service/api.ts';
+import {
+  componentConfigKey,
+  entriesForComponent,
+  renderComponentConfigs,
+} from '../../openstack/config/component-config.ts';
+import { getServiceDatabase } from '../../openstack/database/database.ts';
+import { getKeystoneRegion, keystoneAuthOptions, keystoneAuthtokenSection } from '../../openstack/service/identity.ts';
+import { barbicanSectionsWithServiceToken } from '../../openstack/service/key-manager.ts';
+import {
+  messagingConfigSections,
+  messagingTransportUrl,
+  type MessagingSpec,
+} from '../../openstack/service/messaging.ts';
+import { defaultGroupName, getNodeGroup } from '../../openstack/nodes/node-groups.ts';
 import {
   cacheConfigSection,
   commonOsloSections,
   databaseConfigSection,
   renderOsloConfig,
   type ExtraConfigEntry,
-} from '../../openstack/oslo-config.ts';
-import { relaxedGcScript } from '../../openstack/service-container.ts';
-import { apiCallTimeoutOptions } from '../../openstack/timeouts.ts';
-import { uwsgiConfigFiles } from '../../openstack/uwsgi.ts';
-import { opensslErrorWorkaroundFiles } from '../../openstack/openssl-workaround.ts';
+} from '../../openstack/config/oslo-config.ts';
+import { relaxedGcScript } from '../../openstack/service/service-container.ts';
+import { apiCallTimeoutOptions } from '../../openstack/config/timeouts.ts';
+import { uwsgiConfigFiles } from '../../openstack/service/uwsgi.ts';
+import { opensslErrorWorkaroundFiles } from '../../openstack/pods/openssl-workaround.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { metadataProxySecret, neutronApiUrl } from '../neutron/client.ts';
 import { novaBrokerAccess } from './broker-access.ts';

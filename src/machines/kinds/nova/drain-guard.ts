@@ -19,13 +19,13 @@ import {
   managedResourceName,
   type RenderContext,
 } from '../../engine/render-context.ts';
-import { relatedServiceImage } from '../../openstack/images.ts';
-import { defaultNodePriorityClass } from '../../openstack/node-rollout.ts';
+import { relatedServiceImage } from '../../openstack/pods/images.ts';
+import { defaultNodePriorityClass } from '../../openstack/nodes/node-rollout.ts';
 import { serverSideAppliedResource } from '../../resources/applied-resource.ts';
-import { isPodNodeDown } from '../../resources/daemon-set.ts';
+import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 import { resourcePerName } from '../../resources/for-each.ts';
-import { podMetadata, restrictedPodSpec } from '../../resources/pod-spec.ts';
-import { hasPodFinished, isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods.ts';
+import { podMetadata, restrictedPodSpec } from '../../resources/pods/pod-spec.ts';
+import { hasPodFinished, isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { isWildcardToleration, listCustomTaints, withoutDrainOptOuts, withoutDrainTolerations } from './drain-tools.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 

@@ -4,7 +4,7 @@ import type { V1Toleration } from '@kubernetes/client-node';
 import { Builtin, ofType } from '../../../kube/object.ts';
 import type { ObjectQuery } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
-import type { PodScheduling } from '../../resources/pod-spec.ts';
+import type { PodScheduling } from '../../resources/pods/pod-spec.ts';
 
 /** The keys of the taints that Cluster Autoscaler, Karpenter (v1 and v1beta1) and medik8s add before they evict Pods. */
 const toolTaints = [

@@ -3,17 +3,17 @@ import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext, type ResolvedDependency } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { restrictedPodSpec, minimalResourceRequests, type ContainerOptions } from '../../resources/pod-spec.ts';
-import { kollaVenvBinary } from '../../openstack/service-container.ts';
+import { restrictedPodSpec, minimalResourceRequests, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
 import {
   ovnConnectionInfoFromStatus,
   ovnClientCertificateFiles,
   ovnClientCertificatePaths,
   type OvnConnectionInfo,
   type OvnClientSpec,
-} from '../../openstack/ovn-client.ts';
+} from '../../openstack/nodes/ovn-client.ts';
 import type { NetworksSpec } from '../neutron/client.ts';
-import { serviceAddress } from '../../openstack/server-addresses.ts';
+import { serviceAddress } from '../../openstack/pods/server-addresses.ts';
 
 /**
  * The file that `fake_chassis.py` creates after it has registered the chassis in OVN. It is in `/dev/shm`, which is

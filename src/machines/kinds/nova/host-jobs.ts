@@ -5,16 +5,16 @@ import { jobOutputPatterns } from '../../engine/job-outputs.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { dependencyApiRef, internalApiUrl } from '../../openstack/api.ts';
-import { databaseJobMutex } from '../../openstack/database.ts';
+import { dependencyApiRef, internalApiUrl } from '../../openstack/service/api.ts';
+import { databaseJobMutex } from '../../openstack/database/database.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
-import { withKeystoneClient } from '../../openstack/keystone-client-script.ts';
-import { keystoneDependencyUrl } from '../../openstack/identity.ts';
+import { withKeystoneClient } from '../../openstack/service/keystone-client-script.ts';
+import { keystoneDependencyUrl } from '../../openstack/service/identity.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
-import { jobResource, getLiveJob } from '../../resources/job.ts';
-import type { ContainerOptions } from '../../resources/pod-spec.ts';
-import { kollaVenvBinary, configFileMounts } from '../../openstack/service-container.ts';
+import { jobResource, getLiveJob } from '../../resources/jobs/job.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { kollaVenvBinary, configFileMounts } from '../../openstack/service/service-container.ts';
 import { placementApiPort } from '../placement.ts';
 
 /** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */

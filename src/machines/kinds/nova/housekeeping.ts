@@ -1,8 +1,8 @@
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { HousekeepingTask, Retention } from '../../openstack/housekeeping.ts';
-import { kollaVenvBinary } from '../../openstack/service-container.ts';
-import { listComponentPods } from '../../resources/pods.ts';
+import type { HousekeepingTask, Retention } from '../../openstack/service/housekeeping.ts';
+import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
+import { listComponentPods } from '../../resources/pods/pods.ts';
 import { novaConfigPath } from './config.ts';
 
 const deleteStaleServicesScript = asset(import.meta.url, 'scripts/delete_stale_services.py');

@@ -4,36 +4,36 @@ import { tlsPort } from '../../engine/ingress-rules.ts';
 import { jobOutputPatterns } from '../../engine/job-outputs.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { apiService } from '../../openstack/api.ts';
-import { configSourceDigest } from '../../openstack/config-secret.ts';
-import { databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database.ts';
-import { defineServiceKind, type ServiceSpec } from '../../openstack/define-service-kind.ts';
-import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
-import { relatedServiceImage } from '../../openstack/images.ts';
-import { messagingProbePorts } from '../../openstack/messaging.ts';
-import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../../openstack/node-availability.ts';
-import { policyMounts, withPolicyDigest } from '../../openstack/policy.ts';
-import { desiredRelease } from '../../openstack/releases.ts';
+import { apiService } from '../../openstack/service/api.ts';
+import { configSourceDigest } from '../../openstack/config/config-secret.ts';
+import { databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database/database.ts';
+import { defineServiceKind, type ServiceSpec } from '../../openstack/service/define-service-kind.ts';
+import { castellanRestrictedOptions } from '../../openstack/config/forbidden-options.ts';
+import { relatedServiceImage } from '../../openstack/pods/images.ts';
+import { messagingProbePorts } from '../../openstack/service/messaging.ts';
+import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../../openstack/nodes/node-availability.ts';
+import { policyMounts, withPolicyDigest } from '../../openstack/service/policy.ts';
+import { desiredRelease } from '../../openstack/upgrade/releases.ts';
 import {
   configFileMounts,
   kollaVenvBinary,
   rpcPatchesScript,
   tcpConnectedProbes,
   withRelaxedPythonGc,
-} from '../../openstack/service-container.ts';
-import { uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
-import { opensslErrorWorkaround } from '../../openstack/openssl-workaround.ts';
-import { drainTimeoutSeconds } from '../../resources/connection-draining.ts';
+} from '../../openstack/service/service-container.ts';
+import { uwsgiContainerOptions } from '../../openstack/service/uwsgi.ts';
+import { opensslErrorWorkaround } from '../../openstack/pods/openssl-workaround.ts';
+import { drainTimeoutSeconds } from '../../resources/pods/connection-draining.ts';
 import { wrapWithInstances } from '../../resources/for-each.ts';
-import { jobResource } from '../../resources/job.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource, optionalWorkload } from '../../resources/optional-resource.ts';
-import { podDisruptionBudget } from '../../resources/pdb.ts';
-import { restrictedPodSpec, type ContainerMount, type ContainerOptions } from '../../resources/pod-spec.ts';
-import { listComponentPods } from '../../resources/pods.ts';
-import { serviceResource } from '../../resources/service.ts';
-import { statefulSetResource } from '../../resources/stateful-set.ts';
-import { perReplicaVolumes } from '../../resources/volume.ts';
-import { deploymentResource } from '../../resources/workload.ts';
+import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
+import { restrictedPodSpec, type ContainerMount, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { listComponentPods } from '../../resources/pods/pods.ts';
+import { serviceResource } from '../../resources/network/service.ts';
+import { statefulSetResource } from '../../resources/workloads/stateful-set.ts';
+import { perReplicaVolumes } from '../../resources/data/volume.ts';
+import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { novaBrokerAccess } from './broker-access.ts';
 import {
   computeNodeDaemonSet,
@@ -82,7 +82,7 @@ import {
   rpcPinEnv,
   withReleaseRecorded,
 } from './upgrade.ts';
-import { dependencyServers } from '../../openstack/server-addresses.ts';
+import { dependencyServers } from '../../openstack/pods/server-addresses.ts';
 
 type Spec = ServiceSpec<typeof novaFields>;
 

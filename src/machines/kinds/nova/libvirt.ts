@@ -7,7 +7,7 @@ import { asset } from '../../engine/asset.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
-import { relatedServiceImage } from '../../openstack/images.ts';
+import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import {
   kollaPodSpec,
   renderKollaConfigJsonFiles,
@@ -15,12 +15,12 @@ import {
   type KollaContainer,
   type KollaFile,
   type KollaInitContainer,
-} from '../../openstack/kolla-pod.ts';
-import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
-import type { ImageSpec } from '../../openstack/releases.ts';
-import { kollaVenvBinary } from '../../openstack/service-container.ts';
-import { daemonSetResource } from '../../resources/daemon-set.ts';
-import { minimalResourceRequests } from '../../resources/pod-spec.ts';
+} from '../../openstack/pods/kolla-pod.ts';
+import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
+import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
+import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
+import { daemonSetResource } from '../../resources/workloads/daemon-set.ts';
+import { minimalResourceRequests } from '../../resources/pods/pod-spec.ts';
 import { openVSwitchRunMount } from '../ovn/node-agents.ts';
 import { qemuVncCertificateDirectory } from './consoles.ts';
 import { libvirtId, migrationSecretMounts, migrationSecretsDirectory } from './migration-credentials.ts';

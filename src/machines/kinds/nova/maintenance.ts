@@ -8,11 +8,11 @@ import { type ManagedResource, type Observation, unneeded } from '../../engine/m
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import type { WorkflowProgress } from '../../engine/status/workflow-status.ts';
 import { defineWorkflow } from '../../engine/workflow.ts';
-import { withKeystoneClient } from '../../openstack/keystone-client-script.ts';
-import { formatNodeList } from '../../resources/daemon-set-rollout.ts';
-import { deleteJobForRerun } from '../../resources/job-failure.ts';
-import { getLiveJob, jobResource } from '../../resources/job.ts';
-import type { ContainerOptions } from '../../resources/pod-spec.ts';
+import { withKeystoneClient } from '../../openstack/service/keystone-client-script.ts';
+import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
+import { deleteJobForRerun } from '../../resources/jobs/job-failure.ts';
+import { getLiveJob, jobResource } from '../../resources/jobs/job.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { listReadyComputeHosts } from './compute-node.ts';
 import {
   drainGuards,

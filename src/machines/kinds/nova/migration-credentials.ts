@@ -4,9 +4,9 @@ import { CertificateSecretID, maxCertificateAddresses } from '../../engine/certi
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { Workflow } from '../../engine/workflow.ts';
-import type { HostMount } from '../../openstack/kolla-pod.ts';
-import { listComponentPods } from '../../resources/pods.ts';
-import { generatedSecret } from '../../resources/secret.ts';
+import type { HostMount } from '../../openstack/pods/kolla-pod.ts';
+import { listComponentPods } from '../../resources/pods/pods.ts';
+import { generatedSecret } from '../../resources/data/secret.ts';
 import { certificateWithDedicatedCA } from '../../tls/internal-certificate.ts';
 
 interface HypervisorSpec {

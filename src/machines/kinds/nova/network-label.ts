@@ -1,9 +1,9 @@
-import type { OvnClientSpec } from '../../openstack/ovn-client.ts';
+import type { OvnClientSpec } from '../../openstack/nodes/ovn-client.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { API_GROUP } from '../../engine/custom-resource.ts';
 import { managedResourceName, type RenderContext, type ResolvedDependency } from '../../engine/render-context.ts';
-import { formatNodeList } from '../../resources/daemon-set-rollout.ts';
-import type { UnusableNodes } from '../../openstack/node-availability.ts';
+import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
+import type { UnusableNodes } from '../../openstack/nodes/node-availability.ts';
 import { metadataAgentId } from '../neutron/metadata-agent.ts';
 import { listReadyComputeHosts } from './compute-node.ts';
 

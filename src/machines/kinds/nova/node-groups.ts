@@ -6,10 +6,10 @@ import { asset } from '../../engine/asset.ts';
 import { jobOutputPatterns } from '../../engine/job-outputs.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { extraConfigList } from '../../openstack/extra-config.ts';
-import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
-import { keystoneDependencyUrl } from '../../openstack/identity.ts';
-import { withKeystoneClient } from '../../openstack/keystone-client-script.ts';
+import { extraConfigList } from '../../openstack/config/extra-config.ts';
+import { castellanRestrictedOptions } from '../../openstack/config/forbidden-options.ts';
+import { keystoneDependencyUrl } from '../../openstack/service/identity.ts';
+import { withKeystoneClient } from '../../openstack/service/keystone-client-script.ts';
 import {
   availabilityZoneField,
   getNodeGroup,
@@ -17,13 +17,13 @@ import {
   nodeGroupOf,
   nodeGroupsField,
   type NodeGroupsSpec,
-} from '../../openstack/node-groups.ts';
-import { configFileMounts, kollaVenvBinary } from '../../openstack/service-container.ts';
-import { schedulingFields } from '../../openstack/spec-fields.ts';
-import { formatNodeList } from '../../resources/daemon-set-rollout.ts';
-import { jobResource } from '../../resources/job.ts';
-import type { ContainerOptions } from '../../resources/pod-spec.ts';
-import { listComponentPods } from '../../resources/pods.ts';
+} from '../../openstack/nodes/node-groups.ts';
+import { configFileMounts, kollaVenvBinary } from '../../openstack/service/service-container.ts';
+import { schedulingFields } from '../../openstack/config/spec-fields.ts';
+import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { listComponentPods } from '../../resources/pods/pods.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { parseRetainedHosts, placementApiUrl } from './host-jobs.ts';
 import { nodeGroupRestrictedOptions } from './restricted-options.ts';

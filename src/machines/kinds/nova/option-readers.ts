@@ -1,4 +1,4 @@
-import { middlewareSections, type OptionReaders } from '../../openstack/component-config.ts';
+import { middlewareSections, type OptionReaders } from '../../openstack/config/component-config.ts';
 
 /** The components of Nova that read the `nova.conf` with the database credentials. */
 export const novaControlComponents = ['api', 'metadata', 'conductor', 'scheduler', 'novncproxy'] as const;

@@ -1,4 +1,4 @@
-import type { RestrictedOptions } from '../../openstack/forbidden-options.ts';
+import type { RestrictedOptions } from '../../openstack/config/forbidden-options.ts';
 
 const multiValued = 'alias pci_alias reserved_huge_pages forward_bridge_interface';
 

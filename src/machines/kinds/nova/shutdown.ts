@@ -1,5 +1,5 @@
 import type { RenderContext } from '../../engine/render-context.ts';
-import { desiredRelease, type ImageSpec } from '../../openstack/releases.ts';
+import { desiredRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
 
 /**
  * The termination grace period of a nova-compute Pod, in seconds. It exceeds Nova's `graceful_shutdown_timeout` of 180

@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
-import { imageTagRequiredRules } from '../../openstack/images.ts';
-import { messagingSpecFields } from '../../openstack/messaging.ts';
-import { nodePriorityClassField, nodeRolloutField } from '../../openstack/node-rollout.ts';
-import { dependencyRefField } from '../../openstack/spec-fields.ts';
+import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
+import { messagingSpecFields } from '../../openstack/service/messaging.ts';
+import { nodePriorityClassField, nodeRolloutField } from '../../openstack/nodes/node-rollout.ts';
+import { dependencyRefField } from '../../openstack/config/spec-fields.ts';
 import { patternStringField } from '../../resources/field-validation.ts';
 import { consoleEndpointField } from './consoles.ts';
 import { novaNodeGroupsField } from './node-groups.ts';

@@ -8,34 +8,34 @@ import { defineKind, type ReconcilePlan } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { defineQuorumCluster, type QuorumCluster } from '../../resources/membership.ts';
-import { replicatedVolumes } from '../../resources/replicated-volumes.ts';
+import { defineQuorumCluster, type QuorumCluster } from '../../resources/clustering/membership.ts';
+import { replicatedVolumes } from '../../resources/clustering/replicated-volumes.ts';
 import { raftMemberContainer, raftClusterResources } from './raft.ts';
-import { northdLivenessCommand } from '../../openstack/ovn-liveness-probes.ts';
+import { northdLivenessCommand } from '../../openstack/nodes/ovn-liveness-probes.ts';
 import { certificateWithDedicatedCA } from '../../tls/internal-certificate.ts';
-import { singleReplicaVolume } from '../../resources/volume.ts';
-import { nodeAvailabilityCondition, countReadyNodes, toNodesStatus } from '../../openstack/node-availability.ts';
-import { nodeAgentsStep } from '../../openstack/node-agent.ts';
+import { singleReplicaVolume } from '../../resources/data/volume.ts';
+import { nodeAvailabilityCondition, countReadyNodes, toNodesStatus } from '../../openstack/nodes/node-availability.ts';
+import { nodeAgentsStep } from '../../openstack/nodes/node-agent.ts';
 import { ovnNodeAgentResources } from './node-agents.ts';
 import { findMisconfiguredNodes, gatewayConditions } from './node-network.ts';
 import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './spec.ts';
 import { inactivityProbeMs } from './tuning.ts';
-import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
-import { podDisruptionBudget } from '../../resources/pdb.ts';
-import { infrequentReadiness, restrictedPodSpec, minimalResourceRequests } from '../../resources/pod-spec.ts';
-import { serviceResource } from '../../resources/service.ts';
+import { ingressNetworkPolicy } from '../../resources/network/network-policy.ts';
+import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
+import { infrequentReadiness, restrictedPodSpec, minimalResourceRequests } from '../../resources/pods/pod-spec.ts';
+import { serviceResource } from '../../resources/network/service.ts';
 import {
   rollbackStage,
   upgradeStage,
   withUpgradeWorkflow,
   type WorkloadGroup,
-} from '../../openstack/upgrade-workflow.ts';
-import { deploymentResource } from '../../resources/workload.ts';
+} from '../../openstack/upgrade/upgrade-workflow.ts';
+import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { resourcePerName, singleOrClusteredResource } from '../../resources/for-each.ts';
-import { relatedServiceImage } from '../../openstack/images.ts';
-import { ovnCertificateMount, ovnTlsArgs } from '../../openstack/ovn-client.ts';
+import { relatedServiceImage } from '../../openstack/pods/images.ts';
+import { ovnCertificateMount, ovnTlsArgs } from '../../openstack/nodes/ovn-client.ts';
 import { asset, shellCommand } from '../../engine/asset.ts';
-import { clusterableServer, type ServerContainer } from '../../openstack/clusterable-server.ts';
+import { clusterableServer, type ServerContainer } from '../../openstack/clustering/clusterable-server.ts';
 
 const startStandaloneScript = asset(import.meta.url, 'scripts/start_standalone_db.sh');
 const northdReadinessScript = asset(import.meta.url, 'scripts/northd_readiness_probe.sh');

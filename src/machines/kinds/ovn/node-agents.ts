@@ -1,22 +1,22 @@
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
-import { ovnControllerLivenessCommand } from '../../openstack/ovn-liveness-probes.ts';
+import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
+import { ovnControllerLivenessCommand } from '../../openstack/nodes/ovn-liveness-probes.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
 import {
   renderKollaConfigJsonFiles,
   kollaPodSpec,
   type KollaContainer,
   type HostMount,
-} from '../../openstack/kolla-pod.ts';
-import type { ImageSpec } from '../../openstack/releases.ts';
-import { daemonSetResource } from '../../resources/daemon-set.ts';
-import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
-import { relatedServiceImage } from '../../openstack/images.ts';
-import { ovnTlsArgs } from '../../openstack/ovn-client.ts';
+} from '../../openstack/pods/kolla-pod.ts';
+import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
+import { daemonSetResource } from '../../resources/workloads/daemon-set.ts';
+import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
+import { relatedServiceImage } from '../../openstack/pods/images.ts';
+import { ovnTlsArgs } from '../../openstack/nodes/ovn-client.ts';
 import { asset } from '../../engine/asset.ts';
-import { getNodeGroup, nodeGroupDaemonSets } from '../../openstack/node-groups.ts';
+import { getNodeGroup, nodeGroupDaemonSets } from '../../openstack/nodes/node-groups.ts';
 import { nodeNetworkSidecar, ovnControllerId, withNodeNetworkDiagnosis, type NodeNetworkSpec } from './node-network.ts';
 import { inactivityProbeMs, type OvnTuningSpec } from './tuning.ts';
 

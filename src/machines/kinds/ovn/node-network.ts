@@ -5,20 +5,20 @@ import { asset } from '../../engine/asset.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
-import type { KollaSidecar } from '../../openstack/kolla-pod.ts';
-import type { UnusableNodes } from '../../openstack/node-availability.ts';
+import type { KollaSidecar } from '../../openstack/pods/kolla-pod.ts';
+import type { UnusableNodes } from '../../openstack/nodes/node-availability.ts';
 import {
   availabilityZoneField,
   getNodeGroup,
   nodeGroupOf,
   nodeGroupsField,
   type NodeGroupsSpec,
-} from '../../openstack/node-groups.ts';
-import { providerNetworkNameField } from '../../openstack/ovn-client.ts';
-import { celValidations, patternStringField, schedulingFields } from '../../openstack/spec-fields.ts';
-import { formatNodeList } from '../../resources/daemon-set-rollout.ts';
-import { isPodNodeDown, nodeNamesOf } from '../../resources/daemon-set.ts';
-import { isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods.ts';
+} from '../../openstack/nodes/node-groups.ts';
+import { providerNetworkNameField } from '../../openstack/nodes/ovn-client.ts';
+import { celValidations, patternStringField, schedulingFields } from '../../openstack/config/spec-fields.ts';
+import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
+import { isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
+import { isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 
 const interfaceNameField = patternStringField(
   15,

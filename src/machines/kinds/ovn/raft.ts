@@ -1,11 +1,11 @@
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { podDisruptionBudget } from '../../resources/pdb.ts';
-import { minimalResourceRequests } from '../../resources/pod-spec.ts';
-import { memberCountSecret } from '../../openstack/member-count.ts';
+import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
+import { minimalResourceRequests } from '../../resources/pods/pod-spec.ts';
+import { memberCountSecret } from '../../openstack/clustering/member-count.ts';
 import { asset } from '../../engine/asset.ts';
-import { type ServerContainer } from '../../openstack/clusterable-server.ts';
-import type { QuorumCluster } from '../../resources/membership.ts';
+import { type ServerContainer } from '../../openstack/clustering/clusterable-server.ts';
+import type { QuorumCluster } from '../../resources/clustering/membership.ts';
 import { electionTimerMs, type OvnTuningSpec } from './tuning.ts';
 
 const startMemberScript = asset(import.meta.url, 'scripts/start_raft_member.sh');

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
-import { nodePriorityClassField, nodeRolloutField } from '../../openstack/node-rollout.ts';
+import { nodePriorityClassField, nodeRolloutField } from '../../openstack/nodes/node-rollout.ts';
 import {
   deletionPolicyField,
   imageField,
@@ -11,9 +11,9 @@ import {
   spreadField,
   storageField,
   storageRulesFor,
-} from '../../openstack/spec-fields.ts';
-import { networkPolicyField } from '../../resources/network-policy.ts';
-import { imageTagRequiredRules } from '../../openstack/images.ts';
+} from '../../openstack/config/spec-fields.ts';
+import { networkPolicyField } from '../../resources/network/network-policy.ts';
+import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
 import { ovnNodeGroupsField } from './node-network.ts';
 import { ovnTuningFields } from './tuning.ts';
 

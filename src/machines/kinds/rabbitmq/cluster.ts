@@ -1,14 +1,14 @@
 import { type ManagedResource, type FileTemplates, unneeded } from '../../engine/managed-resource.ts';
 import { type RenderContext } from '../../engine/render-context.ts';
-import { defineQuorumCluster } from '../../resources/membership.ts';
-import { podDisruptionBudget } from '../../resources/pdb.ts';
-import { serviceResource } from '../../resources/service.ts';
+import { defineQuorumCluster } from '../../resources/clustering/membership.ts';
+import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
+import { serviceResource } from '../../resources/network/service.ts';
 import { resourcePerName } from '../../resources/for-each.ts';
-import { memberCountSecret } from '../../openstack/member-count.ts';
+import { memberCountSecret } from '../../openstack/clustering/member-count.ts';
 import { clusterCertificate } from '../../tls/transport-certificate.ts';
 import { asset } from '../../engine/asset.ts';
-import { clusterMemberMounts, type ServerContainer } from '../../openstack/clusterable-server.ts';
-import { waitForServersScript } from '../../resources/launch.ts';
+import { clusterMemberMounts, type ServerContainer } from '../../openstack/clustering/clusterable-server.ts';
+import { waitForServersScript } from '../../resources/pods/launch.ts';
 
 const startMemberScript = asset(import.meta.url, 'scripts/start_member.sh');
 

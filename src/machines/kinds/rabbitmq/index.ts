@@ -15,26 +15,26 @@ import {
   isRabbitmqClustered,
 } from './cluster.ts';
 import { isLeastPrivilegeEnabled, leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
-import { clusterMemberVolumes } from '../../resources/replicated-volumes.ts';
-import { preventDowngrade } from '../../openstack/downgrade-guard.ts';
-import { diskSpaceProbeScript } from '../../resources/disk-space-probe.ts';
-import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
-import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
+import { clusterMemberVolumes } from '../../resources/clustering/replicated-volumes.ts';
+import { preventDowngrade } from '../../openstack/upgrade/downgrade-guard.ts';
+import { diskSpaceProbeScript } from '../../resources/pods/disk-space-probe.ts';
+import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
+import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
 import { serverCertificateFiles, defineServerCertificate } from '../../tls/server-tls.ts';
-import { singleReplicaVolume } from '../../resources/volume.ts';
+import { singleReplicaVolume } from '../../resources/data/volume.ts';
 import {
   rabbitmqCredentialsSecretName,
   amqpPort,
   amqpsPort,
   rabbitmqManagementTlsPort,
-} from '../../openstack/messaging.ts';
-import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network-policy.ts';
-import { infrequentReadiness } from '../../resources/pod-spec.ts';
-import { serviceResource } from '../../resources/service.ts';
+} from '../../openstack/service/messaging.ts';
+import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network/network-policy.ts';
+import { infrequentReadiness } from '../../resources/pods/pod-spec.ts';
+import { serviceResource } from '../../resources/network/service.ts';
 import { singleOrClusteredResource } from '../../resources/for-each.ts';
-import { deletionPolicyField, spreadField } from '../../openstack/spec-fields.ts';
-import { imageFor } from '../../openstack/images.ts';
-import { serverOptionsField } from '../../openstack/server-options.ts';
+import { deletionPolicyField, spreadField } from '../../openstack/config/spec-fields.ts';
+import { imageFor } from '../../openstack/pods/images.ts';
+import { serverOptionsField } from '../../openstack/config/server-options.ts';
 import { rabbitmqOptionGroups, rabbitmqTuningLines } from './tuning.ts';
 import { asset } from '../../engine/asset.ts';
 import {
@@ -43,7 +43,7 @@ import {
   clusterableServerRules,
   clusteringField,
   type ServerContainer,
-} from '../../openstack/clusterable-server.ts';
+} from '../../openstack/clustering/clusterable-server.ts';
 
 const readinessProbeScript = asset(import.meta.url, 'scripts/readiness_probe.sh');
 

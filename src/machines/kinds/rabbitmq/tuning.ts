@@ -1,8 +1,12 @@
 /** The RabbitMQ options that depend on `spec.resources`, and those that `spec.extraConfig` can set. */
 
 import { parseQuantity } from '../../../kube/quantity.ts';
-import { serverOptions, type ServerOptionGroup, type ServerOptionsSpec } from '../../openstack/server-options.ts';
-import type { PodScheduling } from '../../resources/pod-spec.ts';
+import {
+  serverOptions,
+  type ServerOptionGroup,
+  type ServerOptionsSpec,
+} from '../../openstack/config/server-options.ts';
+import type { PodScheduling } from '../../resources/pods/pod-spec.ts';
 
 const absoluteWatermark = 'vm_memory_high_watermark.absolute';
 

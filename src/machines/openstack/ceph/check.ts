@@ -6,10 +6,15 @@
 import { asset } from '../../engine/asset.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { minimalResourceRequests, restrictedPodSpec, type PodScheduling } from '../../resources/pod-spec.ts';
-import { escalatePodFailure, findPodFailure, findRecentlyCrashedPod, listWorkloadPods } from '../../resources/pods.ts';
-import { deploymentResource } from '../../resources/workload.ts';
-import { kollaVenvBinary } from '../service-container.ts';
+import { minimalResourceRequests, restrictedPodSpec, type PodScheduling } from '../../resources/pods/pod-spec.ts';
+import {
+  escalatePodFailure,
+  findPodFailure,
+  findRecentlyCrashedPod,
+  listWorkloadPods,
+} from '../../resources/pods/pods.ts';
+import { deploymentResource } from '../../resources/workloads/workload.ts';
+import { kollaVenvBinary } from '../service/service-container.ts';
 
 /** One pool, and the Ceph user that must be able to write to it. */
 interface CheckTarget {

@@ -1,19 +1,19 @@
 import { changedJobInputs, isJobRunInvalidated } from '../../engine/checkpoint.ts';
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { secretDigest } from '../../resources/secret.ts';
-import { withKeystoneClient } from '../keystone-client-script.ts';
+import { secretDigest } from '../../resources/data/secret.ts';
+import { withKeystoneClient } from '../service/keystone-client-script.ts';
 import {
   applicationCredentialSecretId as id,
   applicationCredentialName,
   keystoneDependencyUrl,
   keystoneUid,
-} from '../identity.ts';
-import { kollaVenvBinary, configFileMounts } from '../service-container.ts';
+} from '../service/identity.ts';
+import { kollaVenvBinary, configFileMounts } from '../service/service-container.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import type { RotatableCredential } from './credential.ts';
 import { isLeastPrivilegeEnabled, type LeastPrivilegeSpec } from './least-privilege.ts';
-import { dependencyImage } from '../images.ts';
+import { dependencyImage } from '../pods/images.ts';
 
 /**
  * The Keystone application credential that the Pods of a service authenticate with. Only Jobs read the service user's

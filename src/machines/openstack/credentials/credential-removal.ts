@@ -2,7 +2,7 @@ import { Builtin } from '../../../kube/object.ts';
 import type { Observation } from '../../engine/managed-resource.ts';
 import { serializeJobInputs, invalidateJobRun, type JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { hasOwnedSecret } from '../cleanup.ts';
+import { hasOwnedSecret } from '../service/cleanup.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 
 /*

@@ -3,9 +3,9 @@ import type { ManagedResource, Observation } from '../../engine/managed-resource
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady } from '../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
-import { isPodNodeDown } from '../../resources/daemon-set.ts';
+import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 import { findUnsettled, withHold } from '../../resources/hold.ts';
-import { isPodTerminating, listComponentPods } from '../../resources/pods.ts';
+import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { credentialJob, credentialSecret, type RotatableCredential } from './credential.ts';
 
 /** The workflow that creates, rotates and removes the credentials of a service, and the objects that it controls. */

@@ -3,10 +3,10 @@ import { Annotation } from '../../engine/annotations.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/secret.ts';
+import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/data/secret.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
-import { isBlocked, jobResource, type BlockedResult } from '../../resources/job.ts';
-import type { ContainerOptions } from '../../resources/pod-spec.ts';
+import { isBlocked, jobResource, type BlockedResult } from '../../resources/jobs/job.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { mayCredentialExist, observeRemovedCredentialSecret, credentialRemovalInputs } from './credential-removal.ts';
 
 /**

@@ -1,11 +1,11 @@
 import { asset } from '../../engine/asset.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { jobResource } from '../../resources/job.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
-import type { ContainerOptions } from '../../resources/pod-spec.ts';
-import { observeSkippedCleanup } from '../cleanup.ts';
-import { dependencyImage } from '../images.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { observeSkippedCleanup } from '../service/cleanup.ts';
+import { dependencyImage } from '../pods/images.ts';
 import {
   brokerUserNamePrefix,
   brokerUserSecretId,
@@ -15,10 +15,10 @@ import {
   rabbitmqManagementTlsPort,
   type BrokerAccess,
   type MessagingSpec,
-} from '../messaging.ts';
+} from '../service/messaging.ts';
 import type { RotatableCredential } from './credential.ts';
 import { isLeastPrivilegeEnabled } from './least-privilege.ts';
-import { serviceAddress } from '../server-addresses.ts';
+import { serviceAddress } from '../pods/server-addresses.ts';
 
 const id = brokerUserSecretId;
 const serviceRolePermissions = { permissions: { configure: '.*', write: '.*', read: '.*' } };

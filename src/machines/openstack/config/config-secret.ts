@@ -1,0 +1,157 @@
+import type { V1PodSpec } from '@kubernetes/client-node';
+import type { TlsSpec } from '../../tls/tls-spec.ts';
+import { Builtin, type Secret } from '../../../kube/object.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { isSameInputValue } from '../../engine/checkpoint.ts';
+import { buildManagedObject } from '../../engine/ownership.ts';
+import { managedResourceName, type RenderContext, secretContentDigest } from '../../engine/render-context.ts';
+import { listSecretRefs, type SecretValueRef, type SecretTemplate } from '../../engine/secret-template.ts';
+import { serverSideAppliedResource, isLastApplied, type UndeterminedState } from '../../resources/applied-resource.ts';
+import { removeForeignFields } from '../../resources/drift.ts';
+import { listSecretMounts } from '../../resources/pods/pod-spec.ts';
+import { catalogCacheKey } from '../../tls/api-tls.ts';
+import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
+import { caFileName, trustedCAFiles, isCAFileName } from '../../tls/server-tls.ts';
+import { secretDigest } from '../../resources/data/secret.ts';
+
+/**
+ * Declares a Secret with configuration files, which can contain passwords. The templates are rendered when the Secret
+ * is written. A digest of their inputs is stored, so a changed password causes the Secret to be rendered again.
+ */
+export function configSecret<Spec>(options: {
+  readonly id: string;
+  readonly files: (scope: RenderContext<Spec>) => FileTemplates;
+  /** Returns the reason why the files cannot be rendered yet, or undefined if they can. */
+  readonly blocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+}): ManagedResource<Spec> {
+  return serverSideAppliedResource<Spec, Secret>({
+    id: options.id,
+    type: Builtin.Secret,
+    desired: (scope, self) => {
+      const blocked = options.blocker?.(scope);
+      if (blocked !== undefined) return blocked;
+      const { files } = getCachedConfig(scope, options.files);
+      const refs = Object.values(files).flatMap(listSecretRefs);
+      const missing = refs.find((ref) => secretDigest(scope, ref) === undefined || isDamagedPem(scope, ref));
+      if (missing !== undefined) {
+        const involvedObject = { kind: 'Secret', name: missing.secret };
+        const configSecretName = self.name(scope);
+        const message = `The operator cannot write the configuration to Secret/${configSecretName} yet, because the entry '${missing.key}' in Secret/${missing.secret} is missing or invalid`;
+        return { blocked: { reason: 'SecretNotReady', message, involvedObject } };
+      }
+      return {
+        object: { ...buildManagedObject(scope, self, self.id), type: 'Opaque' },
+        files,
+        secretDigests: Object.fromEntries(
+          refs.map((ref) => [`${ref.secret}/${ref.key}`, secretDigest(scope, ref) ?? '']),
+        ),
+        contentDigest: configSourceDigest(scope, options.files),
+      };
+    },
+    assessHealth: (scope, live, { object, files = {} }) => {
+      const name = live.metadata.name;
+      const recordedDigest = live.metadata.annotations?.[Annotation.content];
+      const [expectedEntries, extraEntries] = [true, false].map((isExpected) =>
+        Object.entries(live.digests).filter(([key]) => key in files === isExpected),
+      ) as [[string, string][], [string, string][]];
+      const liveDigest = secretContentDigest(scope, { digests: Object.fromEntries(expectedEntries) });
+      const message = `Secret/${name} contains the configuration files`;
+      const drift = isSameInputValue(recordedDigest, liveDigest)
+        ? {}
+        : { hiddenDrift: `the configuration files in Secret/${name} were edited outside the operator` };
+      const additions = {
+        descriptions: extraEntries.map(([key]) => `the key '${key}' was added`),
+        fields: extraEntries.map(([key]) => `data.${key}`),
+        patch: { data: Object.fromEntries(extraEntries.map(([key]) => [key, null])) },
+      };
+      const needsNoRepair = extraEntries.length === 0 || !isLastApplied(live, { object });
+      const repair = needsNoRepair ? {} : removeForeignFields(scope, Builtin.Secret, live, additions);
+      return { health: 'ready', completed: true, reason: 'Rendered', message, ...drift, ...repair };
+    },
+  });
+}
+
+/**
+ * Returns true if the referenced certificate or key is damaged. The configuration Secret then keeps its existing copy
+ * until the certificate is reissued.
+ */
+function isDamagedPem<Spec>(
+  { lookup, namespace }: RenderContext<Spec>,
+  { secret, key, encoding }: SecretValueRef,
+): boolean {
+  const source = lookup.get(Builtin.Secret, { namespace, name: secret });
+  return encoding === 'pem' && source?.invalidKeys?.includes(key) === true;
+}
+
+/**
+ * Returns a digest of the configuration templates and the Secret values that they reference. The digest changes when a
+ * file or a referenced value changes. If `pod` is given, it covers only the CA files and the files that the Pod mounts
+ * from the `-config` Secret. For Keystone, which calls no other API, it then omits the CA that signs the API
+ * certificates.
+ */
+export function configSourceDigest<Spec>(
+  scope: RenderContext<Spec>,
+  buildFiles: (scope: RenderContext<Spec>) => FileTemplates,
+  pod?: V1PodSpec,
+): string {
+  const secret = managedResourceName(scope, 'config');
+  const names = pod && listSecretMounts(pod).flatMap((mount) => (mount.secret === secret ? (mount.keys ?? []) : []));
+  const { files, sourceDigests } = getCachedConfig(scope, buildFiles);
+  const cacheKey = names?.join('/') ?? '*';
+  let source = sourceDigests.get(cacheKey);
+  if (source === undefined) {
+    const callsApis = names === undefined || scope.hasDependency('identity');
+    const isIncluded = (name: string): boolean =>
+      isCAFileName(name) ? callsApis || name !== caFileName('apis') : (names?.includes(name) ?? true);
+    const includedFiles = Object.entries(files).filter(([name]) => isIncluded(name));
+    const withDigest = (segment: SecretTemplate[number]): unknown =>
+      typeof segment === 'string'
+        ? segment
+        : [segment.secret, segment.key, segment.encoding, secretDigest(scope, segment)];
+    const spec = scope.cr.spec as TlsSpec;
+    // With TLS, the digest also covers two values that require a Pod restart: the URL scheme of the Keystone catalog,
+    // which clients cache, and the API certificate, which uWSGI loads only at startup.
+    const servesApi = includedFiles.some(([name]) => name.endsWith('uwsgi.ini'));
+    const certificate = { secret: apiCertificateSecretName(scope), key: 'tls.crt' };
+    const tlsInputs =
+      spec.tls?.mode === undefined
+        ? []
+        : [callsApis && catalogCacheKey(spec), servesApi && secretDigest(scope, certificate)];
+    source = scope.digest(
+      JSON.stringify([...includedFiles.map(([name, text]) => [name, text.map(withDigest)]), ...tlsInputs]),
+    );
+    sourceDigests.set(cacheKey, source);
+  }
+  return source;
+}
+
+interface CachedConfig {
+  readonly files: FileTemplates;
+  /**
+   * Caches digests of the configuration. Each digest covers some templates and the Secret values that they reference.
+   * The key is the joined file names.
+   */
+  readonly sourceDigests: Map<string, string>;
+}
+
+const configCache = new WeakMap<object, Map<unknown, CachedConfig>>();
+
+/**
+ * Returns the configuration templates, including the trusted CA files. The result is cached per render context, because
+ * every workload of a kind needs it.
+ */
+function getCachedConfig<Spec>(
+  scope: RenderContext<Spec>,
+  buildFiles: (scope: RenderContext<Spec>) => FileTemplates,
+): CachedConfig {
+  const entries = configCache.get(scope) ?? new Map<unknown, CachedConfig>();
+  configCache.set(scope, entries);
+  let config = entries.get(buildFiles);
+  if (config === undefined)
+    entries.set(
+      buildFiles,
+      (config = { files: { ...buildFiles(scope), ...trustedCAFiles(scope) }, sourceDigests: new Map() }),
+    );
+  return config;
+}

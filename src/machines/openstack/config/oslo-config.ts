@@ -1,0 +1,75 @@
+import type { RenderContext } from '../../engine/render-context.ts';
+import { iniTemplate, type IniSections, type SecretTemplate } from '../../engine/secret-template.ts';
+import { databaseConnectionUrl, type ServiceDatabase } from '../database/database.ts';
+import { tokenValidationTimeouts } from './timeouts.ts';
+
+type Section = IniSections[string];
+
+/** One entry of `spec.extraConfig`. */
+export interface ExtraConfigEntry {
+  readonly file: string;
+  readonly section: string;
+  readonly key: string;
+  readonly value?: string | undefined;
+  /** An alternative to `value` for a repeatable option. The option is written once for each value. */
+  readonly values?: readonly string[] | undefined;
+  /**
+   * The workloads that receive the option, such as `api`. Defaults to the workloads that the service's `optionReaders`
+   * lists for the option, or else to all workloads.
+   */
+  readonly components?: readonly string[] | undefined;
+}
+
+/** Renders one oslo.config file from the generated sections. The `extraConfig` entries for this file override them. */
+export function renderOsloConfig(
+  file: string,
+  extraConfig: readonly ExtraConfigEntry[],
+  rendered: IniSections,
+): SecretTemplate {
+  const sections: Record<string, Section> = { ...rendered };
+  for (const { file: entryFile, section, key, value = '', values } of extraConfig) {
+    if (entryFile !== file) continue;
+    // Use `Object.hasOwn`, because a user-provided section name can match an inherited property such as `constructor`.
+    const existing = Object.hasOwn(sections, section) ? sections[section] : undefined;
+    sections[section] = { ...existing, [key]: values === undefined ? value : { each: values } };
+  }
+  return iniTemplate(sections);
+}
+
+/**
+ * Returns the `[database]` section. Connections are recycled before MariaDB or its proxy closes them, and failed
+ * connection attempts are retried indefinitely.
+ */
+export function databaseConfigSection(database: ServiceDatabase, name?: string): Section {
+  return {
+    connection: databaseConnectionUrl(database, name),
+    connection_recycle_time: 600,
+    max_pool_size: 5,
+    max_retries: -1,
+    ...database.timeouts,
+  };
+}
+
+/** Returns the `[cache]` section, which points to the Memcached that is the resource's `cache` dependency. */
+export function cacheConfigSection<Spec>(scope: RenderContext<Spec>): Section {
+  return {
+    enabled: true,
+    backend: 'oslo_cache.memcache_pool',
+    memcache_servers: memcachedAddress(scope),
+    ...tokenValidationTimeouts(scope).cache,
+  };
+}
+
+export function memcachedAddress<Spec>(scope: RenderContext<Spec>): string {
+  return `${scope.dependency('cache').name}.${scope.namespace}.svc:11211`;
+}
+
+/**
+ * Configuration sections that all services share. They enable proxy headers, because an API can run behind a proxy, and
+ * disable notifications, which have no consumer.
+ */
+export const commonOsloSections: IniSections = {
+  oslo_concurrency: { lock_path: '/tmp/locks' },
+  oslo_middleware: { enable_proxy_headers_parsing: true },
+  oslo_messaging_notifications: { driver: 'noop' },
+};

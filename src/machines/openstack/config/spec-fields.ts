@@ -1,0 +1,385 @@
+import * as z from 'zod';
+import { leastPrivilegeField } from '../credentials/least-privilege.ts';
+import { apiWorkersField } from '../service/api-workers.ts';
+import { availabilityField } from '../service/availability.ts';
+import { parseQuantity } from '../../../kube/quantity.ts';
+import type { CelValidationRule } from '../../engine/kind.ts';
+import { supportedReleases, defaultRelease } from '../upgrade/releases.ts';
+import { apiTlsField } from '../../tls/tls-spec.ts';
+import { objectNameField, celValidations, patternStringField } from '../../resources/field-validation.ts';
+import { networkPolicyField } from '../../resources/network/network-policy.ts';
+
+/** Spec fields that several kinds share. Every leaf field has a size or range limit. */
+
+export type { TlsSpec } from '../../tls/tls-spec.ts';
+export { objectNameField, celValidations, patternStringField, apiTlsField };
+
+/**
+ * Returns the schema of a Kubernetes quantity with bounds. `boundsExpression` is a CEL expression over the parsed
+ * quantity `q`.
+ *
+ * A CEL rule checks the format, because the error for a `pattern` would only quote the regular expression. The rule
+ * parses the string only once, because Kubernetes before 1.34 overestimates the cost of parsing and can reject the CRD.
+ */
+function quantitySchema(boundsExpression: string, errorMessage: string) {
+  const rule = `[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, ${boundsExpression}))`;
+  return z
+    .union([z.int().min(0), z.string().max(32).refine(isQuantity, errorMessage)])
+    .meta(celValidations({ rule, message: errorMessage }));
+}
+
+function isQuantity(text: string): boolean {
+  return (parseQuantity(text) ?? -1) >= 0;
+}
+
+const atLeastOneMebibyte = "q.compareTo(quantity('1Mi')) >= 0";
+
+const resourceAmounts = z
+  .strictObject({
+    cpu: quantitySchema(
+      "q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0",
+      'cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"',
+    )
+      .optional()
+      .describe('Amount of CPU in cores, such as "500m" or 2.'),
+    memory: quantitySchema(
+      `${atLeastOneMebibyte} || q.compareTo(quantity('0')) == 0`,
+      'memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes',
+    )
+      .optional()
+      .describe('Amount of memory, such as 512Mi or 2Gi.'),
+  })
+  .optional();
+
+const labelValueMessage =
+  'a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit';
+export const labelValue = patternStringField(63, /^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$/, labelValueMessage);
+
+// The format of a label key. Kubernetes allows a 253-character prefix, a slash and a 63-character name. The schema
+// limits the whole key to 253 characters, so this pattern need not limit the prefix.
+const labelKeyPattern =
+  /^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
+const labelKeyMessage = 'each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk';
+export const labelKey = patternStringField(253, labelKeyPattern, labelKeyMessage);
+
+export const imageField = patternStringField(
+  255,
+  /^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$/,
+  'image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble',
+)
+  .optional()
+  .describe(
+    "Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.",
+  );
+
+/** Rejects tolerations that the API server would later reject in a Pod. */
+const tolerationRules: readonly CelValidationRule[] = [
+  {
+    rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''",
+    message: 'value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal',
+  },
+  {
+    rule: "has(self.key) || (has(self.operator) && self.operator == 'Exists')",
+    message:
+      'operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints',
+  },
+  {
+    rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')",
+    message:
+      'tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds',
+  },
+];
+
+const keyFormatRule: CelValidationRule = {
+  rule: `self.all(key, key.size() <= 253 && key.matches(r'${labelKeyPattern.source}'))`,
+  message: labelKeyMessage,
+};
+
+/** A map of user-provided annotations that the operator sets on an object for other controllers. */
+export const annotationsField = z
+  .record(labelKey, z.string().max(1024))
+  .optional()
+  .meta({ maxProperties: 32, ...celValidations(keyFormatRule) });
+
+/** Rejects user-provided labels that would override those that selectors, NetworkPolicies and controllers rely on. */
+const reservedLabelsRule: CelValidationRule = {
+  rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))",
+  message: 'keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name',
+};
+
+/** Rejects the operator's own annotations, and annotations that change the AppArmor or seccomp profile of a Pod. */
+const reservedAnnotationsRule: CelValidationRule = {
+  rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))",
+  message: 'keys must not start with openstack.k8s.io/ or select a security profile',
+};
+
+/**
+ * Returns the schemas of additional labels and annotations. If `checkedBy` is `operator`, a malformed key or value is
+ * reported in the status instead of being rejected by the API server. Components such as Nova use this mode.
+ * Repeating the format rules in the CRD of every component would add 12 KiB to the Helm release Secret, which is
+ * limited to 1 MiB.
+ */
+export function extraMetadataFields(checkedBy: 'apiServer' | 'operator') {
+  const isStrict = checkedBy === 'apiServer';
+  const field = (value: z.ZodString, reservedKeysRule: CelValidationRule) =>
+    z
+      .record(z.string(), value)
+      .refine((map) => Object.keys(map).every((key) => labelKey.safeParse(key).success), labelKeyMessage)
+      .optional()
+      .meta({ maxProperties: 16, ...celValidations(...(isStrict ? [keyFormatRule] : []), reservedKeysRule) });
+  const lateCheckedValue = z
+    .string()
+    .max(63)
+    .refine((value) => labelValue.safeParse(value).success, labelValueMessage);
+  return {
+    labels: field(isStrict ? labelValue : lateCheckedValue, reservedLabelsRule),
+    annotations: field(z.string().max(1024), reservedAnnotationsRule),
+  };
+}
+
+const componentMetadata = extraMetadataFields('operator');
+
+/** Spec fields for the metadata of Services. */
+export const serviceMetadataFields = {
+  serviceLabels: componentMetadata.labels.describe('Additional labels of the Services.'),
+  serviceAnnotations: componentMetadata.annotations.describe('Additional annotations of the Services.'),
+};
+
+/** Spec fields for the resources, the scheduling and the metadata of Pods. */
+export const schedulingFields = {
+  resources: z
+    .strictObject({
+      requests: resourceAmounts.describe('CPU and memory that Kubernetes reserves for each container.'),
+      limits: resourceAmounts.describe('Maximum CPU and memory that each container can use.'),
+    })
+    .optional()
+    .meta(celValidations(requestWithinLimitRule('cpu'), requestWithinLimitRule('memory')))
+    .describe(
+      'CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.',
+    ),
+  nodeSelector: z
+    .record(labelKey, labelValue)
+    .optional()
+    .meta({ maxProperties: 16, ...celValidations(keyFormatRule) })
+    .describe(
+      'Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.',
+    ),
+  tolerations: z
+    .array(
+      z
+        .strictObject({
+          key: labelKey
+            .optional()
+            .describe(
+              'Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.',
+            ),
+          operator: z
+            .enum(['Exists', 'Equal'])
+            .optional()
+            .describe(
+              'How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.',
+            ),
+          value: labelValue
+            .optional()
+            .describe('Taint value that the toleration matches. Must be empty if the `operator` field is Exists.'),
+          effect: z
+            .enum(['NoSchedule', 'PreferNoSchedule', 'NoExecute'])
+            .optional()
+            .describe('Taint effect that the toleration matches. If omitted, the toleration matches all effects.'),
+          tolerationSeconds: z
+            .int()
+            .min(0)
+            .max(86_400)
+            .optional()
+            .describe(
+              'Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.',
+            ),
+        })
+        .meta(celValidations(...tolerationRules)),
+    )
+    .max(16)
+    .optional()
+    .describe('Tolerations that allow the Pods to run on nodes with matching taints.'),
+  priorityClassName: objectNameField('a PriorityClass')
+    .optional()
+    .describe(
+      'Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.',
+    ),
+  topologyKey: labelKey
+    .optional()
+    .describe(
+      'Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across failure domains as well as across nodes.',
+    ),
+  podLabels: componentMetadata.labels.describe('Additional labels of the Pods.'),
+  podAnnotations: componentMetadata.annotations.describe('Additional annotations of the Pods.'),
+};
+
+function requestWithinLimitRule(resourceName: 'cpu' | 'memory'): CelValidationRule {
+  return {
+    rule: `!has(self.requests) || !has(self.limits) || !has(self.requests.${resourceName}) || !has(self.limits.${resourceName}) || ${atMostExpression(`self.requests.${resourceName}`, `self.limits.${resourceName}`)}`,
+    message: `requests.${resourceName} must not exceed limits.${resourceName}. Lower the request, or raise the limit`,
+  };
+}
+
+/**
+ * Returns a CEL expression that checks `lower <= upper` for two quantities. An invalid quantity passes this check,
+ * because the field's own rule reports it.
+ */
+function atMostExpression(lower: string, upper: string): string {
+  return `[string(${lower})].all(a, [string(${upper})].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))`;
+}
+
+export function replicasField(max = 32) {
+  return z
+    .int()
+    .min(0)
+    .max(max)
+    .default(1)
+    .describe('Number of Pods. Set to 0 to stop the service and keep its data. Defaults to 1.');
+}
+
+export const spreadField = z
+  .enum(['Required', 'Preferred'])
+  .optional()
+  .describe(
+    'Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.',
+  );
+
+export const deletionPolicyField = z
+  .enum(['Retain', 'Delete'])
+  .default('Retain')
+  .describe(
+    'Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.',
+  );
+
+export const storageField = z
+  .strictObject({
+    size: quantitySchema(
+      atLeastOneMebibyte,
+      'size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes',
+    )
+      .default('10Gi')
+      .describe('Size of the volume. Can be increased but not decreased. Defaults to 10Gi.'),
+    storageClassName: objectNameField('a StorageClass', 253)
+      .optional()
+      .describe("Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass."),
+  })
+  .prefault({})
+  .describe('Size and StorageClass of the persistent volume that stores the data.');
+
+/**
+ * Returns the CEL rules for a field that uses `storageField`: the size cannot shrink, and the StorageClass is
+ * immutable.
+ */
+export function storageRulesFor(field: string): readonly CelValidationRule[] {
+  const [current, old] = [`self.${field}`, `oldSelf.${field}`];
+  return [
+    {
+      rule: atMostExpression(`${old}.size`, `${current}.size`),
+      message: `${field}.size must not be decreased. Specify the current size or a larger one`,
+    },
+    {
+      rule: `has(${current}.storageClassName) == has(${old}.storageClassName) && (!has(${current}.storageClassName) || ${current}.storageClassName == ${old}.storageClassName)`,
+      message: `${field}.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data`,
+    },
+  ];
+}
+
+export const storageRules = storageRulesFor('storage');
+
+/**
+ * The schema of `spec.release`. Only the CRD restricts its values, so that the operator can parse a stored spec with an
+ * unsupported release. The operator then reports the problem and leaves the workloads unchanged.
+ */
+export const releaseField = z
+  .string()
+  .meta({ enum: Object.keys(supportedReleases) })
+  .optional()
+  .describe(
+    `OpenStack release that selects the container images. If omitted, an existing custom resource keeps its current release, and a new one uses the operator's default release (${defaultRelease} unless the operator runs with the --release flag).`,
+  );
+
+/** CEL rules for every kind that has both `spec.release` and `spec.image`. */
+export const releaseMatchesImageRules: readonly CelValidationRule[] = [
+  {
+    rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)",
+    message:
+      'the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field',
+  },
+];
+
+/** Returns the schema of a field that names another custom resource in the same namespace. */
+export function dependencyRefField(kind: string, defaultName: string) {
+  return patternStringField(
+    32,
+    /^[a-z]([-a-z0-9]*[a-z0-9])?$/,
+    `the ${kind} name must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as ${defaultName}`,
+  )
+    .default(defaultName)
+    .describe(`Name of the ${kind} resource to use, in the same namespace. Defaults to ${defaultName}.`);
+}
+
+export const databaseCredentialsField = z
+  .strictObject({
+    secretName: objectNameField('a Secret in this namespace')
+      .optional()
+      .describe(
+        'Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.',
+      ),
+  })
+  .prefault({})
+  .describe('Credentials that the service uses to connect to its MariaDB database.');
+
+export const publicEndpointField = patternStringField(
+  255,
+  /^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$/,
+  'the endpoint must be an http or https URL without an API version or a trailing slash, such as https://glance.cloud.example.org',
+)
+  .optional()
+  .describe(
+    'External URL of the API, which is registered as the public endpoint in the Keystone catalog. You must provide a proxy or load balancer that serves this URL. Defaults to the in-cluster URL.',
+  );
+
+/** Spec fields that all OpenStack services except Keystone share. */
+export const commonServiceFields = {
+  replicas: replicasField(),
+  apiWorkers: apiWorkersField,
+  image: imageField,
+  release: releaseField,
+  ...schedulingFields,
+  ...serviceMetadataFields,
+  mariadbRef: dependencyRefField('MariaDB', 'mariadb'),
+  memcachedRef: dependencyRefField('Memcached', 'memcached'),
+  keystoneRef: dependencyRefField('Keystone', 'keystone'),
+  publicEndpoint: publicEndpointField,
+  tls: apiTlsField,
+  networkPolicy: networkPolicyField,
+  leastPrivilege: leastPrivilegeField,
+  availability: availabilityField,
+  database: databaseCredentialsField,
+  deletionPolicy: deletionPolicyField,
+};
+
+/** CEL rules for every service that stores its data in MariaDB. */
+export const databaseServiceRules: readonly CelValidationRule[] = [
+  ...releaseMatchesImageRules,
+  {
+    rule: 'self.mariadbRef == oldSelf.mariadbRef',
+    message:
+      'mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value',
+  },
+];
+
+/** The dependencies that the `…Ref` fields of `commonServiceFields` refer to. */
+export const commonServiceDependencies = {
+  database: { kind: 'MariaDB', ref: (cr: { readonly mariadbRef: string }) => cr.mariadbRef, critical: true },
+  cache: { kind: 'Memcached', ref: (cr: { readonly memcachedRef: string }) => cr.memcachedRef },
+  identity: { kind: 'Keystone', ref: (cr: { readonly keystoneRef: string }) => cr.keystoneRef, critical: true },
+} as const;
+
+/** A hostname or an IP address. */
+export const hostNameField = patternStringField(
+  253,
+  /^[A-Za-z0-9]([-A-Za-z0-9.:]*[A-Za-z0-9])?$/,
+  'the host must be a valid hostname or IP address, such as nova-metadata',
+);

@@ -1,0 +1,376 @@
+import { Builtin } from '../../../kube/object.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { isInvalidatedForNewData, invalidateForNewData, type CheckpointPatch } from '../../engine/checkpoint.ts';
+import { ownedObjectExists } from '../../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { IniSections, SecretValueRef, SecretTemplate } from '../../engine/secret-template.ts';
+import { jobResource, getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
+import type { ContainerMount, ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { clusterClientTimeouts } from '../config/timeouts.ts';
+import { observeSkippedCleanup } from '../service/cleanup.ts';
+import { caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
+import { releaseBeforeRestoreKey, releaseBeforeRestore, schemaRelease } from '../upgrade/releases.ts';
+import { secretDigest, userSecret, generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
+import { dependencyImage } from '../pods/images.ts';
+import { dependencyServers } from '../pods/server-addresses.ts';
+
+export const mysqlUid = 42434;
+
+/** The connection details of a service's databases. The password is a reference to a Secret key. */
+export interface ServiceDatabase {
+  readonly host: string;
+  readonly user: string;
+  readonly names: readonly string[];
+  readonly password: (as: SecretValueRef['encoding']) => SecretValueRef;
+  /** The oslo.db timeout options for clients. */
+  readonly timeouts?: IniSections[string];
+}
+
+export interface DatabaseSpec {
+  readonly database: { readonly secretName?: string | undefined };
+}
+
+/**
+ * Returns the connection details of a custom resource's databases. `baseNames` are the standard database names, such as
+ * `nova` and `nova_api`. A resource that is named after its service uses them unchanged. Any other resource uses
+ * `<resource_name>__<base name>`, so that control planes can share a MariaDB.
+ */
+export function getServiceDatabase<Spec extends DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  baseNames: readonly string[] = [],
+): ServiceDatabase {
+  const service = scope.kind.toLowerCase();
+  const names = baseNames.length === 0 ? [service] : baseNames;
+  const usesBaseNames = scope.name === service;
+  const userSecretName = scope.cr.spec.database.secretName;
+  return {
+    host: `${scope.dependency('database').name}.${scope.namespace}.svc`,
+    user: usesBaseNames ? service : qualifiedDatabaseName(scope.name, service),
+    names: usesBaseNames ? names : names.map((name) => qualifiedDatabaseName(scope.name, name)),
+    password: (as) =>
+      userSecretName === undefined
+        ? { secret: managedResourceName(scope, 'db-password'), key: 'password', encoding: as }
+        : { secret: userSecretName, key: 'password', providedBy: 'user', encoding: as },
+    timeouts: clusterClientTimeouts(scope, 'database'),
+  };
+}
+
+/** Returns the name of a database or user of the custom resource `resourceName`, such as `cloud_nova__nova_api`. */
+export function qualifiedDatabaseName(resourceName: string, baseName: string): string {
+  return `${resourceName.replaceAll('-', '_')}__${baseName}`;
+}
+
+/** Returns the oslo.db connection URL: `mysql+pymysql://user:password@host:3306/name?ssl_ca=…`. */
+export function databaseConnectionUrl(database: ServiceDatabase, name = database.names[0] ?? ''): SecretTemplate {
+  const tlsQuery = `?ssl_ca=${caFilePath('database')}`;
+  return [`mysql+pymysql://${database.user}:`, database.password('url'), `@${database.host}:3306/${name}${tlsQuery}`];
+}
+
+/**
+ * Returns the database's data ID, which is the UID of MariaDB's data PVC. If MariaDB's status omits the ID, returns the
+ * last saved ID. A missing status is then not mistaken for a replaced volume.
+ */
+export function getDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | undefined {
+  return getDatabaseServerStatus(scope).dataID ?? scope.checkpoint.dataID;
+}
+
+export interface DatabaseServerStatus {
+  readonly dataID?: string | undefined;
+  readonly acceptedData?: string | undefined;
+}
+
+function getDatabaseServerStatus<Spec>(scope: RenderContext<Spec>): DatabaseServerStatus {
+  return scope.dependency('database').object?.status ?? {};
+}
+
+/**
+ * Returns the data ID, which identifies the database's volume. If the ID is unknown or has changed since it was saved,
+ * returns a result that blocks Jobs.
+ */
+export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | BlockedResult {
+  const server = scope.dependency('database');
+  const involvedObject = { kind: server.kind, name: server.name };
+  const currentID = getDatabaseDataID(scope);
+  if (currentID === undefined) {
+    return {
+      blocked: {
+        reason: 'DependencyNotReady',
+        message: `Waiting for ${server.kind}/${server.name} to report the ID of its data volume in its status`,
+        involvedObject,
+      },
+    };
+  }
+  const { dataID } = scope.checkpoint;
+  if (dataID !== undefined && dataID !== currentID) {
+    const [mariadb, service] = [`${server.kind}/${server.name}`, `${scope.kind}/${scope.name}`];
+    const message =
+      `The database of ${service} may be missing, because the data volume of ${mariadb} was replaced (old ID ${dataID}, new ID ${currentID}). ` +
+      `Restore a database backup, and then set the annotation openstack.k8s.io/accept-data on ${mariadb} to "${currentID}=restored". ` +
+      `To start with an empty database instead, set the annotation to "${currentID}=empty". ` +
+      `If the database is in a different MariaDB, recreate ${service} with spec.mariadbRef set to that MariaDB. Set its spec.deletionPolicy to Retain before you delete it`;
+    const hint =
+      getDatabaseServerStatus(scope).acceptedData?.startsWith(`${currentID}=`) === true
+        ? 'The operator processes each value of the openstack.k8s.io/accept-data annotation only once. To use the same value again, append a suffix such as ":2"'
+        : '';
+    const fullMessage = hint === '' ? message : `${message}. ${hint}`;
+    return { blocked: { stalled: true, reason: 'DataReplaced', message: fullMessage, involvedObject } };
+  }
+  return currentID;
+}
+
+/**
+ * Describes evidence that the database already exists, such as a recorded Job run or an API Deployment. Returns
+ * undefined without such evidence. An existing database may hold encrypted data, so its key must not be regenerated.
+ * The `SecretLost` message includes this text.
+ */
+export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): string | undefined {
+  if (Object.keys(scope.checkpoint.jobs).length > 0)
+    return 'the existing database may contain data that was encrypted with the original keys';
+  const consumers = [
+    [Builtin.Job, 'db-sync'],
+    [Builtin.Job, 'bootstrap'],
+    [Builtin.Deployment, 'api'],
+  ] as const;
+  for (const [type, suffix] of consumers) {
+    const name = managedResourceName(scope, suffix);
+    // Count only objects that this custom resource owns. An unrelated object with the same name has not used the
+    // encryption keys.
+    if (ownedObjectExists(scope, { id: suffix, type, retain: false, name })) {
+      return `${type.kind}/${name} may already have encrypted data with the original keys`;
+    }
+  }
+  return undefined;
+}
+
+/**
+ * Returns an update to the checkpoint (the persisted record of completed Jobs), or undefined if nothing changes. The
+ * update is due when a user confirms MariaDB's data with the `accept-data` annotation.
+ *
+ * A restored backup can be of any age, so the update invalidates all recorded runs and the idempotent Jobs run again.
+ * If the annotation declares the data `=empty`, the update drops the recorded runs.
+ */
+export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
+  const { dataID, acceptedData: accepted = 'nothing' } = getDatabaseServerStatus(scope);
+  const { dataID: recordedID, handledRequests, jobs } = scope.checkpoint;
+  if (dataID !== undefined && recordedID !== dataID && isOnOtherServer(scope)) {
+    // This resource now refers to a different MariaDB. Any existing `accept-data` annotation on that MariaDB was meant
+    // for other services. Save the annotation's value and wait until the user changes it.
+    const reference = `${scope.cr.metadata.uid}/${scope.dependency('database').name} `;
+    const earlier = handledRequests['earlierAcceptance'];
+    if (earlier?.startsWith(reference) !== true)
+      return { handledRequests: { earlierAcceptance: reference + accepted } };
+    if (earlier === reference + accepted) return undefined;
+  }
+  const isAccepted = accepted.startsWith(`${dataID}=`);
+  if (dataID === undefined || recordedID === undefined || (recordedID !== dataID && !isAccepted)) return undefined;
+  const lastHandled = recordedID === dataID ? handledRequests['acceptedData'] : 'replaced';
+  if (lastHandled === accepted) return undefined;
+  const handledPatch = { handledRequests: { acceptedData: accepted } };
+  // Save the `accept-data` value but rerun no Job in two cases: the value is the first one observed, or it does not
+  // name the current volume.
+  if (lastHandled === undefined || !isAccepted) return handledPatch;
+  const isEmpty = /=empty(:|$)/.test(accepted);
+  const invalidatedJobs = Object.entries(jobs).map(([id, inputs]) => {
+    const jobUid = getLiveJob(scope, id)?.metadata.uid;
+    const updatedInputs = 'database' in inputs ? { ...inputs, database: dataID } : inputs;
+    return [id, isEmpty && jobUid === undefined ? undefined : invalidateForNewData(updatedInputs, jobUid)] as const;
+  });
+  // Read the OpenStack release of the backup from an `accept-data` suffix such as `=restored:2025.1`. An empty string
+  // means that the release is unknown.
+  const release = /=restored:(\d{4}\.\d)(:|$)/.exec(accepted)?.[1] ?? '';
+  const previous = isEmpty ? '' : (schemaRelease(scope.checkpoint) ?? releaseBeforeRestore(scope.checkpoint));
+  return {
+    handledRequests: { ...handledPatch.handledRequests, databaseServer: scope.dependency('database').name },
+    dataID,
+    release,
+    jobs: Object.fromEntries(invalidatedJobs),
+    jobOutputs: { [releaseBeforeRestoreKey]: previous, 'db-sync': undefined },
+  };
+}
+
+/** Returns true if the resource now refers to a different MariaDB than when its database was created. */
+function isOnOtherServer<Spec>(scope: RenderContext<Spec>): boolean {
+  const recorded = scope.checkpoint.handledRequests['databaseServer'];
+  return recorded !== undefined && recorded !== scope.dependency('database').name;
+}
+
+/**
+ * Returns idempotent SQL that creates the databases and the user, sets the password, and grants the user all privileges
+ * on those databases.
+ */
+export function createDatabaseSql(database: ServiceDatabase): SecretTemplate {
+  const account = `'${database.user}'@'%'`;
+  return [
+    ...database.names.map((name) => `CREATE DATABASE IF NOT EXISTS \`${name}\` CHARACTER SET utf8mb3;\n`),
+    `CREATE USER IF NOT EXISTS ${account} IDENTIFIED BY '`,
+    database.password('sql'),
+    `';\nALTER USER ${account} IDENTIFIED BY '`,
+    database.password('sql'),
+    `';\n`,
+    ...database.names.map((name) => `GRANT ALL PRIVILEGES ON \`${name}\`.* TO ${account};\n`),
+  ];
+}
+
+/**
+ * Matches the rows in `mysql.db` that `createDatabaseSql` creates: grants on a user's own databases, with unescaped
+ * underscores.
+ */
+const wildcardGrantCondition =
+  "o.Host = '%' AND o.Db REGEXP '^[a-z0-9]*_[a-z0-9_]*$' AND LOCATE(CONCAT(o.User, '_'), CONCAT(o.Db, '_')) = 1";
+
+/**
+ * In a GRANT statement, `_` in a database name is a wildcard, so a grant on `a_b` also covers `axb`. Each `db-create`
+ * Job therefore finishes by escaping the wildcards in the grants of all services on this MariaDB (ADR 12).
+ */
+const escapeGrantWildcardsSql = [
+  'USE mysql;',
+  // Delete the wildcard grant if an earlier run already created the escaped one.
+  `DELETE o FROM db o JOIN db e ON e.Host = o.Host AND e.User = o.User AND e.Db = REPLACE(o.Db, '_', '\\\\_') WHERE ${wildcardGrantCondition};`,
+  `UPDATE IGNORE db o SET o.Db = REPLACE(o.Db, '_', '\\\\_') WHERE ${wildcardGrantCondition};`,
+  'FLUSH PRIVILEGES;',
+];
+
+/** Returns idempotent SQL that drops the databases and the user. */
+export function dropDatabaseSql(database: ServiceDatabase): SecretTemplate {
+  return [
+    ...database.names.map((name) => `DROP DATABASE IF EXISTS \`${name}\`;\n`),
+    `DROP USER IF EXISTS '${database.user}'@'%';\n`,
+  ];
+}
+
+/** Returns the SQL files for the `db-create` and `db-drop` Jobs. */
+export function databaseSqlFiles(database: ServiceDatabase): FileTemplates {
+  return { 'database.sql': createDatabaseSql(database), 'drop.sql': dropDatabaseSql(database) };
+}
+
+/**
+ * The mutex of all Jobs that modify the database. Concurrent Jobs could change tables and passwords that another Job is
+ * using.
+ */
+export const databaseJobMutex = 'database';
+
+/** Declares the `-db-create` Job, which creates the databases and the user, and sets the user's current password. */
+export function databaseCreateJob<Spec extends DatabaseSpec>(
+  options: { readonly baseNames?: readonly string[] } = {},
+): ManagedResource<Spec> {
+  return jobResource<Spec>({
+    id: 'db-create',
+    mutex: databaseJobMutex,
+    inputs: (scope) => {
+      const dataID = verifyDatabaseDataID(scope);
+      if (typeof dataID !== 'string') return dataID;
+      const database = getServiceDatabase(scope, options.baseNames);
+      const password = secretDigest(scope, database.password('sql')) ?? '';
+      return { database: dataID, user: database.user, password };
+    },
+    container: (scope) => sqlJobContainer(scope, 'db-create', 'database.sql', escapeGrantWildcardsSql),
+    checkpointOnSuccess: (scope) => ({
+      dataID: getDatabaseDataID(scope),
+      handledRequests: {
+        acceptedData: getDatabaseServerStatus(scope).acceptedData ?? 'nothing',
+        databaseServer: scope.dependency('database').name,
+      },
+      ...recordNewDatabaseInstance(scope),
+    }),
+  });
+}
+
+/**
+ * Returns an ID that changes whenever the database is recreated or restored. The ID is the UID of the first `db-create`
+ * Job after that event.
+ */
+export function getDatabaseInstanceID<Spec>({ checkpoint }: RenderContext<Spec>): string | undefined {
+  return checkpoint.jobOutputs['db-create'] ?? checkpoint.dataID;
+}
+
+function recordNewDatabaseInstance<Spec>(scope: RenderContext<Spec>): CheckpointPatch {
+  const lastRun = scope.checkpoint.jobs['db-create'];
+  if (lastRun !== undefined && !isInvalidatedForNewData(lastRun)) return {};
+  return { jobOutputs: { 'db-create': getLiveJob(scope, 'db-create')?.metadata.uid } };
+}
+
+/**
+ * Declares the `-db-drop` Job for `deletionPolicy: Delete`. It is skipped if the database was never created or MariaDB
+ * no longer exists.
+ */
+export function databaseDropJob<Spec extends DatabaseSpec>(): ManagedResource<Spec> {
+  const baseJob = jobResource<Spec>({
+    id: 'db-drop',
+    inputs: (scope) => ({ database: scope.checkpoint.dataID ?? '', uid: scope.cr.metadata.uid ?? '' }),
+    container: (scope) => sqlJobContainer(scope, 'db-drop', 'drop.sql'),
+  });
+  return {
+    ...baseJob,
+    undoes: 'db-create',
+    observe: (scope) =>
+      observeSkippedCleanup(scope, {
+        dependency: 'database',
+        setupJobId: 'db-create',
+        messagePrefix: "The operator did not drop this service's database",
+      }) ?? baseJob.observe(scope),
+  };
+}
+
+function sqlJobContainer<Spec extends DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  name: string,
+  file: string,
+  extraStatements: readonly string[] = [],
+): ContainerOptions {
+  const server = scope.dependency('database');
+  const mounts: ContainerMount[] = [
+    { path: '/etc/database/admin.cnf', secret: `${server.name}-config`, file: 'admin.cnf' },
+    { path: `/etc/database/${file}`, secret: managedResourceName(scope, 'config'), file },
+    ...Object.entries(caFilesByMountPath(scope)).map(([at, file]) => ({
+      path: at,
+      secret: managedResourceName(scope, 'config'),
+      file,
+    })),
+    { path: '/tmp', empty: true },
+  ];
+  return {
+    name,
+    image: dependencyImage(scope, 'database', 'mariadb-server'),
+    user: mysqlUid,
+    servers: dependencyServers(scope, 'database'),
+    command: [
+      'mariadb',
+      '--defaults-file=/etc/database/admin.cnf',
+      `--ssl-ca=${caFilePath('database')}`,
+      '--batch',
+      // By default, `source` ignores a failed statement, and the Job would succeed.
+      '--abort-source-on-error',
+      // A failed statement can contain the password. Older clients never print it, and `loose` makes them ignore the option.
+      '--loose-skip-print-query-on-error',
+      '--execute',
+      [`source /etc/database/${file}`, ...extraStatements].join('\n'),
+    ],
+    mounts,
+  };
+}
+
+/**
+ * Declares the Secrets for the database password: an optional user-provided Secret, and the generated `-db-password`
+ * Secret. The generated Secret also stores the checkpoint, the operator's record of completed Jobs.
+ */
+export function databasePasswordSecrets<Spec extends DatabaseSpec>(): ManagedResource<Spec>[] {
+  return [
+    userSecret<Spec>({
+      id: 'database-secret',
+      name: (cr) => cr.database.secretName,
+      key: 'password',
+      field: 'database.secretName',
+    }),
+    generatedSecret<Spec>({
+      id: 'db-password',
+      keys: { password: passwordGenerator(32) },
+      rotate: {
+        target: 'db-password',
+        restarts: 'self',
+        noEffectReason: ({ database: { secretName } }) =>
+          secretName &&
+          `the database password comes from your own Secret/${secretName} (spec.database.secretName). To rotate the password, edit that Secret`,
+      },
+    }),
+  ];
+}

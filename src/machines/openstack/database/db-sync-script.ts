@@ -1,0 +1,33 @@
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { asset } from '../../engine/asset.ts';
+import { kollaVenvBinary, withRelaxedPythonGc } from '../service/service-container.ts';
+import type { ServiceDatabase } from './database.ts';
+
+const dbSyncScript = asset(import.meta.url, 'scripts/db_sync.py');
+
+/**
+ * Wraps a db-sync container so that an interrupted initial migration can be retried. If `statusCommand` is not empty,
+ * its `upgrade check` must pass before the migration starts.
+ */
+export function withInitialSyncRecovery(
+  database: ServiceDatabase,
+  { command, mounts, ...rest }: ContainerOptions,
+  statusCommand: readonly string[],
+): ContainerOptions {
+  const { secret, key } = database.password('url');
+  const { host, user, names } = database;
+  return {
+    ...rest,
+    command: [
+      kollaVenvBinary('python3'),
+      '-c',
+      dbSyncScript,
+      host,
+      user,
+      names.join(','),
+      JSON.stringify(statusCommand),
+      ...withRelaxedPythonGc(command),
+    ],
+    mounts: [...mounts, { path: '/etc/database/password', secret, file: key }],
+  };
+}

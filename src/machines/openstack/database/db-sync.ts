@@ -1,0 +1,368 @@
+import { Builtin } from '../../../kube/object.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import {
+  invalidateJobRun,
+  isInvalidatedForNewData,
+  isJobRunInvalidated,
+  parseJobInputs,
+  serializeJobInputs,
+  stripInvalidationMarker,
+  type CheckpointPatch,
+  type JobInputs,
+} from '../../engine/checkpoint.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { buildManagedObject, isOwned } from '../../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { deleteJobForRerun } from '../../resources/jobs/job-failure.ts';
+import {
+  getLiveJob,
+  isBlocked,
+  jobPhase,
+  jobResource,
+  waitingObservation,
+  type BlockedResult,
+} from '../../resources/jobs/job.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { listComponentPods } from '../../resources/pods/pods.ts';
+import { databaseJobMutex, getServiceDatabase, verifyDatabaseDataID, type DatabaseSpec } from './database.ts';
+import { withInitialSyncRecovery } from './db-sync-script.ts';
+import {
+  desiredRelease,
+  hasContractMigration,
+  isSchemaCompatible,
+  releaseBeforeRestore,
+  releaseBeforeRestoreKey,
+  schemaRelease,
+  type ImageSpec,
+  type RollbackSupport,
+} from '../upgrade/releases.ts';
+
+const id = 'db-sync';
+export const dbSyncJobId = id;
+export const contractJobId = 'db-contract';
+
+/**
+ * A phase of a two-phase schema migration. `expand` runs before the Pods are upgraded, and `contract` runs afterwards.
+ */
+export type MigrationPhase = 'expand' | 'contract';
+
+/** Describes how a service creates and upgrades its database schema. */
+export interface SchemaMigrationOptions<Spec> {
+  readonly image: (scope: RenderContext<Spec>) => string;
+  /**
+   * Returns the container that creates the schema or migrates it to the release of the image. If `phase` is given, it
+   * runs only that phase.
+   */
+  readonly container: (scope: RenderContext<Spec>, phase?: MigrationPhase) => Omit<ContainerOptions, 'name' | 'image'>;
+  readonly rollback: RollbackSupport;
+  /** The databases of the service. Defaults to one database that is named after it. */
+  readonly baseNames?: readonly string[] | undefined;
+  /** Returns the service's `*-status` command, whose `upgrade check` runs before an upgrade. */
+  readonly statusCommand: (scope: RenderContext<Spec>) => readonly string[];
+  /** Returns the reason why the service cannot start an upgrade yet, or undefined if it can. */
+  readonly upgradeBlocker?: (scope: RenderContext<Spec>) => BlockedResult | undefined;
+  /**
+   * Set this if a service's older processes refuse to start once a newer release has run. The function maps each
+   * affected Deployment's ID to its desired image. Updating any of these Deployments makes a rollback impossible.
+   */
+  readonly rollbackGuardImages?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
+  /**
+   * Returns true if the operator has recorded that a Deployment in `rollbackGuardImages` ran a newer release. The
+   * record survives the deletion of the Deployment.
+   */
+  readonly hasRunLaterRelease?: (scope: RenderContext<Spec>) => boolean;
+}
+
+/**
+ * Declares the `-db-sync` Job, which migrates the schema once for each combination of image and database. An upgrade to
+ * another release first requires the service's upgrade check to pass. The Job does not run on a rollback, because the
+ * older release uses the newer schema unchanged.
+ *
+ * @param findBlocker Returns the reason why the desired release must not be deployed, or undefined if it may be.
+ */
+export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
+  options: SchemaMigrationOptions<Spec>,
+  findBlocker: (scope: RenderContext<Spec>, options: SchemaMigrationOptions<Spec>) => BlockedResult | undefined,
+): ManagedResource<Spec> {
+  const isUpgrade = (scope: RenderContext<Spec>): boolean => {
+    const current = schemaRelease(scope.checkpoint);
+    return current !== undefined && current !== desiredRelease(scope);
+  };
+  const baseJob = jobResource<Spec>({
+    id,
+    mutex: databaseJobMutex,
+    isMigration: true,
+    inputs: (scope) => {
+      const inputs = migrationJobInputs(scope, id, options.image(scope));
+      return isBlocked(inputs) ? inputs : (findBlocker(scope, options) ?? inputs);
+    },
+    container: (scope) => {
+      const isSameRelease = !isUpgrade(scope);
+      const phase = !isSameRelease && hasContractMigration(scope.kind, desiredRelease(scope)) ? 'expand' : undefined;
+      const container = { name: id, image: options.image(scope), ...options.container(scope, phase) };
+      const env = isRestored(scope) ? { env: { ...container.env, IS_RESTORED: 'true' } } : {};
+      const mayUpgrade = !isSameRelease || releaseBeforeRestore(scope.checkpoint) !== undefined;
+      return withInitialSyncRecovery(
+        getServiceDatabase(scope, options.baseNames),
+        { ...container, ...env },
+        mayUpgrade ? options.statusCommand(scope) : [],
+      );
+    },
+    checkpointOnSuccess: (scope): CheckpointPatch => ({
+      release: desiredRelease(scope),
+      jobOutputs: { [id]: undefined, ...(isRestored(scope) ? { [releaseBeforeRestoreKey]: '' } : {}) },
+    }),
+  });
+  return {
+    ...baseJob,
+    observe: (scope) => {
+      const observation =
+        observeSchemaRollback(scope, baseJob, options) ?? clearPendingUpgrade(scope, baseJob.observe(scope));
+      if (observation.action?.verb !== 'create' || !isUpgrade(scope)) return observation;
+      // Save the target release before creating the migration Job, because the schema may be at the old or the new
+      // release as soon as the Job exists.
+      const writeAhead = { ...observation.action.writeAhead, jobOutputs: { [id]: desiredRelease(scope) } };
+      return { ...observation, action: { ...observation.action, writeAhead } };
+    },
+  };
+}
+
+/**
+ * Clears the saved target release once the upgrade's migration has completed. A stale status can bring the entry back,
+ * and the operator would mistake it for another upgrade.
+ */
+function clearPendingUpgrade<Spec>({ checkpoint }: RenderContext<Spec>, observation: Observation): Observation {
+  if (observation.health !== 'ready' || checkpoint.jobOutputs[id] === undefined) return observation;
+  return {
+    ...observation,
+    checkpointPatch: {
+      ...observation.checkpointPatch,
+      jobOutputs: { ...observation.checkpointPatch?.jobOutputs, [id]: undefined },
+    },
+  };
+}
+
+/**
+ * Returns true if a database with an existing schema was restored from a backup, and no migration has succeeded since.
+ */
+function isRestored<Spec>({ checkpoint }: RenderContext<Spec>): boolean {
+  return (checkpoint.jobOutputs[releaseBeforeRestoreKey] ?? '') !== '';
+}
+
+/**
+ * Declares the `-db-contract` Job, which drops obsolete tables and columns after all Pods run the new release. A
+ * rollback is impossible afterwards. Most releases have no contract migration.
+ */
+export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
+  options: SchemaMigrationOptions<Spec>,
+): ManagedResource<Spec> {
+  const baseJob = jobResource<Spec>({
+    id: contractJobId,
+    mutex: databaseJobMutex,
+    isMigration: true,
+    inputs: (scope) => {
+      const database = verifyDatabaseDataID(scope);
+      return typeof database === 'string' ? { release: desiredRelease(scope), database } : database;
+    },
+    container: (scope) => ({
+      name: contractJobId,
+      image: options.image(scope),
+      ...options.container(scope, 'contract'),
+    }),
+  });
+  const job: ManagedResource<Spec> = { ...baseJob, observe: (scope) => withStartRecorded(baseJob.observe(scope)) };
+  return optionalResource(job, (scope) => {
+    if (hasContractMigration(scope.kind, desiredRelease(scope))) return undefined;
+    return {
+      ...unneeded,
+      message: `The db-contract Job is not needed, because this ${scope.kind} release has no obsolete database tables or columns to drop`,
+    };
+  });
+}
+
+/**
+ * Returns true if the schema is migrated to the desired release, but that release still needs its `-db-contract` Job,
+ * which drops obsolete tables and columns.
+ */
+export function isContractMigrationPending<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolean {
+  const release = desiredRelease(scope);
+  if (!hasContractMigration(scope.kind, release) || schemaRelease(scope.checkpoint) !== release) return false;
+  const lastRun = scope.checkpoint.jobs[contractJobId];
+  return lastRun?.['release'] !== release || isJobRunInvalidated(lastRun);
+}
+
+/**
+ * Records that the contract migration has started, before the operator creates the Job. This migration drops obsolete
+ * tables and columns, so a rollback is unsafe as soon as the Job exists.
+ */
+function withStartRecorded(observation: Observation): Observation {
+  if (observation.action?.verb !== 'create') return observation;
+  const writeAhead = { jobs: { [contractJobId]: invalidateJobRun(parseJobInputs(observation.jobInputs) ?? {}) } };
+  return { ...observation, action: { ...observation.action, writeAhead } };
+}
+
+/**
+ * Returns the inputs of a data migration Job. The Job reruns whenever they change. A rollback to an older release keeps
+ * the last run's inputs, which prevents a rerun.
+ */
+export function migrationJobInputs<Spec extends ImageSpec & DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  jobId: string,
+  image: string,
+): JobInputs | BlockedResult {
+  const database = verifyDatabaseDataID(scope);
+  if (typeof database !== 'string') return database;
+  const lastRun = scope.checkpoint.jobs[jobId];
+  const isRollback = desiredRelease(scope) < (schemaRelease(scope.checkpoint) ?? '');
+  return isRollback && lastRun !== undefined ? { ...stripInvalidationMarker(lastRun), database } : { image, database };
+}
+
+function runsDifferentImage<Spec>(scope: RenderContext<Spec>, deployment: string, image: string): boolean {
+  const live = scope.lookup.get(Builtin.Deployment, {
+    namespace: scope.namespace,
+    name: managedResourceName(scope, deployment),
+  });
+  return live?.spec?.template.spec?.containers.some((container) => container.image !== image) === true;
+}
+
+/**
+ * Returns true if the desired release can still run on the database after a newer release has migrated the schema,
+ * fully or partly.
+ */
+function supportsRollback<Spec extends ImageSpec & DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  options: SchemaMigrationOptions<Spec>,
+): boolean {
+  const { jobs, jobOutputs } = scope.checkpoint;
+  const lastRun = jobs[id];
+  const current = schemaRelease(scope.checkpoint);
+  if (lastRun === undefined || current === undefined || isInvalidatedForNewData(lastRun)) return false;
+  const desired = desiredRelease(scope);
+  const newest = jobOutputs[id] ?? current;
+  // mutation-site: rollback-after-contract
+  if (!isSchemaCompatible(options.rollback, desired, newest) || jobs[contractJobId]?.['release'] === newest)
+    return false;
+  // Refuse the rollback if MariaDB holds different data than at the last migration. Skip this test if the data ID
+  // cannot be verified, because the db-sync Job is then blocked and reports that problem itself.
+  const database = verifyDatabaseDataID(scope);
+  if (typeof database === 'string' && database !== lastRun['database']) return false;
+  if (options.hasRunLaterRelease?.(scope) === true) return false;
+  return !Object.entries(options.rollbackGuardImages?.(scope) ?? {}).some(([workloadId, image]) =>
+    runsDifferentImage(scope, workloadId, image),
+  );
+}
+
+/** Returns true if the desired release is a rollback that uses the current schema without a migration. */
+export function isSchemaKept<Spec extends ImageSpec & DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  options: SchemaMigrationOptions<Spec>,
+): boolean {
+  return supportsRollback(scope, options) && desiredRelease(scope) <= (schemaRelease(scope.checkpoint) ?? '');
+}
+
+/** Returns true if an existing schema was last migrated with another image, and must be migrated again. */
+export function isSchemaOutdated<Spec extends ImageSpec & DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  options: SchemaMigrationOptions<Spec>,
+): boolean {
+  const lastRun = scope.checkpoint.jobs[id];
+  return lastRun !== undefined && lastRun['image'] !== options.image(scope) && !isSchemaKept(scope, options);
+}
+
+/** Returns true if the db-sync Job has succeeded with the desired image, or if a rollback keeps the schema. */
+export function isSchemaMigrated<Spec extends ImageSpec & DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  options: SchemaMigrationOptions<Spec>,
+): boolean {
+  const lastRun = scope.checkpoint.jobs[id];
+  return (lastRun?.['image'] === options.image(scope) && !isJobRunInvalidated(lastRun)) || isSchemaKept(scope, options);
+}
+
+/** Returns true if the db-sync Job of a newer release than the desired one is pending or running. */
+export function isLaterMigrationActive<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolean {
+  const live = (scope.checkpoint.jobOutputs[id] ?? '') > desiredRelease(scope) ? getLiveJob(scope, id) : undefined;
+  return live !== undefined && ['pending', 'running'].includes(jobPhase(live, listComponentPods(scope, id)));
+}
+
+/**
+ * Observes the db-sync Job during a rollback to an older release. Returns undefined if the normal Job logic applies. If
+ * the older release can run on the newer schema, the migration is skipped, because older migration tools do not
+ * recognize newer revisions.
+ */
+function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  baseJob: ManagedResource<Spec>,
+  options: SchemaMigrationOptions<Spec>,
+): Observation | undefined {
+  const { jobs, jobOutputs } = scope.checkpoint;
+  const lastRun = jobs[id];
+  const current = schemaRelease(scope.checkpoint);
+  if (lastRun === undefined || current === undefined || !supportsRollback(scope, options)) return undefined;
+  if (typeof verifyDatabaseDataID(scope) !== 'string') return undefined;
+  const desired = desiredRelease(scope);
+  const newest = jobOutputs[id] ?? current;
+  const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
+  const upgradeJob = observeUpgradeJob(scope, baseJob, lastRun, newest);
+  if (upgradeJob !== undefined) return upgradeJob;
+  if (newest !== current) return desired > current ? undefined : incompleteMigration(scope, current, newest);
+  const message = `The database schema stays at release ${newest}, which is compatible with the requested release ${desired}`;
+  return { health: 'ready', completed: true, reason: 'Succeeded', message, involvedObject };
+}
+
+/**
+ * Observes the leftover db-sync Job when the upgrade to release `newest` is rolled back. Cancels the Job if it has not
+ * started.
+ */
+function observeUpgradeJob<Spec extends ImageSpec>(
+  scope: RenderContext<Spec>,
+  baseJob: ManagedResource<Spec>,
+  lastRun: JobInputs,
+  newest: string,
+): Observation | undefined {
+  const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
+  const live = getLiveJob(scope, id);
+  const liveInputs = parseJobInputs(live?.metadata.annotations?.[Annotation.key]);
+  const hasOtherInputs =
+    liveInputs !== undefined && serializeJobInputs(liveInputs) !== serializeJobInputs(stripInvalidationMarker(lastRun));
+  if (live === undefined || !hasOtherInputs || !isOwned(live, buildManagedObject(scope, baseJob, id))) return undefined;
+  const pods = listComponentPods(scope, id);
+  const phase = jobPhase(live, pods);
+  if (phase === 'succeeded') {
+    const patch = { release: newest, jobOutputs: { [id]: undefined }, jobs: { [id]: liveInputs } };
+    const message = `Job/${involvedObject.name} had already migrated the database schema to release ${newest} when the upgrade was rolled back`;
+    return {
+      health: 'lost',
+      completed: false,
+      reason: 'Superseded',
+      message,
+      involvedObject,
+      checkpointPatch: patch,
+    };
+  }
+  if (phase === 'running')
+    return waitingObservation(
+      involvedObject,
+      `Job/${involvedObject.name} is still migrating the database schema to release ${newest}`,
+      'OldRunActive',
+    );
+  if (phase === 'pending' && live.metadata.deletionTimestamp === undefined) {
+    const previousRelease = desiredRelease(scope);
+    const cause = `the OpenStack upgrade was rolled back to release ${previousRelease}`;
+    return {
+      ...waitingObservation(involvedObject, `Job/${involvedObject.name} is canceled because ${cause}`, 'KeyChanged'),
+      ...deleteJobForRerun(live, cause),
+    };
+  }
+  return undefined;
+}
+
+/** Lets the Pods roll back after an incomplete migration. Warns that the schema may be partly changed. */
+function incompleteMigration<Spec>(scope: RenderContext<Spec>, oldRelease: string, newRelease: string): Observation {
+  const message =
+    `${scope.kind}/${scope.name}: the schema migration from release ${oldRelease} to ${newRelease} did not complete. The database schema ` +
+    `may be partly migrated. Complete the upgrade to ${newRelease}, or restore a backup`;
+  const condition = { type: 'SchemaConsistent', status: 'False', reason: 'MigrationIncomplete', message } as const;
+  const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
+  return { health: 'ready', completed: true, reason: condition.reason, message, involvedObject, condition };
+}

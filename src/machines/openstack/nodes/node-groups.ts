@@ -1,0 +1,230 @@
+/** Node groups: sets of nodes with their own settings. Each group gets its own DaemonSet of a node agent (ADR 42). */
+
+import type { V1Affinity } from '@kubernetes/client-node';
+import * as z from 'zod';
+import { Label } from '../../engine/annotations.ts';
+import type { CelValidationRule } from '../../engine/kind.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { selectorLabels } from '../../engine/ownership.ts';
+import { cachedPerContext, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
+import { daemonSetResource, type DaemonSetOptions } from '../../resources/workloads/daemon-set.ts';
+import { resourcePerName } from '../../resources/for-each.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
+import { celValidations, labelKey, labelValue, patternStringField } from '../config/spec-fields.ts';
+
+/** The node group for all nodes that no other group selects. It exists even if the spec does not list it. */
+export const defaultGroupName = 'default';
+
+const nodeGroupIdentityFields = {
+  name: patternStringField(
+    20,
+    /^[a-z]([-a-z0-9]*[a-z0-9])?$/,
+    'the name of a node group must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as rack-1',
+  ).describe('Name of the node group. The group named default contains the nodes that no other group selects.'),
+  selector: z
+    .strictObject({
+      key: labelKey.describe('Key of a node label, such as topology.kubernetes.io/zone or kubernetes.io/hostname.'),
+      values: z.array(labelValue).min(1).max(128).describe('The label values that select a node.'),
+    })
+    .optional()
+    .describe(
+      'Selects the nodes of the group by one label. A node must match at most one group. Required unless the name of the group is default.',
+    ),
+};
+
+export type NodeGroup = z.output<z.ZodObject<typeof nodeGroupIdentityFields>>;
+
+export const availabilityZoneField = patternStringField(
+  63,
+  /^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$/,
+  'availabilityZone must contain only letters, digits, hyphens, underscores and dots, such as zone-a',
+).optional();
+
+/** Returns the schema of `spec.nodeGroups`. Each group has a name, a selector and `fields`, and must pass `rules`. */
+export function nodeGroupsField<Fields extends z.ZodRawShape>(fields: Fields, ...rules: readonly CelValidationRule[]) {
+  const selectorRule = {
+    rule: `has(self.selector) != (self.name == '${defaultGroupName}')`,
+    message: `selector must be set for every node group except the group named ${defaultGroupName}, which contains all remaining nodes`,
+  };
+  return z
+    .array(z.strictObject({ ...nodeGroupIdentityFields, ...fields }).meta(celValidations(selectorRule, ...rules)))
+    .max(16)
+    .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['name'] })
+    .optional();
+}
+
+export interface NodeGroupsSpec<Group> {
+  readonly nodeGroups?: readonly (NodeGroup & Group)[] | undefined;
+}
+
+/** Returns the settings of a group. A group that the spec does not list has only a name. */
+export function getNodeGroup<Group>({ nodeGroups = [] }: NodeGroupsSpec<Group>, name: string) {
+  return (nodeGroups.find((group) => group.name === name) ?? { name }) as NodeGroup & Partial<Group>;
+}
+
+/** Returns the name of the node group whose DaemonSet created the Pod. */
+export function nodeGroupOf(pod: CachedPod): string {
+  return pod.metadata.labels?.[Label.nodeGroup] ?? defaultGroupName;
+}
+
+/** Appends the group's name to the name of an object or file. The default group keeps the plain name. */
+export function nameForGroup(name: string, group: string): string {
+  return group === defaultGroupName ? name : `${name}-${group}`;
+}
+
+/**
+ * Declares one DaemonSet per node group. The Pods of all groups have the component label `id`. The `observe` function
+ * of the result summarizes all DaemonSets, so that other resources can wait for them.
+ */
+export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown>>(options: {
+  readonly id: string;
+  readonly suffix?: string;
+  readonly daemonSet: (group: string) => Omit<DaemonSetOptions<Spec>, 'id' | 'suffix' | 'podLabels'>;
+  /** Wraps the DaemonSet of each group, for example with `privilegedNodeAgent`. */
+  readonly wrap: (resource: ManagedResource<Spec>, group: string) => ManagedResource<Spec>;
+  /** Returns false if the nodes of a group must not run this agent. */
+  readonly isEnabled?: (spec: Spec, group: string) => boolean;
+}): ManagedResource<Spec> {
+  const { id, suffix = id } = options;
+  const resourceFor = (group: string): ManagedResource<Spec> => {
+    const daemonSet = options.daemonSet(group);
+    const resource = daemonSetResource<Spec>({
+      ...daemonSet,
+      id: nameForGroup(id, group),
+      suffix: nameForGroup(suffix, group),
+      podLabels: { [Label.component]: id, [Label.nodeGroup]: group },
+      pod: (scope) => ({ ...daemonSet.pod(scope), affinity: groupAffinity(scope, id, group) }),
+    });
+    const observe = (scope: RenderContext<Spec>) => explainWaitingPod(scope, id, group, resource.observe(scope));
+    return optionalResource(options.wrap({ ...resource, observe }, group), (scope) =>
+      options.isEnabled?.(scope.cr.spec, group) === false
+        ? { ...unneeded, message: `The node group '${group}' does not need DaemonSet/${resource.name(scope)}` }
+        : undefined,
+    );
+  };
+  const defaultGroup = resourceFor(defaultGroupName);
+  const namedGroups = resourcePerName<Spec>({
+    id,
+    names: ({ nodeGroups = [] }) => nodeGroups.flatMap(({ name }) => (name === defaultGroupName ? [] : [name])),
+    resourceFor: (_, group) => resourceFor(group),
+  });
+  const instances = cachedPerContext((scope: RenderContext<Spec>) => [
+    defaultGroup,
+    ...(namedGroups.instances?.(scope) ?? []),
+  ]);
+  return {
+    ...defaultGroup,
+    instances,
+    observe: (scope) =>
+      instances(scope)
+        .map((instance) => instance.observe(scope))
+        .reduce((worst, each) => (distanceFromDone(each) > distanceFromDone(worst) ? each : worst)),
+  };
+}
+
+function distanceFromDone({ completed, health, action, isUnneeded }: Observation): number {
+  return [isUnneeded !== true, action !== undefined, health !== 'ready', !completed].lastIndexOf(true);
+}
+
+/**
+ * Returns the affinity that confines a group's Pods to its nodes. The anti-affinity allows one Pod of the agent on each
+ * node, even if two groups select the node or if the node is moving to another group.
+ */
+function groupAffinity(scope: RenderContext<NodeGroupsSpec<unknown>>, component: string, group: string): V1Affinity {
+  const { nodeGroups = [] } = scope.cr.spec;
+  const isDefault = group === defaultGroupName;
+  const matchExpressions = nodeGroups
+    .filter(({ name }) => isDefault || name === group)
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .flatMap(({ selector }) => (selector === undefined ? [] : [{ ...selector, operator: isDefault ? 'NotIn' : 'In' }]));
+  const labelSelector = { matchLabels: selectorLabels(scope, component) };
+  return {
+    ...(matchExpressions.length > 0 && {
+      nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchExpressions }] } },
+    }),
+    podAntiAffinity: {
+      requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'kubernetes.io/hostname', labelSelector }],
+    },
+  };
+}
+
+/**
+ * How long a Pod can wait for another node group's Pod to leave its node before the operator reports that the groups'
+ * selectors overlap. A short wait is normal, because the DaemonSets of the groups are not updated at the same time.
+ */
+const overlapGraceMs = 30_000;
+
+/** A Pod that cannot be scheduled, because a Pod of the same agent from another node group is running on its node. */
+interface WaitingPod {
+  readonly node: string;
+  readonly group: string;
+  readonly runningGroup: string;
+  /**
+   * The time from which the operator reports that both groups select the node, in milliseconds since the epoch.
+   * Infinity if the node is only moving from one group to the other.
+   */
+  readonly overlapAt: number;
+}
+
+function listWaitingPods<Spec>(scope: RenderContext<Spec>, component: string): WaitingPod[] {
+  const pods = listComponentPods(scope, component);
+  return pods.flatMap((pod) => {
+    const { targetNodeName: node, metadata } = pod;
+    if (node === undefined || isPodTerminating(pod)) return [];
+    const group = nodeGroupOf(pod);
+    const running = pods.find((other) => other.nodeName === node && nodeGroupOf(other) !== group);
+    if (running === undefined) return [];
+    const runningGroup = nodeGroupOf(running);
+    const isMoving = isPodTerminating(running) || [group, runningGroup].includes(defaultGroupName);
+    const overlapAt = isMoving ? Infinity : Date.parse(metadata.creationTimestamp ?? '') + overlapGraceMs;
+    return [{ node, group, runningGroup, overlapAt }];
+  });
+}
+
+/** Returns the reason and message for a node that the selectors of two groups match, or undefined if there is none. */
+export function findNodeGroupOverlap<Spec>(scope: RenderContext<Spec>, component: string) {
+  const [overlap, ...others] = listWaitingPods(scope, component)
+    .filter(({ overlapAt }) => overlapAt <= scope.now)
+    .toSorted((a, b) => (a.node < b.node ? -1 : 1));
+  if (overlap === undefined) return undefined;
+  const { node, group, runningGroup } = overlap;
+  const message =
+    `Node/${node} matches the node groups '${runningGroup}' and '${group}', and keeps the settings of '${runningGroup}'` +
+    `${others.length === 0 ? '' : ` (other overlaps: ${others.length})`}. Change a selector or the labels of the node`;
+  return { reason: 'NodeGroupOverlap', message };
+}
+
+/**
+ * Rewrites the status of a node group's DaemonSet if anti-affinity makes one of its Pods unschedulable. The new message
+ * names the cause: either two node groups select the same node, or the node is moving from one group to another.
+ */
+function explainWaitingPod<Spec>(
+  scope: RenderContext<Spec>,
+  component: string,
+  group: string,
+  observation: Observation,
+): Observation {
+  if (observation.reason !== 'Unschedulable') return observation;
+  const [waiting] = listWaitingPods(scope, component)
+    .filter((each) => each.group === group)
+    .toSorted((a, b) => a.overlapAt - b.overlapAt);
+  // Also handle an anti-affinity message when no other Pod is on the node. The other group's Pod has then already
+  // exited, and the message remains until the scheduler tries again.
+  if (waiting === undefined && !observation.message.includes("didn't match pod anti-affinity")) return observation;
+  const overlapAt = waiting?.overlapAt ?? Infinity;
+  if (overlapAt <= scope.now) return { ...observation, ...findNodeGroupOverlap(scope, component), stalled: true };
+  // A Pod that has been Pending for long is reported as stalled. Keep the message of kube-scheduler in that case.
+  if (observation.stalled === true) return observation;
+  return {
+    ...observation,
+    reason: 'RollingOut',
+    message:
+      waiting === undefined
+        ? `A node is moving to the node group '${group}', and its new Pod is waiting to be scheduled`
+        : `Node/${waiting.node} is moving from the node group '${waiting.runningGroup}' to '${group}'`,
+    warning: false,
+    isFault: false,
+    requeueAt: Math.min(observation.requeueAt ?? Infinity, overlapAt, scope.now + overlapGraceMs),
+  };
+}

@@ -1,0 +1,158 @@
+import { afterEach, describe, expect, it } from 'vitest';
+import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
+import {
+  computeNodeNames,
+  startComputeCluster,
+  nodeOf,
+  templateGeneration,
+  type ComputeCluster,
+} from '../../../../test/support/compute-cluster.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { recordAt } from '../../../sandbox/json.ts';
+
+let cloud: ComputeCluster;
+afterEach(() => cloud.stop());
+
+const [compute, agent] = ['c-nova-compute', 'c-neutron-metadata-agent'];
+const reachable = ['n1', 'n2', 'n3'];
+const debug = { extraConfig: [{ file: 'nova.conf', section: 'DEFAULT', key: 'debug', value: 'true' }] };
+const nova = () => cloud.cr('Nova', 'c-nova');
+const generationOf = (name: string) => templateGeneration(cloud.get(Builtin.DaemonSet, name));
+const tlsModeOf = (kind: string) => recordAt(cloud.cr(kind, `c-${kind.toLowerCase()}`), 'spec', 'tls')['mode'];
+
+/**
+ * Applies a change, then waits until it reaches exactly `nodes` and the control plane is Ready. Returns the peak number
+ * of nodes without a ready Pod, counted per DaemonSet.
+ */
+async function rollOut(change: () => Promise<unknown>, daemonSets: string[], nodes: string[], isDone = () => true) {
+  const before = daemonSets.map(generationOf);
+  await change();
+  let mostUnavailable = 0;
+  await cloud.waitFor(() => {
+    for (const daemonSet of daemonSets) {
+      const serving = cloud
+        .podsOf(daemonSet)
+        .filter((pod) => isReady(pod) && pod.metadata.deletionTimestamp === undefined);
+      const unavailable = nodes.filter((node) => !serving.map(nodeOf).includes(node));
+      mostUnavailable = Math.max(mostUnavailable, unavailable.length);
+    }
+    const isUpdated = (daemonSet: string, index: number) =>
+      generationOf(daemonSet) !== before[index] && cloud.updatedNodes(daemonSet).join() === nodes.join();
+    return daemonSets.every(isUpdated) && isReady(cloud.controlPlane()) && isDone();
+  });
+  return mostUnavailable;
+}
+
+describe('an unreachable node does not block', () => {
+  it.each([
+    { name: 'an extraConfig change', daemonSets: [compute], change: () => cloud.change({ nova: debug }) },
+    {
+      name: 'a release upgrade',
+      spec: { release: '2026.1' },
+      daemonSets: [compute, agent],
+      change: () => cloud.change({ release: '2026.2' }),
+    },
+    {
+      name: 'an OVN upgrade',
+      spec: { release: '2026.1' },
+      daemonSets: ['c-ovn-controller', 'c-ovn-ovs'],
+      change: () => cloud.change({ ovnNetwork: { release: '2026.2' } }),
+    },
+    {
+      name: 'the TLS migration',
+      daemonSets: [compute, agent],
+      change: () => cloud.change({ tls: { enabled: true } }),
+      isDone: () => ['Keystone', 'Neutron', 'Nova'].every((kind) => tlsModeOf(kind) === 'Required'),
+    },
+    {
+      name: 'a CA replacement',
+      spec: { tls: { enabled: true } },
+      daemonSets: [compute, agent],
+      change: () => cloud.admin.delete(Builtin.Secret, { namespace, name: 'c-authority' }),
+      isDone: () => {
+        const ca = atob(String(recordAt(cloud.get(Builtin.Secret, 'c-authority'), 'data')['tls.crt'] ?? ''));
+        return String(recordAt(nova(), 'spec', 'tls')['caBundle']).trim() === ca.trim();
+      },
+    },
+    {
+      name: 'a service password rotation',
+      daemonSets: [compute],
+      change: () => cloud.rotate('Nova', 'c-nova', 'service-password'),
+    },
+    {
+      name: 'a metadata secret rotation',
+      daemonSets: [agent],
+      change: () => cloud.rotate('Neutron', 'c-neutron', 'metadata-secret'),
+    },
+  ])('$name, and catches up when it returns', async ({ spec, daemonSets, change, isDone }) => {
+    cloud = await startComputeCluster(spec);
+    const restore = cloud.loseNode('n4');
+    expect(await rollOut(change, daemonSets, reachable, isDone)).toBe(1);
+
+    restore();
+    const hasCaughtUp = (daemonSet: string) => cloud.updatedNodes(daemonSet).length === computeNodeNames.length;
+    await cloud.waitFor(() => daemonSets.every(hasCaughtUp) && isReady(cloud.controlPlane()));
+  });
+
+  it('a rollout if its Pod was already failing when the node was lost', async () => {
+    cloud = await startComputeCluster();
+    cloud.breakCompute('n4');
+    await cloud.change({ nova: debug });
+    const before = generationOf(compute);
+    const isFailing = () =>
+      cloud.podsOf(compute).some((pod) => {
+        const isNew = pod.metadata.labels?.['pod-template-generation'] !== before;
+        return nodeOf(pod) === 'n4' && isNew && recordAt(pod, 'status')['phase'] === 'Running';
+      });
+    await cloud.waitFor(isFailing);
+    cloud.loseNode('n4');
+    await cloud.waitFor(() => cloud.updatedNodes(compute).join() === reachable.join() && isReady(nova()));
+  });
+
+  it('the revocation of a credential, which waits for every reachable Pod', async () => {
+    cloud = await startComputeCluster({ leastPrivilege: true });
+    cloud.loseNode('n4');
+    const revokeJob = () => cloud.get(Builtin.Job, 'c-nova-broker-user-revoke')?.metadata.uid;
+    const [job, generation] = [revokeJob(), generationOf(compute)];
+    await cloud.rotate('Nova', 'c-nova', 'broker-user');
+    await cloud.waitFor(() => ![job, undefined].includes(revokeJob()));
+    expect(generationOf(compute)).not.toBe(generation);
+    expect(cloud.updatedNodes(compute)).toEqual(reachable);
+  });
+});
+
+it.each([
+  { maxUnavailable: 2, lost: [], nodes: computeNodeNames },
+  { maxUnavailable: '50%', lost: [], nodes: computeNodeNames },
+  { maxUnavailable: '30%', lost: ['n4'], nodes: reachable },
+])('updates two nodes at a time with maxUnavailable $maxUnavailable and lost nodes $lost', async (row) => {
+  const { maxUnavailable, lost, nodes } = row;
+  cloud = await startComputeCluster();
+  for (const node of lost) cloud.loseNode(node);
+  const change = () => cloud.change({ nova: { ...debug, nodeRollout: { maxUnavailable } } });
+  expect(await rollOut(change, [compute], nodes)).toBe(2);
+});
+
+it('stops a rollout while more than half of the nodes are unreachable', async () => {
+  cloud = await startComputeCluster();
+  const [restore] = ['n2', 'n3', 'n4'].map(cloud.loseNode);
+  await cloud.change({ nova: debug });
+  await cloud.waitFor(() => conditionOf(nova(), 'Ready')?.reason === 'TooManyUnreachableNodes');
+  expect(cloud.updatedNodes(compute)).toEqual([]);
+  restore?.();
+  await cloud.waitFor(() => cloud.updatedNodes(compute).join() === 'n1,n2' && isReady(nova()));
+});
+
+it.each([
+  { networkPolicy: { nodeCIDRs: ['10.0.0.0/24'] }, isMentioned: true },
+  { networkPolicy: undefined, isMentioned: false },
+])('mentions Cilium for a node Pod that is not ready: $isMentioned', async ({ networkPolicy, isMentioned }) => {
+  cloud = await startComputeCluster({ networkPolicy });
+  cloud.breakCompute('n1');
+  const message = () => conditionOf(nova(), 'Ready')?.message ?? '';
+  await cloud.waitFor(() => message().includes('Node/n1'));
+  expect(['nodeCIDRs', 'policyCIDRMatchMode'].map((term) => message().includes(term))).toEqual([
+    isMentioned,
+    isMentioned,
+  ]);
+});

@@ -1,0 +1,121 @@
+import type { V1Probe } from '@kubernetes/client-node';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
+import type { FileTemplates } from '../../engine/managed-resource.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import type { IniSections } from '../../engine/secret-template.ts';
+import { staleOvsdbClientProbe } from './ovn-liveness-probes.ts';
+import { transportSecretName } from '../../tls/transport-certificate.ts';
+import { patternStringField } from '../../resources/field-validation.ts';
+import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
+
+/** The spec of a kind that connects to OVN. */
+export interface OvnClientSpec {
+  /** The name of the OVNNetwork resource. */
+  readonly ovnRef?: string | undefined;
+}
+
+/** The name of a provider network. Neutron and the bridge mappings of OVN use the same name. */
+export const providerNetworkNameField = patternStringField(
+  32,
+  /^[A-Za-z][-A-Za-z0-9_]*$/,
+  'the name of a provider network must start with a letter and contain only letters, digits, hyphens and underscores, such as physnet1',
+);
+
+/** The name and database addresses of an OVNNetwork, as clients read them from its status. */
+export interface OvnConnectionInfo {
+  readonly name: string;
+  readonly northboundDBAddresses?: string | undefined;
+  readonly southboundDBAddresses?: string | undefined;
+}
+
+/** Maps each Neutron OVN TLS option, by its suffix, to a key in the client certificate's Secret. */
+const tlsOptionKeys = { private_key: 'tls.key', certificate: 'tls.crt', ca_cert: 'ca.crt' } as const;
+
+const tlsDirectory = '/etc/openstack/ovn';
+const mountPathFor = (key: string): string => `${tlsDirectory}/${key}`;
+const configKeyFor = (key: string): string => `ovn-${key}`;
+
+/** Returns the connection details of the OVNNetwork that a Neutron resource depends on. */
+export function getOvnConnectionInfo<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo {
+  const { name, object } = scope.dependency('network');
+  return ovnConnectionInfoFromStatus(name, object);
+}
+
+export function ovnConnectionInfoFromStatus(
+  name: string,
+  object: StoredResource<unknown, OvnConnectionInfo> | undefined,
+): OvnConnectionInfo {
+  return { ...object?.status, name };
+}
+
+/**
+ * Returns true once the OVNNetwork has published its database addresses. Until then, the configuration omits the client
+ * certificate, which may not exist yet.
+ */
+function hasAddresses({ southboundDBAddresses }: OvnConnectionInfo): boolean {
+  return southboundDBAddresses !== undefined;
+}
+
+/** Returns the `[ovn]` options for the given databases: their addresses and the paths of the client certificate. */
+export function ovnConfigSection(
+  network: OvnConnectionInfo,
+  ...databases: readonly ('nb' | 'sb')[]
+): IniSections[string] {
+  const { northboundDBAddresses: nb = '', southboundDBAddresses: sb = '' } = network;
+  const tlsEntries = hasAddresses(network) ? Object.entries(tlsOptionKeys) : [];
+  const options = databases.flatMap((database) => [
+    [`ovn_${database}_connection`, { nb, sb }[database]],
+    ...tlsEntries.map(([option, key]) => [`ovn_${database}_${option}`, mountPathFor(key)]),
+  ]);
+  return Object.fromEntries(options) as IniSections[string];
+}
+
+/**
+ * Returns a liveness probe for Neutron. The probe restarts a process that cannot reconnect after the OVN database
+ * cluster is rebuilt. It also runs `httpProbe`. Standalone OVN databases do not have this problem, so their clients get
+ * no such probe.
+ */
+export function ovnClientLivenessProbe(
+  network: OvnConnectionInfo,
+  databases: readonly ('nb' | 'sb')[],
+  httpProbe?: V1Probe,
+): { readonly liveness?: V1Probe } {
+  const { northboundDBAddresses: nb = '', southboundDBAddresses: sb = '' } = network;
+  if (!sb.includes(',')) return {};
+  const remotes = databases.map((database) => ({ database, addresses: { nb, sb }[database] }));
+  return { liveness: staleOvsdbClientProbe(remotes, ovnTlsArgs(tlsDirectory), httpProbe) };
+}
+
+/** Maps the container path of each OVN client TLS file to its key in the `-config` Secret. */
+export function ovnClientCertificatePaths(network: OvnConnectionInfo): Readonly<Record<string, string>> {
+  if (!hasAddresses(network)) return {};
+  return Object.fromEntries(Object.values(tlsOptionKeys).map((key) => [mountPathFor(key), configKeyFor(key)]));
+}
+
+/** Returns the OVN client key, certificate and CA as files for the `-config` Secret. */
+export function ovnClientCertificateFiles(network: OvnConnectionInfo): FileTemplates {
+  if (!hasAddresses(network)) return {};
+  const { name } = network;
+  const secret = transportSecretName({ name });
+  return Object.fromEntries(
+    Object.values(tlsOptionKeys).map((key) => [
+      configKeyFor(key),
+      [{ secret, key, owner: `OVNNetwork/${name}`, encoding: 'pem' }],
+    ]),
+  );
+}
+
+const transportCertificateDirectory = '/etc/ovn-transport';
+
+/** Mounts the certificate that the OVN databases and their clients use for mutual TLS. */
+export function ovnCertificateMount<Spec>(scope: RenderContext<Spec>): ContainerMount {
+  return { path: transportCertificateDirectory, secret: transportSecretName(scope) };
+}
+
+/**
+ * Returns the TLS command-line options that all OVN and OVSDB commands accept, for the certificate files in
+ * `directory`.
+ */
+export function ovnTlsArgs(directory = transportCertificateDirectory): readonly string[] {
+  return [`--private-key=${directory}/tls.key`, `--certificate=${directory}/tls.crt`, `--ca-cert=${directory}/ca.crt`];
+}

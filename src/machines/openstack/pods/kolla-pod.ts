@@ -1,0 +1,271 @@
+import type { V1Container, V1EnvVar, V1PodSpec, V1Probe, V1Toleration, V1Volume } from '@kubernetes/client-node';
+import type { FileTemplates } from '../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { launchCommand, type LaunchMode } from '../../resources/pods/launch.ts';
+import {
+  minimalResourceRequests,
+  containerResourcesFor,
+  type PodScheduling,
+  type ResourceRequests,
+} from '../../resources/pods/pod-spec.ts';
+import { defaultNodePriorityClass } from '../nodes/node-rollout.ts';
+
+/**
+ * A container that starts through the `kolla_start` entry point of its image, which copies files into place, sets
+ * owners and executes the command. Use it for node agents that need root. All other containers use `restrictedPodSpec`.
+ */
+export interface KollaContainer {
+  /** The container name. The key `<name>.json` of the `-config` Secret holds its Kolla `config.json`. */
+  readonly name: string;
+  readonly image: string;
+  /**
+   * Kolla splits the command at whitespace and expands glob patterns. No shell parses it, so arguments cannot be
+   * quoted.
+   */
+  readonly command: readonly string[];
+  readonly files?: readonly KollaFile[];
+  /** Maps a directory path to the `user:group` that must own it. */
+  readonly directoryOwners?: Readonly<Record<string, string>>;
+  readonly env?: Readonly<Record<string, KollaEnvValue>>;
+  readonly mounts: readonly HostMount[];
+  readonly privileged?: true;
+  /** The Linux capabilities to add to an unprivileged container, beyond those that every container runtime grants. */
+  readonly capabilities?: readonly string[];
+  readonly readiness?: V1Probe;
+  readonly liveness?: V1Probe;
+  readonly requests?: Partial<ResourceRequests>;
+  /** The requests and limits from the spec. They override `requests`. */
+  readonly scheduling?: Pick<PodScheduling, 'resources'>;
+}
+
+/** A key of the `-config` Secret that Kolla copies to `dest`. Only `owner` can read the file. */
+export interface KollaFile {
+  readonly key: string;
+  /**
+   * The Secret key to read the content from. Defaults to `key`. The file is still mounted under the name `key`, so Pods
+   * that need different content, such as those of two node groups, can share one Kolla `config.json`.
+   */
+  readonly substituteKey?: string;
+  readonly dest: string;
+  readonly owner: string;
+}
+
+/** The value of an environment variable: a literal, or a Pod field from the downward API. */
+export type KollaEnvValue = string | { readonly fieldPath: 'spec.nodeName' | 'status.hostIP' };
+
+/** A host directory that is mounted at the same path in the container, an `emptyDir` volume, or a Secret. */
+export type HostMount =
+  | {
+      readonly path: string;
+      readonly readOnly?: true;
+      /** Enables bidirectional mount propagation. */ readonly shared?: true;
+    }
+  | { readonly path: string; readonly empty: true }
+  /** One key of a Secret as a file that every user of the container can read. */
+  | { readonly path: string; readonly secret: string; readonly file: string }
+  /** A whole Secret as a directory that only root can read. Its files are updated without a Pod restart. */
+  | { readonly path: string; readonly secret: string; readonly isOptional?: true };
+
+/** An init container that runs a shell script as root. */
+export interface KollaInitContainer {
+  readonly name: string;
+  readonly image: string;
+  readonly script: string;
+  readonly env?: Readonly<Record<string, KollaEnvValue>>;
+  readonly mounts: readonly HostMount[];
+  readonly privileged?: true;
+}
+
+/** A shell script that runs as root next to the other containers. It is ready once its startup probe has passed. */
+export interface KollaSidecar extends KollaInitContainer {
+  readonly startup: V1Probe;
+}
+
+interface NodePrioritySpec {
+  readonly nodePriorityClassName?: string;
+}
+
+export interface KollaPodOptions {
+  readonly containers: readonly KollaContainer[];
+  readonly sidecars?: readonly KollaSidecar[];
+  readonly initContainers?: readonly KollaInitContainer[];
+  readonly nodeSelector: Readonly<Record<string, string>>;
+  readonly tolerations?: readonly object[] | undefined;
+  /** `all` shares the PID and IPC namespaces of the host in addition to its network. Defaults to `network`. */
+  readonly hostNamespaces?: 'network' | 'all';
+  /** The termination grace period of the Pod. Defaults to 30. */
+  readonly gracePeriodSeconds?: number;
+}
+
+/**
+ * Returns the spec of a host-network Pod without an API token. Each container mounts only its own keys of the `-config`
+ * Secret.
+ */
+export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOptions): V1PodSpec {
+  const { containers, initContainers = [], sidecars = [], hostNamespaces = 'network' } = pod;
+  const { nodePriorityClassName = defaultNodePriorityClass } = scope.cr.spec as NodePrioritySpec;
+  const volumes = new Map<string, V1Volume>();
+  for (const { mounts } of [...containers, ...initContainers, ...sidecars]) {
+    for (const mount of mounts) volumes.set(volumeName(mount), volumeFor(mount));
+  }
+  for (const container of containers) volumes.set(configName(container), configVolume(scope, container));
+  return {
+    restartPolicy: 'Always',
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    hostNetwork: true,
+    dnsPolicy: 'ClusterFirstWithHostNet',
+    ...(hostNamespaces === 'all' ? { hostPID: true, hostIPC: true } : {}),
+    terminationGracePeriodSeconds: pod.gracePeriodSeconds ?? 30,
+    securityContext: { seccompProfile: { type: 'RuntimeDefault' } },
+    ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
+    nodeSelector: pod.nodeSelector,
+    priorityClassName: nodePriorityClassName,
+    ...(pod.tolerations === undefined ? {} : { tolerations: pod.tolerations as V1Toleration[] }),
+    ...(initContainers.length === 0
+      ? {}
+      : {
+          initContainers: initContainers.map((initContainer) =>
+            buildInitContainer(scope, initContainer, 'interruptible'),
+          ),
+        }),
+    containers: [
+      ...containers.map((container) => buildContainer(scope, container)),
+      // A sidecar changes the network of the node, so it decides when SIGTERM may interrupt it.
+      ...sidecars.map((sidecar) => ({
+        ...buildInitContainer(scope, sidecar, 'direct'),
+        startupProbe: sidecar.startup,
+      })),
+    ],
+    volumes: [...volumes.values()],
+  };
+}
+
+/** Returns the Kolla `config.json` of each container, as files for the `-config` Secret. */
+export function renderKollaConfigJsonFiles(containers: readonly KollaContainer[]): FileTemplates {
+  return Object.fromEntries(
+    containers.map((container) => [
+      `${container.name}.json`,
+      [`${JSON.stringify(buildKollaConfig(container), undefined, 2)}\n`],
+    ]),
+  );
+}
+
+const configDirectory = '/var/lib/kolla/config_files';
+
+/**
+ * Builds a container's Kolla `config.json`. Add only keys that Kolla's `set_configs` script supports, because it exits
+ * on unknown keys.
+ */
+function buildKollaConfig({ command, files = [], directoryOwners = {} }: KollaContainer): object {
+  const invalidArgument = command.find((argument) => !/^[-A-Za-z0-9_./:=,@%+]+$/.test(argument));
+  if (invalidArgument !== undefined)
+    throw new Error(
+      `The command argument '${invalidArgument}' contains characters that kolla_start cannot pass to the process`,
+    );
+  return {
+    command: command.join(' '),
+    config_files: files.map(({ key, dest, owner }) => ({
+      source: `${configDirectory}/${key}`,
+      dest,
+      owner,
+      perm: '0600',
+    })),
+    permissions: Object.entries(directoryOwners).map(([path, owner]) => ({ path, owner })),
+  };
+}
+
+function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContainer): V1Container {
+  return {
+    name: container.name,
+    image: container.image,
+    // Unlike `command`, `args` keeps the init process that is the entry point of the image.
+    args: launchCommand('direct', ['kolla_start']),
+    env: Object.entries({ KOLLA_CONFIG_STRATEGY: 'COPY_ALWAYS', ...container.env }).map(toEnvVar),
+    ...containerResourcesFor(container),
+    // Set no restrictive security context, because the `kolla_start` entry point uses sudo and writes to the root
+    // filesystem.
+    ...(container.capabilities && { securityContext: { capabilities: { add: [...container.capabilities] } } }),
+    ...(container.privileged === true ? { securityContext: { privileged: true } } : {}),
+    ...(container.readiness === undefined ? {} : { readinessProbe: container.readiness }),
+    ...(container.liveness === undefined ? {} : { livenessProbe: container.liveness }),
+    terminationMessagePolicy: 'FallbackToLogsOnError',
+    volumeMounts: [
+      { name: configName(container), mountPath: configDirectory, readOnly: true },
+      ...container.mounts.map(toVolumeMount),
+    ],
+  };
+}
+
+function buildInitContainer<Spec>(
+  scope: RenderContext<Spec>,
+  { name, image, script, env = {}, mounts, privileged }: KollaInitContainer,
+  mode: LaunchMode,
+): V1Container {
+  return {
+    name,
+    image,
+    command: launchCommand(mode, ['sh', '-ec', script]),
+    env: Object.entries(env).map(toEnvVar),
+    ...containerResourcesFor({ requests: minimalResourceRequests }),
+    securityContext: {
+      runAsUser: 0,
+      readOnlyRootFilesystem: true,
+      ...(privileged === true ? { privileged } : { allowPrivilegeEscalation: false }),
+    },
+    terminationMessagePolicy: 'FallbackToLogsOnError',
+    volumeMounts: mounts.map(toVolumeMount),
+  };
+}
+
+function toEnvVar([name, value]: [string, KollaEnvValue]): V1EnvVar {
+  // Omit an empty `value`. The API server drops it, so the stored Pod template would never match the desired one.
+  if (value === '') return { name };
+  return typeof value === 'string'
+    ? { name, value }
+    : { name, valueFrom: { fieldRef: { fieldPath: value.fieldPath } } };
+}
+
+function configName({ name }: KollaContainer): string {
+  return `${name}-config`;
+}
+
+function configVolume<Spec>(scope: RenderContext<Spec>, container: KollaContainer): V1Volume {
+  const items = [
+    { key: `${container.name}.json`, path: 'config.json' },
+    ...(container.files ?? []).map(({ key, substituteKey = key }) => ({ key: substituteKey, path: key })),
+  ];
+  return {
+    name: configName(container),
+    secret: { secretName: managedResourceName(scope, 'config'), defaultMode: 0o400, items },
+  };
+}
+
+function toVolumeMount(mount: HostMount) {
+  return {
+    name: volumeName(mount),
+    mountPath: mount.path,
+    ...('readOnly' in mount || 'secret' in mount ? { readOnly: true } : {}),
+    ...('file' in mount ? { subPath: mount.file } : {}),
+    ...('shared' in mount ? { mountPropagation: 'Bidirectional' } : {}),
+  };
+}
+
+/** Derives a volume name from a path: `/run/openvswitch` becomes `run-openvswitch`. */
+function volumeName({ path }: HostMount): string {
+  return path.slice(1).replaceAll(/[/.]/g, '-');
+}
+
+function volumeFor(mount: HostMount): V1Volume {
+  const name = volumeName(mount);
+  if ('empty' in mount) return { name, emptyDir: {} };
+  if ('file' in mount) return { name, secret: { secretName: mount.secret, defaultMode: 0o444 } };
+  if ('secret' in mount)
+    return {
+      name,
+      secret: { secretName: mount.secret, defaultMode: 0o400, ...(mount.isOptional && { optional: true }) },
+    };
+  // Create a missing host directory even for a read-only mount. For example, a host whose kernel has no modules lacks
+  // /lib/modules.
+  return { name, hostPath: { path: mount.path, type: 'DirectoryOrCreate' } };
+}

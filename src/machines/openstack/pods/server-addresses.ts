@@ -1,0 +1,27 @@
+import type { RenderContext } from '../../engine/render-context.ts';
+import { amqpsPort } from '../service/messaging.ts';
+
+/** Returns the `host:port` of a Service in the namespace of the custom resource. */
+export function serviceAddress({ namespace }: { readonly namespace: string }, service: string, port: number): string {
+  return `${service}.${namespace}.svc:${port}`;
+}
+
+/**
+ * Maps each kind to its Services, as pairs of a name suffix and a port. Memcached is omitted, because a service works
+ * without its cache. The APIs are omitted, because their network policies allow all clients.
+ */
+const servicesByKind: Readonly<Record<string, Readonly<Record<string, number>>>> = {
+  MariaDB: { '': 3306 },
+  RabbitMQ: { '': amqpsPort },
+  OVNNetwork: { '-nb-db': 6641, '-sb-db': 6642 },
+};
+
+/** Returns the addresses of the MariaDB, RabbitMQ and OVN servers among the named dependencies. */
+export function dependencyServers<Spec>(scope: RenderContext<Spec>, ...dependencies: readonly string[]): string[] {
+  return dependencies.filter(scope.hasDependency).flatMap((dependency) => {
+    const { kind, name } = scope.dependency(dependency);
+    return Object.entries(servicesByKind[kind] ?? {}).map(([suffix, port]) =>
+      serviceAddress(scope, name + suffix, port),
+    );
+  });
+}

@@ -1,0 +1,69 @@
+import { expect, it } from 'vitest';
+import { launchedCommand } from '../../../../test/support/launched-command.ts';
+import { cephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
+import { createReadyCluster } from '../../../../test/support/test-cluster.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { opensslErrorWorkaroundScript } from '../pods/openssl-workaround.ts';
+import { kollaVenvPath, rpcPatchesScript } from './service-container.ts';
+
+async function createCloudWithAllApis() {
+  const spec = {
+    ovnNetwork: {},
+    nova: { virtType: 'fake' },
+    ceph: testCeph,
+    barbican: {},
+    cinder: { backup: {} },
+    heat: {},
+  };
+  const cluster = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]], { secrets: cephKeySecrets });
+  return {
+    cluster,
+    readSecretKey: (name: string, key: string) => atob(cluster.get(Builtin.Secret, name)?.data?.[key] ?? ''),
+  };
+}
+
+// Glance and Placement register their policy while the application loads.
+it.each(['keystone', 'neutron', 'nova', 'barbican'])(
+  'the %s API loads its policy before concurrent requests can see it half-loaded',
+  async (service) => {
+    const { readSecretKey } = await createCloudWithAllApis();
+    const settings = readSecretKey(`cloud-${service}-config`, 'ready.json');
+    expect(JSON.parse(settings)).toMatchObject({ preload: expect.stringContaining(`from ${service}`) as unknown });
+  },
+);
+
+it('every process that uses RPC loads the patches for oslo.messaging', async () => {
+  const { cluster, readSecretKey } = await createCloudWithAllApis();
+  const commandOf = (name: string) =>
+    cluster.get(Builtin.Deployment, `cloud-${name}`)?.spec?.template.spec?.containers[0]?.command?.join(' ');
+  const programs = [
+    ...['nova-conductor', 'nova-scheduler', 'heat-engine'].map(commandOf),
+    ...['cinder-scheduler', 'cinder-volume', 'cinder-backup'].map(commandOf),
+    readSecretKey('cloud-nova-config', 'run_compute.py'),
+    ...['nova', 'cinder', 'heat'].map((service) => readSecretKey(`cloud-${service}-config`, 'startup.py')),
+  ];
+  for (const program of programs) expect(program).toContain(rpcPatchesScript);
+});
+
+it('every Python server clears the OpenSSL error queue, so that a broken connection cannot fail another one', async () => {
+  const { cluster, readSecretKey } = await createCloudWithAllApis();
+  const { items } = await cluster.admin.list(Builtin.Deployment);
+  const servers = items.flatMap(({ metadata, spec }) => {
+    const container = spec?.template.spec?.containers[0];
+    const { env = [], volumeMounts = [] } = container ?? {};
+    const command = launchedCommand(container);
+    // The Ceph check is not an OpenStack server, and opens no TLS connection.
+    if (!command[0]?.startsWith(kollaVenvPath) || metadata.name.endsWith('-ceph-check')) return [];
+    const pythonPath = env.find(({ name }) => name === 'PYTHONPATH')?.value;
+    const startupPath = command.includes('--import')
+      ? command[command.indexOf('--import') + 1]
+      : `${pythonPath}/sitecustomize.py`;
+    const key = volumeMounts.find(({ mountPath }) => mountPath === startupPath)?.subPath;
+    const source = key && readSecretKey(`cloud-${metadata.name.split('-')[1]}-config`, key);
+    return [{ name: metadata.name, isPatched: source?.includes(opensslErrorWorkaroundScript) === true }];
+  });
+  expect(servers.map(({ name }) => name)).toEqual(
+    expect.arrayContaining(['cloud-keystone-api', 'cloud-neutron-periodic-workers', 'cloud-nova-conductor']),
+  );
+  expect(servers.filter(({ isPatched }) => !isPatched)).toEqual([]);
+});

@@ -1,0 +1,56 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { digest, buildLiveObject, createRenderContext } from '../../../../test/support/render-context.ts';
+import { createReadyCluster, isReady, keystoneStack } from '../../../../test/support/test-cluster.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { catalogRegistrationJob } from './catalog.ts';
+
+const registrationJob = catalogRegistrationJob<object>({
+  type: 'image',
+  name: 'glance',
+  roles: ['admin'],
+  url: () => 'http://a-api.ns.svc:9292',
+});
+
+const password = buildLiveObject(Builtin.Secret, 'a-service-password', { digests: { password: digest('p') } });
+const config = buildLiveObject(Builtin.Secret, 'a-config', { digests: {} });
+
+describe('catalog registration Job', () => {
+  it.each([
+    { objects: [], missing: 'a-service-password' },
+    { objects: [config], missing: 'a-service-password' },
+    { objects: [password], missing: 'a-config' },
+  ])('is not created while Secret/$missing does not exist', ({ objects, missing }) => {
+    const { action, reason, involvedObject } = registrationJob.observe(createRenderContext({ objects }));
+    expect({ action, reason, involvedObject }).toEqual({
+      action: undefined,
+      reason: 'Waiting',
+      involvedObject: { kind: 'Secret', name: missing },
+    });
+  });
+
+  it('does not register the previous URL while the configuration cannot be updated', async () => {
+    const cluster = await createReadyCluster([...keystoneStack, ['Placement', 'placement']]);
+    const operator = await cluster.start();
+    onTestFinished(() => {
+      operator.kill();
+      cluster.world.stop();
+    });
+    const publicEndpoint = 'https://placement.example.org';
+    const registered: string[] = [];
+    cluster.world.api.store.subscribe(undefined, ({ type, object }) => {
+      if (type === 'ADDED' && object.metadata.name === 'placement-endpoint-create')
+        registered.push(atob(cluster.get(Builtin.Secret, 'placement-config')?.data?.['catalog.json'] ?? ''));
+    });
+    await cluster.apply('Placement', 'placement', { publicEndpoint, database: { secretName: 'missing' } });
+    await cluster.clock.advance(60_000);
+    await cluster.apply('Placement', 'placement', { publicEndpoint });
+    await cluster.clock.advanceUntil(() => isReady(cluster.cr('Placement', 'placement')), 600_000);
+    expect(registered).toEqual([expect.stringContaining(publicEndpoint)]);
+  });
+
+  it('is created once all Secrets that it mounts exist', () => {
+    expect(registrationJob.observe(createRenderContext({ objects: [password, config] })).action).toMatchObject({
+      verb: 'create',
+    });
+  });
+});

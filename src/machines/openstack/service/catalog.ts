@@ -1,0 +1,195 @@
+import { Builtin } from '../../../kube/object.ts';
+import { asset } from '../../engine/asset.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { invalidateForNewData, type CheckpointPatch } from '../../engine/checkpoint.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { hasOwnedSecret, observeSkippedCleanup } from './cleanup.ts';
+import { secretDigest } from '../../resources/data/secret.ts';
+import { jobResource, getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { kollaVenvBinary, configFileMounts } from './service-container.ts';
+import { withKeystoneClient } from './keystone-client-script.ts';
+import { resolvePublicUrl, type ApiEndpointSpec } from './api.ts';
+import { apiCABundleEnv } from '../../tls/api-tls.ts';
+import { dependencyAdminPasswordRef, keystoneDependencyUrl, keystoneUid, getKeystoneRegion } from './identity.ts';
+import { dependencyImage } from '../pods/images.ts';
+
+/** Describes a service's registration in Keystone: its user and its catalog entry. */
+export interface CatalogEntry<Spec> {
+  /** The service type that clients look up in the catalog, such as `image` or `network`. */
+  readonly type: string;
+  /** Name of the service and of its user. */
+  readonly name: string;
+  /**
+   * The roles of the service user on the `service` project. The `service` role is required to validate tokens. The
+   * `admin` role lets the user change every user and password in Keystone.
+   */
+  readonly roles: readonly string[];
+  readonly url: (scope: RenderContext<Spec>) => string;
+  /** A former service type that older clients look up. It is registered as a second service with the same URLs. */
+  readonly alias?: { readonly type: string; readonly name: string };
+  /** Additional services to register in the catalog. Each URL is the scheme, host and port of `url`, plus `path`. */
+  readonly otherApis?: readonly { readonly type: string; readonly name: string; readonly path: string }[];
+  /**
+   * A Keystone domain in which the service creates users. `admin` is the name of the domain's administrator, whose
+   * password is in the `-domain-password` Secret. The roles in `roles` are created if they do not exist.
+   */
+  readonly domain?: { readonly name: string; readonly admin: string; readonly roles: readonly string[] };
+}
+
+/** The managed resource ID of the Secret that holds the password of a service's domain administrator. */
+export const domainPasswordSecretId = 'domain-password';
+
+/** Returns the IDs of the Secrets whose passwords the registration Job sets in Keystone. */
+const passwordSecretIds = ({ domain }: Pick<CatalogEntry<unknown>, 'domain'>): readonly string[] =>
+  domain === undefined ? ['service-password'] : ['service-password', domainPasswordSecretId];
+
+/** Returns the files that the catalog Jobs read from the `-config` Secret. They contain no passwords. */
+export function catalogJobFiles<Spec extends ApiEndpointSpec>(
+  scope: RenderContext<Spec>,
+  entry: CatalogEntry<Spec>,
+): FileTemplates {
+  const { alias, otherApis = [] } = entry;
+  const { origin, pathname } = new URL(entry.url(scope));
+  const desiredEntry = {
+    auth_url: `${keystoneDependencyUrl(scope)}/v3`,
+    region: getKeystoneRegion(scope),
+    type: entry.type,
+    name: entry.name,
+    roles: entry.roles,
+    url: entry.url(scope),
+    public: resolvePublicUrl(scope.cr.spec, entry.url(scope)),
+    other_apis: [...otherApis, ...(alias ? [{ ...alias, path: pathname }] : [])].map(({ type, name, path }) => {
+      const url = origin + path;
+      return { type, name, url, public: resolvePublicUrl(scope.cr.spec, url) };
+    }),
+    domain: entry.domain,
+    // Record which custom resource owns the catalog entry. Without an owner, two resources that manage the same entry
+    // would overwrite each other's changes forever.
+    owner: `${scope.kind} ${scope.namespace}/${scope.name}`,
+  };
+  return { 'catalog.py': [catalogScript], 'catalog.json': [JSON.stringify(desiredEntry)] };
+}
+
+/**
+ * Returns the Job `-endpoint-create`. It creates or updates the service user with its roles and password, the catalog
+ * service, and the internal and public endpoints.
+ */
+export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: CatalogEntry<Spec>): ManagedResource<Spec> {
+  return jobResource<Spec>({
+    id: 'endpoint-create',
+    inputs: (scope) => {
+      const [password, domainPassword] = passwordSecretIds(entry).map((id) =>
+        secretDigest(scope, { secret: managedResourceName(scope, id), key: 'password' }),
+      );
+      // Wait for the Secrets that the Job's Pod mounts. The Job can start before the provisioning step that creates
+      // them has completed.
+      if (password === undefined) return blockedOnSecret(scope, 'service-password');
+      if (entry.domain && domainPassword === undefined) return blockedOnSecret(scope, domainPasswordSecretId);
+      if (!hasOwnedSecret(scope, 'config')) return blockedOnSecret(scope, 'config');
+      const [keystone, region] = [scope.dependency('identity').name, getKeystoneRegion(scope)];
+      const { publicEndpoint } = scope.cr.spec;
+      return {
+        keystone,
+        region,
+        url: entry.url(scope),
+        ...(publicEndpoint === undefined ? {} : { public: publicEndpoint }),
+        ...(entry.alias && { alias: entry.alias.type }),
+        user: entry.name,
+        password,
+        ...(domainPassword === undefined ? {} : { domainPassword }),
+      };
+    },
+    checkpointOnSuccess: (scope) => ({ jobOutputs: { 'endpoint-create': getKeystoneDataID(scope) } }),
+    container: (scope) => {
+      const container = catalogContainer(scope, 'create');
+      const passwords = passwordSecretIds(entry).map((id) => ({
+        path: `/etc/catalog/${id}`,
+        secret: managedResourceName(scope, id),
+        file: 'password',
+      }));
+      return { ...container, mounts: [...container.mounts, ...passwords] };
+    },
+  });
+}
+
+function getKeystoneDataID<Spec>(scope: RenderContext<Spec>): string | undefined {
+  return scope.dependency('identity').object?.status?.dataID;
+}
+
+/**
+ * Reruns the catalog registration Job if Keystone's database was replaced after the last run. Returns the necessary
+ * update to the checkpoint (the record of completed Jobs).
+ */
+export function onKeystoneDataReplaced<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
+  const currentDataID = getKeystoneDataID(scope);
+  const inputs = scope.checkpoint.jobs['endpoint-create'];
+  const recordedDataID = scope.checkpoint.jobOutputs['endpoint-create'];
+  if (currentDataID === undefined || inputs === undefined || recordedDataID === currentDataID) return undefined;
+  const jobOutputs = { 'endpoint-create': currentDataID };
+  // Store the identifier of Keystone's database if none is recorded yet. Do not rerun the Job, because only a changed
+  // identifier indicates a replaced database.
+  if (recordedDataID === undefined) return { jobOutputs };
+  return {
+    jobOutputs,
+    jobs: { 'endpoint-create': invalidateForNewData(inputs, getLiveJob(scope, 'endpoint-create')?.metadata.uid) },
+  };
+}
+
+function blockedOnSecret<Spec>(scope: RenderContext<Spec>, id: string): BlockedResult {
+  const secretRef = { kind: Builtin.Secret.kind, name: managedResourceName(scope, id) };
+  return {
+    blocked: {
+      reason: 'Waiting',
+      message: `${secretRef.kind}/${secretRef.name} does not exist yet`,
+      involvedObject: secretRef,
+    },
+  };
+}
+
+/**
+ * Returns the Job `-endpoint-remove`, which runs for `deletionPolicy: Delete`. It is skipped if there is no entry to
+ * remove or no Keystone to call.
+ */
+export function catalogRemovalJob<Spec>(): ManagedResource<Spec> {
+  const removalJob = jobResource<Spec>({
+    id: 'endpoint-remove',
+    inputs: (scope) => ({ uid: scope.cr.metadata.uid ?? '' }),
+    container: (scope) => catalogContainer(scope, 'remove'),
+  });
+  return {
+    ...removalJob,
+    undoes: 'endpoint-create',
+    observe: (scope) =>
+      observeSkippedCleanup(scope, {
+        dependency: 'identity',
+        setupJobId: 'endpoint-create',
+        messagePrefix: 'The operator did not remove this service from the Keystone catalog',
+      }) ?? removalJob.observe(scope),
+  };
+}
+
+/**
+ * Returns the container of a Job that creates or removes a catalog entry. It runs Keystone's image, so that the
+ * service's own image never has access to the admin password.
+ */
+function catalogContainer<Spec>(scope: RenderContext<Spec>, verb: 'create' | 'remove'): ContainerOptions {
+  const admin = dependencyAdminPasswordRef(scope);
+  return {
+    name: `endpoint-${verb}`,
+    image: dependencyImage(scope, 'identity', 'keystone'),
+    user: keystoneUid,
+    servers: [new URL(keystoneDependencyUrl(scope)).host],
+    command: [kollaVenvBinary('python3'), '/etc/catalog/catalog.py', verb],
+    env: { ...apiCABundleEnv(scope) },
+    mounts: [
+      ...configFileMounts(scope, {
+        '/etc/catalog/catalog.py': 'catalog.py',
+        '/etc/catalog/catalog.json': 'catalog.json',
+      }),
+      { path: '/etc/catalog/admin-password', secret: admin.secret, file: admin.key },
+    ],
+  };
+}
+
+const catalogScript = withKeystoneClient(asset(import.meta.url, 'scripts/catalog.py'));

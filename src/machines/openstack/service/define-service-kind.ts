@@ -1,0 +1,415 @@
+import * as z from 'zod';
+import type { CheckpointPatch } from '../../engine/checkpoint.ts';
+import {
+  defineKind,
+  type ApiEndpoint,
+  type CrdDefinition,
+  type Dependency,
+  type ReconcilePlan,
+  type ReconcileStep,
+} from '../../engine/kind.ts';
+import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import type { UndeterminedState } from '../../resources/applied-resource.ts';
+import { findUnsettled, withHold } from '../../resources/hold.ts';
+import { withMigrationBudget } from '../../resources/jobs/migration-job.ts';
+import { ingressNetworkPolicy } from '../../resources/network/network-policy.ts';
+import { apiCertificateResources, certificateExpiryConditions } from '../../tls/api-certificate.ts';
+import { advertisedUrl, apiEndpointColumn, apiStatusFields, buildApiStatus } from './api.ts';
+import {
+  catalogJobFiles,
+  catalogRegistrationJob,
+  catalogRemovalJob,
+  onKeystoneDataReplaced,
+  type CatalogEntry,
+} from './catalog.ts';
+import type { CephClient } from '../ceph/client.ts';
+import { configSecret } from '../config/config-secret.ts';
+import { applicationCredential } from '../credentials/application-credential.ts';
+import { defineCredentialRotation, type CredentialRotation } from '../credentials/credential-rotation.ts';
+import type { RotatableCredential } from '../credentials/credential.ts';
+import { rabbitmqUserCredential, rabbitmqUserRemovalJob } from '../credentials/rabbitmq-user.ts';
+import type { ReadinessOptions } from '../database/database-readiness.ts';
+import {
+  checkpointPatchForAcceptedData,
+  databaseCreateJob,
+  databaseDropJob,
+  databasePasswordSecrets,
+  databaseSqlFiles,
+  getServiceDatabase,
+} from '../database/database.ts';
+import { dbSyncJob, type SchemaMigrationOptions } from '../database/db-sync.ts';
+import { extraConfigField, type ExtraConfigRule } from '../config/extra-config.ts';
+import type { RestrictedOptions } from '../config/forbidden-options.ts';
+import { housekeepingField, housekeepingJob, type HousekeepingOptions, type HousekeepingSpec } from './housekeeping.ts';
+import { checkKeystoneExists, identityCatalogType, servicePasswordSecret } from './identity.ts';
+import {
+  externalMessageQueueSecret,
+  messagingDependency,
+  messagingSpecFields,
+  type BrokerAccess,
+} from './messaging.ts';
+import type { ExtraConfigEntry } from '../config/oslo-config.ts';
+import { policyOverridesField, policyResources, type PolicySpec } from './policy.ts';
+import type { ControlPlaneIntegration, OpenStackServiceKind, ServiceDescriptor } from './service-descriptor.ts';
+import { blockIfRejected, withServiceUpgrade, type ServiceUpgradeOptions } from '../upgrade/service-upgrade.ts';
+import { commonServiceDependencies, commonServiceFields, databaseServiceRules } from '../config/spec-fields.ts';
+import { servicePodDefaults } from '../config/timeouts.ts';
+import { omitUndefined } from '../../../kube/object.ts';
+import { dependencyServers } from '../pods/server-addresses.ts';
+
+/** The parsed spec of a service whose own fields are `Fields`. */
+export type ServiceSpec<Fields extends z.ZodRawShape> = BaseServiceSpec & {
+  readonly [Name in keyof Fields]: z.output<Fields[Name]>;
+};
+
+/** The schemas of a service's own spec and status fields. */
+export interface ServiceSchemas<Fields, Status> {
+  readonly fields?: Fields;
+  readonly crd?: { readonly status?: Status };
+}
+
+/**
+ * An OpenStack service definition with static types for its spec and status. The types combine the standard fields with
+ * the service's own `Fields` and `Status`.
+ */
+export type TypedService<Fields extends z.ZodRawShape, Status extends z.ZodRawShape> = OpenStackServiceKind<
+  ServiceSpec<Fields>,
+  z.output<z.ZodObject<typeof apiStatusFields & Status>>
+>;
+
+/** The fields that the spec of every service has. */
+export type BaseServiceSpec = Omit<z.output<z.ZodObject<typeof commonServiceFields>>, 'keystoneRef'> &
+  PolicySpec &
+  HousekeepingSpec & { readonly extraConfig: readonly ExtraConfigEntry[] };
+
+type StandardStepName = 'SecretsReady' | 'DBCreated' | 'DBSynced' | 'Deployed' | 'Bootstrapped';
+
+/** The `steps` hook receives this context. It holds the service's URL and the Jobs that rotate its credentials. */
+export interface ServiceKindContext<Spec> {
+  /** Returns the cluster-internal URL that the catalog lists. */
+  readonly url: (scope: RenderContext<Spec>) => string;
+  readonly credentialRotation: Pick<CredentialRotation<Spec>, 'secrets' | 'withGrantJobs' | 'revokeJobs'>;
+}
+
+/** The options that `defineOpenStackService` and `defineServiceKind` share. */
+export interface CommonServiceOptions<Spec, Context> extends Pick<
+  ReconcilePlan<Spec>,
+  'dependencies' | 'allowFrom' | 'conditions' | 'status' | 'workflows'
+> {
+  /**
+   * The kind, such as `Placement`. The limit is 11 characters, because a control plane names each service resource
+   * `<control plane>-<service>`.
+   */
+  readonly kind: string;
+  /** The lowercase plural that names the CRD. Defaults to `defaultPlural(kind)`. Set it for an irregular plural. */
+  readonly plural?: string;
+  /** One sentence for `kubectl explain` and the docs. */
+  readonly description: string;
+  /** The name of the Kolla image, such as `placement-api`. */
+  readonly image: string;
+  /** The UID of the service user. Source: `kolla/common/users.py`. */
+  readonly uid: number;
+  /** The catalog entry. `roles` defaults to `['service']`. `path` is appended to the URL, such as `/v3`. */
+  readonly catalog: Pick<CatalogEntry<Spec>, 'type' | 'alias' | 'otherApis' | 'domain'> & {
+    readonly roles?: readonly string[];
+    readonly path?: string;
+  };
+  /**
+   * Service-specific options that `spec.extraConfig` must not set. Options of the shared OpenStack libraries are always
+   * restricted.
+   */
+  readonly restrictedOptions: readonly RestrictedOptions[];
+  readonly controlPlane?: ControlPlaneIntegration;
+  /** Set if the service uses RabbitMQ. It adds the spec fields, the dependency and the dedicated RabbitMQ users. */
+  readonly messaging?: BrokerAccess;
+  /**
+   * Set if the service can use Ceph. The standard steps then include the Secrets with the Ceph keys and the Deployment
+   * that checks access to Ceph. The workloads wait for that check. The service must define the spec fields `ceph` and
+   * `rbd`, add `ceph.files` to its configuration, and mount `ceph.mountedFiles`.
+   */
+  readonly ceph?: CephClient<Spec>;
+  /** Additions to the CRD. `rules` validate the spec, and `extraConfigRules` validate each `extraConfig` entry. */
+  readonly crd?: Pick<CrdDefinition<z.ZodObject>, 'rules' | 'columns'> & {
+    readonly status?: z.ZodRawShape;
+    /** The smallest valid spec. Set it if the service has required fields. */
+    readonly minimalSpec?: {};
+    readonly extraConfigRules?: readonly ExtraConfigRule[];
+  };
+  /** Additional Secrets. They exist before the configuration is rendered. */
+  readonly secrets?: readonly ManagedResource<Spec>[];
+  /** Returns additional files for the `-config` Secret. */
+  readonly files?: (scope: RenderContext<Spec>) => FileTemplates;
+  /** Returns the reason why the configuration cannot be rendered yet, or undefined if it can. */
+  readonly configBlocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+  /**
+   * Runs after a user confirms a database restore. Returns an update to the operator's record of completed Jobs.
+   * Defaults to `checkpointPatchForAcceptedData`.
+   */
+  readonly onDataAccepted?: (scope: RenderContext<Spec>) => CheckpointPatch | undefined;
+  readonly stepDescriptions?: Partial<Record<StandardStepName, string>>;
+  /** Returns all steps in order. Use it to insert steps between the standard ones, or to change them. */
+  readonly steps?: (
+    standard: Readonly<Record<StandardStepName, ReconcileStep<Spec>>>,
+    context: Context,
+  ) => ReconcilePlan<Spec>['steps'];
+}
+
+interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKindContext<Spec>> {
+  /**
+   * The API's endpoint. `workload` is the Deployment's name suffix and defaults to `api`. The TLS certificate also
+   * covers the Services whose name suffixes are in `otherServices`.
+   */
+  readonly api: ApiEndpoint & {
+    readonly workload?: string;
+    readonly otherServices?: readonly string[];
+    readonly wsgi?: string;
+  };
+  readonly database?: Pick<ReadinessOptions, 'section'>;
+  /** The files that `extraConfig` can change. */
+  readonly configFileNames: readonly [string, ...string[]];
+  /** The names of the workloads to which a user can limit an `extraConfig` entry. */
+  readonly components?: readonly string[];
+  readonly migration: SchemaMigrationOptions<Spec>;
+  /** Set if the service must purge deleted database rows. It adds `spec.housekeeping` and a scheduled purge Job. */
+  readonly housekeeping?: HousekeepingOptions<Spec> | undefined;
+  readonly usesApiVolume?: ((spec: Spec) => boolean) | undefined;
+  readonly upgrade: ServiceUpgradeOptions<Spec>;
+  /** The workloads whose Pods must all be replaced before an old credential is revoked. */
+  readonly credentialUsers: readonly ManagedResource<Spec>[];
+  /** Returns the service's workloads and related objects, which the `Deployed` reconcile step manages. */
+  readonly workloads: (context: ServiceKindContext<Spec>) => readonly ManagedResource<Spec>[];
+}
+
+/**
+ * A control plane names each service resource `<control plane>-<service>`. That name is limited to 32 characters, and
+ * the control plane's name can take 20.
+ */
+const MAX_SERVICE_NAME_LENGTH = 11;
+
+/** Returns the regular English plural of a kind in lowercase, such as `novas`, `pantries` or `atlases`. */
+export function defaultPlural(kind: string): string {
+  const name = kind.toLowerCase();
+  if (/[^aeiou]y$/.test(name)) return `${name.slice(0, -1)}ies`;
+  return /(?:[sxz]|[cs]h)$/.test(name) ? `${name}es` : `${name}s`;
+}
+
+/**
+ * Defines the kind for an OpenStack service with custom configuration, migration and workloads. This function adds the
+ * CRD, passwords, database, catalog entry, certificates, network policy, least-privilege credentials, cleanup and
+ * status. Prefer `defineOpenStackService`, which also generates the configuration, migration and workloads.
+ *
+ * @throws Error at import time if the name is too long or the steps are inconsistent.
+ */
+export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status extends z.ZodRawShape = {}>(
+  definition: ServiceSchemas<Fields, Status> & ServiceKindOptions<ServiceSpec<NoInfer<Fields>>>,
+): TypedService<Fields, Status> {
+  const options = definition as unknown as ServiceKindOptions<BaseServiceSpec>;
+  const { kind, catalog, crd = {}, migration, restrictedOptions, onDataAccepted } = options;
+  const { workload = 'api', port, hasLongTransfers, wsgi } = options.api;
+  const name = kind.toLowerCase();
+  if (name.length > MAX_SERVICE_NAME_LENGTH)
+    throw new Error(
+      `Invalid kind definition in the operator's source code: the kind name '${kind}' must have at most ${MAX_SERVICE_NAME_LENGTH} characters`,
+    );
+  const url = (scope: RenderContext<BaseServiceSpec>) => advertisedUrl(scope, workload, port) + (catalog.path ?? '');
+  const entry = { ...catalog, name, roles: catalog.roles ?? ['service'], url };
+  const isKeystoneClient = catalog.type !== identityCatalogType;
+  const { keystoneRef: _, leastPrivilege: __, ...identityServiceFields } = commonServiceFields;
+  const { identity, ...dataStores } = commonServiceDependencies;
+  const messaging = messagingIntegration(options.messaging);
+  const credentials = [...(isKeystoneClient ? [applicationCredential] : []), ...messaging.credentials];
+  const standardDependencies = {
+    ...dataStores,
+    ...(isKeystoneClient && { identity: identity as Dependency<unknown> }),
+    ...messaging.dependencies,
+  };
+  const dependencies = { ...standardDependencies, ...options.dependencies };
+  const credentialRotation = defineCredentialRotation<BaseServiceSpec>(credentials, options.credentialUsers);
+  const context = { url, credentialRotation };
+  const steps = buildStandardSteps(options, context, { entry, isKeystoneClient, messaging, standardDependencies });
+  const upgrade = withCephCheckAndUpgrade(options, options.steps?.(steps, context) ?? steps);
+
+  const spec = z.strictObject({
+    ...(isKeystoneClient ? commonServiceFields : identityServiceFields),
+    ...messaging.fields,
+    ...definition.fields,
+    extraConfig: extraConfigField(options.configFileNames, restrictedOptions, crd.extraConfigRules, options.components),
+    policyOverrides: policyOverridesField,
+    ...(options.housekeeping && { housekeeping: housekeepingField }),
+  });
+  const serviceKind = defineKind(
+    {
+      kind,
+      plural: options.plural ?? defaultPlural(kind),
+      description: options.description,
+      spec,
+      ...omitUndefined({ minimalSpec: crd.minimalSpec }),
+      status: z.object({ ...apiStatusFields, ...crd.status }),
+      columns: [...(crd.columns ?? []), apiEndpointColumn],
+      rules: [...databaseServiceRules, ...(crd.rules ?? [])],
+    },
+    {
+      version: 1,
+      podDefaults: (scope) => ({
+        ...servicePodDefaults(scope, options.database?.section),
+        servers: dependencyServers(scope, ...Object.keys(dependencies)),
+      }),
+      scaleTarget: workload,
+      api: { port, ...omitUndefined({ hasLongTransfers }) },
+      ...omitUndefined({ allowFrom: options.allowFrom }),
+      checkpointSecret: 'db-password',
+      dependencies,
+      steps: upgrade.steps,
+      workflows: [upgrade.workflow, ...credentialRotation.workflows, ...(options.workflows ?? [])],
+      cleanUp: [...(isKeystoneClient ? [catalogRemovalJob()] : []), databaseDropJob(), ...messaging.cleanUp],
+      onDataReplaced: [
+        onDataAccepted ?? checkpointPatchForAcceptedData,
+        ...(isKeystoneClient ? [onKeystoneDataReplaced] : []),
+      ],
+      conditions: (scope) => [...(options.conditions?.(scope) ?? []), ...certificateExpiryConditions(scope)],
+      status: (scope) => ({ ...buildApiStatus(scope, url(scope)), ...options.status?.(scope) }),
+    } satisfies ReconcilePlan<BaseServiceSpec> as ReconcilePlan<unknown>,
+  );
+  const service: ServiceDescriptor = {
+    name,
+    image: options.image,
+    uid: options.uid,
+    catalogType: catalog.type,
+    ...(wsgi === undefined ? {} : { wsgiModule: wsgi.replace(/:.*/, '') }),
+    usesMessaging: options.messaging !== undefined,
+    usesApiVolume: (section) => options.usesApiVolume?.(section as BaseServiceSpec) === true,
+    rollback: migration.rollback,
+    restrictedOptions,
+    controlPlane: options.controlPlane ?? {},
+  };
+  const untyped: OpenStackServiceKind = { ...serviceKind, service };
+  return untyped as TypedService<Fields, Status>;
+}
+
+/**
+ * Returns the `Upgrade` workflow and a copy of `steps`. In the copy, each workload waits for its stage of an upgrade.
+ * If the service uses Ceph, the workloads also wait for the Ceph check to pass.
+ */
+function withCephCheckAndUpgrade(
+  { ceph, migration, upgrade, credentialUsers }: ServiceKindOptions<BaseServiceSpec>,
+  steps: ReconcilePlan<BaseServiceSpec>['steps'],
+) {
+  if (ceph === undefined) return withServiceUpgrade(migration, upgrade, steps);
+  const hold = (resource: ManagedResource<BaseServiceSpec>) =>
+    resource.desiredImage !== undefined && credentialUsers.some(({ id }) => id === resource.id)
+      ? ceph.holdUntilChecked(resource)
+      : resource;
+  const held = Object.entries(steps).map(([name, step]) => [name, { ...step, resources: step.resources.map(hold) }]);
+  // Upgrade the Ceph check Deployment with the first group, because a workload of any group can be waiting for it.
+  const groups = upgrade.groups.map((group, index) =>
+    index === 0 ? { ...group, workloads: [ceph.check.id, ...group.workloads] } : group,
+  );
+  return withServiceUpgrade(migration, { ...upgrade, groups }, Object.fromEntries(held));
+}
+
+/** Inputs for building a service's standard reconcile steps, such as its catalog entry and its dependencies. */
+interface DerivedServiceParts {
+  readonly entry: CatalogEntry<BaseServiceSpec>;
+  /** False only for Keystone, which has no catalog Job and no service user. */
+  readonly isKeystoneClient: boolean;
+  readonly messaging: ReturnType<typeof messagingIntegration>;
+  readonly standardDependencies: Readonly<Record<string, unknown>>;
+}
+
+function buildStandardSteps(
+  options: ServiceKindOptions<BaseServiceSpec>,
+  context: ServiceKindContext<BaseServiceSpec>,
+  { entry, isKeystoneClient, messaging, standardDependencies }: DerivedServiceParts,
+): Record<StandardStepName, ReconcileStep<BaseServiceSpec>> {
+  const { kind, migration, ceph } = options;
+  const { workload = 'api' } = options.api;
+  const criticalDependencies = Object.entries(options.dependencies ?? {}).filter(([, { critical }]) => critical);
+  const createJob = databaseCreateJob<BaseServiceSpec>({ baseNames: migration.baseNames ?? [] });
+  const syncJob = dbSyncJob(migration, blockIfRejected);
+  const config = configSecret<BaseServiceSpec>({
+    id: 'config',
+    files: (scope) => ({
+      ...options.files?.(scope),
+      ...(isKeystoneClient && catalogJobFiles(scope, entry)),
+      ...databaseSqlFiles(getServiceDatabase(scope, migration.baseNames)),
+    }),
+    blocker: (scope) =>
+      (isKeystoneClient ? checkKeystoneExists(scope) : undefined) ??
+      ceph?.configBlocker(scope) ??
+      options.configBlocker?.(scope),
+  });
+  // The Job reads the entry from the configuration. With an outdated file, it would register the old entry, and the
+  // operator would record the new one as registered.
+  const registrationJob = withHold(
+    catalogRegistrationJob(entry),
+    (scope) => findUnsettled(scope, [config]) !== undefined,
+    (scope) => `Secret/${config.name(scope)} to be updated`,
+  );
+  return {
+    SecretsReady: {
+      description:
+        options.stepDescriptions?.SecretsReady ??
+        'The Secrets that contain the passwords and configuration files of the service exist.',
+      completeWhen: 'Secrets exist',
+      resources: [
+        ingressNetworkPolicy(),
+        ...databasePasswordSecrets<BaseServiceSpec>(),
+        ...messaging.secrets,
+        ...(ceph?.secrets ?? []),
+        ...(isKeystoneClient ? [servicePasswordSecret<BaseServiceSpec>()] : []),
+        ...context.credentialRotation.secrets,
+        ...(options.secrets ?? []),
+        ...apiCertificateResources(workload, ...(options.api.otherServices ?? [])),
+        config,
+        ...policyResources({
+          service: entry.name,
+          image: migration.image,
+          uid: options.uid,
+          workloads: options.credentialUsers,
+        }),
+        ...(options.housekeeping ? [housekeepingJob(options.housekeeping, [createJob, syncJob])] : []),
+      ],
+    },
+    DBCreated: {
+      description: `The ${migration.baseNames === undefined ? 'database' : 'databases'} and the database user exist in MariaDB, and the user's password matches the password in the Secret.`,
+      completeWhen: 'db-create Job succeeded',
+      dependsOn: ['database'],
+      resources: [createJob],
+    },
+    DBSynced: {
+      description: 'The database schema is migrated to the version that the image requires.',
+      completeWhen: 'db-sync Job succeeded',
+      dependsOn: ['database'],
+      resources: withMigrationBudget(syncJob),
+    },
+    Deployed: {
+      description: options.stepDescriptions?.Deployed ?? `The ${kind} API is running and ready.`,
+      completeWhen: 'Pods ready',
+      dependsOn: [...Object.keys(standardDependencies), ...criticalDependencies.map(([id]) => id)],
+      resources: [...(ceph ? [ceph.check] : []), ...options.workloads(context)],
+    },
+    Bootstrapped: {
+      description: 'The user account and the catalog endpoints of this service exist in Keystone.',
+      completeWhen: 'endpoints registered',
+      dependsOn: ['identity'],
+      order: 'parallel',
+      resources: [registrationJob],
+    },
+  };
+}
+
+/**
+ * Returns the spec fields, dependencies, Secrets, credentials and cleanup that a service needs for RabbitMQ. All are
+ * empty for a service without RabbitMQ.
+ */
+function messagingIntegration(access: BrokerAccess | undefined) {
+  if (access === undefined) return { fields: {}, dependencies: {}, secrets: [], credentials: [], cleanUp: [] };
+  return {
+    fields: messagingSpecFields,
+    dependencies: { messaging: messagingDependency as Dependency<unknown> },
+    secrets: [externalMessageQueueSecret() as ManagedResource<unknown>],
+    credentials: [rabbitmqUserCredential(access) as RotatableCredential<unknown>],
+    cleanUp: [rabbitmqUserRemovalJob(access) as ManagedResource<unknown>],
+  };
+}

@@ -1,0 +1,217 @@
+/**
+ * Scheduled database housekeeping (ADR 50). The checkpoint stores the time of the next run. From that time on, the
+ * operator runs the Job `-housekeeping` until it succeeds, and then stores the next scheduled time.
+ */
+
+import * as z from 'zod';
+import { asset } from '../../engine/asset.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { buildManagedObject, isOwned } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { dependencyNotReady } from '../../engine/status/dependencies.ts';
+import { findUnsettled } from '../../resources/hold.ts';
+import { deleteJobForRerun } from '../../resources/jobs/job-failure.ts';
+import { getLiveJob, isJobFinished, jobResource } from '../../resources/jobs/job.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { cronScheduleField, nextScheduledTime } from '../../resources/jobs/schedule.ts';
+import { databaseJobMutex, verifyDatabaseDataID } from '../database/database.ts';
+import { kollaVenvBinary } from './service-container.ts';
+import { upgradeWorkflowName } from '../upgrade/upgrade-workflow.ts';
+
+const id = 'housekeeping';
+export const housekeepingConditionType = 'HousekeepingSucceeded';
+
+const defaultSchedule = '0 3 * * *';
+const defaultRetentionDays = 30;
+const dayMs = 86_400_000;
+
+/**
+ * The schema of `spec.housekeeping`. Its fields have no CRD defaults, so that a field that a service omits can inherit
+ * the value from the control plane's `spec.housekeeping`.
+ */
+export const housekeepingField = z
+  .strictObject({
+    enabled: z.boolean().optional().describe('Whether housekeeping runs. Defaults to true.'),
+    schedule: cronScheduleField
+      .optional()
+      .describe(`Start times, as a cron expression in UTC. Defaults to ${defaultSchedule}.`),
+    retentionDays: z
+      .int()
+      .min(1)
+      .max(3650)
+      .optional()
+      .describe(`Number of days to keep the rows of deleted objects. Defaults to ${defaultRetentionDays}.`),
+  })
+  .optional()
+  .describe(
+    'If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.',
+  );
+
+export interface HousekeepingSpec {
+  readonly housekeeping?: z.output<typeof housekeepingField>;
+}
+
+/**
+ * How long to keep deleted database rows. Some purge commands take an age and others a date, so `days` and `before`
+ * express the same cutoff in both forms.
+ */
+export interface Retention {
+  readonly days: string;
+  /** The cutoff as an ISO 8601 time in UTC, without a time zone suffix. */
+  readonly before: string;
+}
+
+export interface HousekeepingTask {
+  /** Identifies the task in the log and in the error message. */
+  readonly name: string;
+  readonly command: readonly string[];
+  /** The exit codes that mean success. Defaults to 0. */
+  readonly successCodes?: readonly number[];
+  /**
+   * An ambiguous exit code. For example, `nova-manage db archive_deleted_rows` exits with 1 both after archiving rows
+   * and after a crash. On this code, the command runs again, and the second exit code decides the result.
+   */
+  readonly repeatCode?: number;
+}
+
+export interface HousekeepingOptions<Spec> {
+  /** Returns the tasks in order. They must be idempotent. A failed task does not stop the others. */
+  readonly tasks: (scope: RenderContext<Spec>, retention: Retention) => readonly HousekeepingTask[];
+  readonly container: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'command'>;
+}
+
+type Scope = RenderContext<HousekeepingSpec>;
+
+const runTasksScript = asset(import.meta.url, 'scripts/run_housekeeping.py');
+
+const formatTime = (time: number): string => `${new Date(time).toISOString().slice(0, 19)}Z`;
+const retentionDays = ({ cr }: Scope): number => cr.spec.housekeeping?.retentionDays ?? defaultRetentionDays;
+const storedRunTime = ({ checkpoint }: Scope): string => checkpoint.handledRequests[id] ?? '';
+
+/**
+ * Declares the `-housekeeping` Job, which never affects the readiness of the service. Add it to the first reconcile
+ * step, so that the operator can cancel the Job even while a later step is blocked.
+ *
+ * @param schemaJobs The Jobs that create and migrate the database.
+ */
+export function housekeepingJob<Spec extends HousekeepingSpec>(
+  options: HousekeepingOptions<Spec>,
+  schemaJobs: readonly ManagedResource<Spec>[],
+): ManagedResource<Spec> {
+  const job = jobResource<Spec>({
+    id,
+    mutex: databaseJobMutex,
+    inputs: (scope) => ({ scheduledFor: storedRunTime(scope), retentionDays: String(retentionDays(scope)) }),
+    container: (scope) => {
+      const days = retentionDays(scope);
+      const before = formatTime(Date.parse(storedRunTime(scope)) - days * dayMs).slice(0, -1);
+      const tasks = JSON.stringify(options.tasks(scope, { days: String(days), before }));
+      return {
+        ...options.container(scope),
+        name: id,
+        command: [kollaVenvBinary('python3'), '-u', '-c', runTasksScript, tasks],
+      };
+    },
+  });
+  const disabled = optionalResource(job, () => ({ ...unneeded, message: 'housekeeping is disabled' }));
+  const observe = (scope: RenderContext<Spec>): Observation => {
+    const { housekeeping } = scope.cr.spec;
+    if (housekeeping === undefined || housekeeping.enabled === false) {
+      const checkpointPatch = { jobs: { [id]: undefined }, handledRequests: { [id]: undefined } };
+      return { ...disabled.observe(scope), checkpointPatch };
+    }
+    const isDue = Date.parse(storedRunTime(scope)) <= scope.now;
+    if (!isDue) return scheduleNextRun(scope, job.name(scope), scope.checkpoint.jobs[id]?.['scheduledFor']);
+    const observation = job.observe(scope);
+    if (!observation.completed) return reportDueRun(scope, holdUntilSafe(scope, job, schemaJobs, observation));
+    const next = scheduleNextRun(scope, job.name(scope), storedRunTime(scope));
+    return { ...next, checkpointPatch: { ...observation.checkpointPatch, ...next.checkpointPatch } };
+  };
+  return { ...job, observe: (scope) => ({ ...observe(scope), nonBlocking: true, isUnneeded: true }) };
+}
+
+/**
+ * Reports that no housekeeping run is due, and saves the time of the next run in the checkpoint. Scheduled times that
+ * passed during the previous run are skipped.
+ */
+function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined): Observation {
+  const time = nextScheduledTime(scope.cr.spec.housekeeping?.schedule ?? defaultSchedule, scope.now);
+  const result = lastRun === undefined ? 'has not run yet' : `completed the run that was scheduled for ${lastRun}`;
+  const message = `Job/${name} ${result}. The next run is scheduled for ${formatTime(time)}`;
+  const outcome =
+    lastRun === undefined
+      ? ({ status: 'Unknown', reason: 'NotRun' } as const)
+      : ({ status: 'True', reason: 'Succeeded' } as const);
+  return {
+    health: 'ready',
+    completed: true,
+    reason: outcome.reason,
+    message,
+    involvedObject: { kind: 'Job', name },
+    condition: { type: housekeepingConditionType, ...outcome, message },
+    checkpointPatch: { handledRequests: { [id]: formatTime(time) } },
+    requeueAt: Math.min(time, scope.now + dayMs),
+  };
+}
+
+/**
+ * Postpones the run while the database or its schema is changing, and cancels a Job that has not started. A running Job
+ * is canceled only if the MariaDB data was replaced. A schema migration waits for a running housekeeping Job, because
+ * both Jobs use `databaseJobMutex`.
+ */
+function holdUntilSafe<Spec>(
+  scope: RenderContext<Spec>,
+  job: ManagedResource<Spec>,
+  schemaJobs: readonly ManagedResource<Spec>[],
+  observation: Observation,
+): Observation {
+  const isDataReplaced = typeof verifyDatabaseDataID(scope) !== 'string';
+  const awaited = isDataReplaced ? 'the data in MariaDB is confirmed' : describeAwaitedChange(scope, schemaJobs);
+  if (awaited === undefined) return observation;
+  const live = getLiveJob(scope, id);
+  const holder = job.lock?.holderState(scope);
+  const { action: _, requeueAt: __, ...rest } = observation;
+  const message = `Job/${job.name(scope)} is postponed until ${awaited}`;
+  const postponed = { ...rest, reason: 'Waiting', message };
+  if (holder === undefined) return observation.health === 'failed' ? rest : postponed;
+  const isCancelable =
+    live !== undefined &&
+    live.metadata.deletionTimestamp === undefined &&
+    !isJobFinished(live) &&
+    isOwned(live, buildManagedObject(scope, job, id));
+  if (!isCancelable || (holder === 'running' && !isDataReplaced)) return observation;
+  return { ...postponed, ...deleteJobForRerun(live, `postponing the Job until ${awaited}`) };
+}
+
+/** Completes the sentence "The Job is postponed until …". Returns undefined if the Job may run. */
+function describeAwaitedChange<Spec>(
+  scope: RenderContext<Spec>,
+  schemaJobs: readonly ManagedResource<Spec>[],
+): string | undefined {
+  const database = scope.dependency('database');
+  if (dependencyNotReady(database) !== undefined) return `${database.kind}/${database.name} is Ready`;
+  if (scope.workflowState<string>({ name: upgradeWorkflowName, states: {} }) !== 'Idle')
+    return 'the upgrade or rollback has finished';
+  const unsettled = findUnsettled(scope, schemaJobs);
+  return unsettled && `${unsettled.kind}/${unsettled.name} has succeeded`;
+}
+
+/**
+ * Sets the `HousekeepingSucceeded` condition for a run that is due but has not succeeded. The condition is Unknown at
+ * first. After a failure, it stays False until a retry succeeds.
+ */
+function reportDueRun(scope: Scope, observation: Observation): Observation {
+  const { health, stalled, jobInputs, reason, involvedObject } = observation;
+  const type = housekeepingConditionType;
+  const run = `run that was scheduled for ${storedRunTime(scope)}`;
+  // Report "not started" even if the Job is about to be created, because the database Job mutex or an action gate (see
+  // `action-gates.ts`) can still delay its creation.
+  const detail = reason === 'NotRun' ? `Job/${involvedObject.name} has not started yet` : observation.message;
+  if (health === 'failed' || stalled === true || (jobInputs !== undefined && scope.attempts[id]?.key === jobInputs)) {
+    const message = `The ${run} has failed. ${detail}`;
+    return { ...observation, condition: { type, status: 'False', reason: 'HousekeepingFailed', message } };
+  }
+  const message = `The ${run} has not finished. ${detail}`;
+  return { ...observation, condition: { type, status: 'Unknown', reason: 'Waiting', message } };
+}

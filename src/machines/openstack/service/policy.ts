@@ -1,0 +1,172 @@
+/**
+ * Policy overrides (ADR 48). A Job checks `spec.policyOverrides` with the service's own oslo.policy and default rules.
+ * The operator writes the overrides to the Secret `-policy`, which the Pods mount, only after that Job has succeeded.
+ */
+
+import * as z from 'zod';
+import { asset } from '../../engine/asset.ts';
+import {
+  expandInstances,
+  type FileTemplates,
+  type ManagedResource,
+  type Observation,
+  unneeded,
+} from '../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { celValidations, patternStringField } from '../../resources/field-validation.ts';
+import { findUnsettled, withHold } from '../../resources/hold.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { listComponentPods } from '../../resources/pods/pods.ts';
+import { configSecret } from '../config/config-secret.ts';
+import { kollaVenvBinary } from './service-container.ts';
+
+const ruleNamePattern = /^[A-Za-z][\w.:*/-]*$/;
+
+export const policyOverridesField = z
+  .record(
+    z.string().max(128).regex(ruleNamePattern),
+    patternStringField(
+      1024,
+      /^\s*[!-~][^\x00]*$/,
+      "a rule must not be empty. Use '@' to allow every user, or '!' to deny every user",
+    ),
+  )
+  .optional()
+  .meta({
+    maxProperties: 256,
+    ...celValidations({
+      rule: `self.all(key, key.size() <= 128 && key.matches(r'${ruleNamePattern.source}'))`,
+      message:
+        'each rule name must start with a letter, and have at most 128 letters, digits and the characters _ . : * / -',
+    }),
+  })
+  .describe(
+    'Rules that replace the default API policy of the service, by rule name, as in policy.yaml. A Job checks them before any Pod reads them.',
+  );
+
+export interface PolicySpec {
+  readonly policyOverrides?: Readonly<Record<string, string>> | undefined;
+}
+
+type Scope = RenderContext<PolicySpec>;
+
+const policyCheckId = 'policy-check';
+const secretId = 'policy';
+const fileName = 'policy.yaml';
+
+/** The exit code with which `check_policy.py` rejects the overrides. */
+export const invalidPolicyExitCode = 65;
+
+const checkScript = asset(import.meta.url, 'scripts/check_policy.py');
+
+/**
+ * Returns the lines of `policy.yaml`. Characters outside printable ASCII are escaped. `$` is escaped too, because the
+ * lines are passed as container arguments, in which Kubernetes expands `$(NAME)`.
+ */
+function renderPolicyLines({ policyOverrides = {} }: PolicySpec): string[] {
+  const escape = (character: string) => `\\U${(character.codePointAt(0) ?? 0).toString(16).padStart(8, '0')}`;
+  const quote = (text: string) => `"${text.replaceAll(/[^ -~]|["$\\]/gu, escape)}"`;
+  return Object.entries(policyOverrides)
+    .map(([name, rule]) => `${quote(name)}: ${quote(rule)}`)
+    .sort();
+}
+
+/**
+ * Returns the `python3` arguments that run `check_policy.py`. Each policy rule is a separate argument, because Linux
+ * limits one argument to 128 KiB.
+ */
+export function policyCheckArguments(service: string, spec: PolicySpec): string[] {
+  return ['-c', checkScript, service, ...renderPolicyLines(spec)];
+}
+
+const hasOverrides = ({ cr }: Scope): boolean => Object.keys(cr.spec.policyOverrides ?? {}).length > 0;
+const renderPolicy = ({ cr }: Scope): string =>
+  ['# spec.policyOverrides', ...renderPolicyLines(cr.spec), ''].join('\n');
+const policyFiles = (scope: Scope): FileTemplates => ({ [fileName]: [renderPolicy(scope)] });
+
+/**
+ * Returns the mount of `policy.yaml`, or an empty list if there are no policy overrides. The file is mounted in the
+ * directory of `configPath`, where oslo.policy finds it.
+ */
+export function policyMounts(scope: Scope, configPath: string) {
+  const path = `${configPath.slice(0, configPath.lastIndexOf('/'))}/${fileName}`;
+  return hasOverrides(scope) ? [{ path, secret: managedResourceName(scope, secretId), file: fileName }] : [];
+}
+
+/** Adds `spec.policyOverrides` to a workload's configuration digest, so that a policy change restarts its Pods. */
+export function withPolicyDigest(scope: Scope, configDigest: string): string {
+  return hasOverrides(scope) ? scope.digest(configDigest + renderPolicy(scope)) : configDigest;
+}
+
+/**
+ * Declares the Job `-policy-check` and the Secret `-policy`. Put them in the first step, so that invalid overrides also
+ * stop an upgrade before it migrates the database.
+ */
+export function policyResources<Spec extends PolicySpec>(options: {
+  /** The oslo.policy namespace of the service, such as `nova`. */
+  readonly service: string;
+  readonly image: (scope: RenderContext<Spec>) => string;
+  readonly uid: number;
+  /** The workloads that may mount the Secret. */
+  readonly workloads: readonly ManagedResource<Spec>[];
+}): ManagedResource<Spec>[] {
+  const job = jobResource<Spec>({
+    id: policyCheckId,
+    inputs: (scope) => ({ image: options.image(scope), policy: scope.digest(renderPolicy(scope)) }),
+    container: (scope) => ({
+      name: policyCheckId,
+      image: options.image(scope),
+      user: options.uid,
+      command: [kollaVenvBinary('python3'), ...policyCheckArguments(options.service, scope.cr.spec)],
+      mounts: [{ path: '/tmp', empty: true }],
+    }),
+  });
+  const check = { ...job, observe: (scope: RenderContext<Spec>) => explainRejection(scope, job.observe(scope)) };
+  const secret = withHold(
+    configSecret<Spec>({ id: secretId, files: policyFiles }),
+    (scope) => !job.observe(scope).completed,
+    (scope) => `Job/${job.name(scope)} to check spec.policyOverrides`,
+  );
+  const whileOverridden = (resource: ManagedResource<Spec>) =>
+    optionalResource(resource, (scope) =>
+      hasOverrides(scope) ? undefined : { ...unneeded, message: 'spec.policyOverrides has no rules' },
+    );
+  return [whileOverridden(check), keepWhileMounted(whileOverridden(secret), options.workloads)];
+}
+
+/**
+ * Reports `PolicyInvalid` if the policy check Job has rejected a rule. The Job then runs again only on request or after
+ * its inputs change, because an automatic retry would fail in the same way.
+ */
+function explainRejection(scope: Scope, observation: Observation): Observation {
+  if (observation.reason !== 'JobFailed') return observation;
+  const exit = listComponentPods(scope, policyCheckId)
+    .flatMap(({ status }) => status?.containerStatuses ?? [])
+    .find(({ name }) => name === policyCheckId)?.state?.terminated;
+  // Keep the normal retry unless the termination message names a rule. The operator hides the message of a Pod that
+  // started before a Secret changed (ADR 33), and a retry produces a message that it can show.
+  if (exit?.exitCode !== invalidPolicyExitCode || exit.message?.startsWith("rule '") !== true) return observation;
+  const { action, requeueAt: _, ...rest } = observation;
+  return {
+    ...rest,
+    ...(action && scope.pendingRequest('retry') !== undefined && { action }),
+    reason: 'PolicyInvalid',
+    message: `spec.policyOverrides is invalid, so the operator does not update the Pods: ${exit.message.trim()}`,
+    stalled: true,
+  };
+}
+
+/** Postpones the deletion of an unneeded Secret until the workloads have rolled out. Old Pods need it to restart. */
+function keepWhileMounted<Spec>(
+  secret: ManagedResource<Spec>,
+  workloads: readonly ManagedResource<Spec>[],
+): ManagedResource<Spec> {
+  const observe = (scope: RenderContext<Spec>): Observation => {
+    const observation = secret.observe(scope);
+    const { action, ...rest } = observation;
+    const isRemoval = action?.verb === 'delete' && observation.isUnneeded === true;
+    return isRemoval && findUnsettled(scope, expandInstances(workloads, scope)) !== undefined ? rest : observation;
+  };
+  return { ...secret, observe };
+}

@@ -1,0 +1,147 @@
+/** Checks each pair of services in which one calls the other. The options come from the source of each caller. */
+import { beforeAll, describe, expect, it } from 'vitest';
+import {
+  mountedSecretFiles,
+  renderControlPlane,
+  type RenderedSamples,
+} from '../../../../test/support/rendered-samples.ts';
+import { sortByUpgradeOrder, sortCallersFirst } from '../../kinds/control-plane/service-order.ts';
+import * as services from '../../kinds/services.ts';
+
+type Service = keyof typeof services;
+/** Option values by `section.option`. */
+type Options = Readonly<Record<string, string>>;
+
+const ca = '/etc/openstack/apis.crt';
+const region = 'north';
+const keystoneUrl = 'https://cloud-keystone-api.default.svc:13000';
+
+const section = (name: string, options: Options): Options =>
+  Object.fromEntries(Object.entries(options).map(([key, value]) => [`${name}.${key}`, value]));
+const session = { cafile: ca, region_name: region };
+const login = { ...session, auth_type: 'v3applicationcredential', auth_url: `${keystoneUrl}/v3` };
+const authtoken = section('keystone_authtoken', login);
+const castellan = section('barbican', {
+  barbican_endpoint_type: 'internal',
+  barbican_region_name: region,
+  verify_ssl_path: ca,
+});
+const castellanWithServiceToken = {
+  ...castellan,
+  'barbican.send_service_user_token': 'true',
+  'barbican_service_user.auth_section': 'service_user',
+  ...section('service_user', login),
+};
+const heatClients = {
+  ...section('clients', { endpoint_type: 'internalURL', ca_file: ca }),
+  'DEFAULT.region_name_for_services': region,
+};
+const horizonClients = { OPENSTACK_ENDPOINT_TYPE: 'internalURL', OPENSTACK_SSL_CACERT: ca };
+
+const pairs: readonly (readonly [caller: Service, workloads: string, callees: readonly Service[], Options])[] = [
+  ['barbican', 'api', ['keystone'], authtoken],
+  ['placement', 'api', ['keystone'], authtoken],
+  ['glance', 'api', ['keystone'], authtoken],
+  ['glance', 'api', ['barbican'], { ...castellan, 'barbican.auth_endpoint': `${keystoneUrl}/v3` }],
+  ['neutron', 'server', ['keystone'], authtoken],
+  ['neutron', 'server', ['nova'], section('nova', { ...login, endpoint_type: 'internal' })],
+  ['neutron', 'server', ['placement'], section('placement', { ...login, endpoint_type: 'internal' })],
+  ['cinder', 'api', ['keystone'], authtoken],
+  ['cinder', 'api volume backup', ['barbican'], castellanWithServiceToken],
+  ['cinder', 'api volume', ['nova'], section('nova', { ...login, interface: 'internal' })],
+  [
+    'cinder',
+    'api volume',
+    ['glance'],
+    section('DEFAULT', { glance_catalog_info: 'image::internalURL', glance_ca_certificates_file: ca }),
+  ],
+  ['nova', 'api', ['keystone'], { ...authtoken, ...section('keystone', { ...session, valid_interfaces: 'internal' }) }],
+  ['nova', 'api conductor compute', ['barbican'], castellanWithServiceToken],
+  ['nova', 'api conductor compute', ['glance'], section('glance', { ...session, valid_interfaces: 'internal' })],
+  [
+    'nova',
+    'api conductor scheduler compute',
+    ['placement'],
+    section('placement', { ...login, valid_interfaces: 'internal' }),
+  ],
+  [
+    'nova',
+    'api metadata conductor compute',
+    ['neutron'],
+    section('neutron', { ...login, endpoint_override: 'https://cloud-neutron-server.default.svc:13696' }),
+  ],
+  [
+    'nova',
+    'api conductor compute',
+    ['cinder'],
+    section('cinder', { ...login, endpoint_template: 'https://cloud-cinder-api.default.svc:13776/v3' }),
+  ],
+  ['heat', 'api engine', ['keystone'], { ...authtoken, ...heatClients, 'trustee.auth_url': keystoneUrl }],
+  ['heat', 'engine', ['barbican', 'cinder', 'glance', 'neutron', 'nova'], heatClients],
+  ['horizon', 'web', ['cinder', 'glance', 'heat', 'keystone', 'neutron', 'nova', 'placement'], horizonClients],
+];
+const connections = pairs.flatMap(([caller, workloads, callees, options]) =>
+  callees.map((callee) => ({ caller, callee, workloads: workloads.split(' '), options })),
+);
+
+let cloud: RenderedSamples;
+beforeAll(async () => {
+  const override = { file: 'cinder.conf', section: 'barbican', key: 'barbican_endpoint_type', value: 'public' };
+  cloud = await renderControlPlane({
+    region,
+    tls: { enabled: true },
+    leastPrivilege: true,
+    networkPolicy: {},
+    cinder: { backup: {}, extraConfig: [{ ...override, components: ['scheduler'] }] },
+  });
+}, 120_000);
+
+function filesOf(workload: string): Map<string, string> {
+  const [, pod] = cloud.pods.find(([name]) => name.endsWith(`/cloud-${workload}`))!;
+  return mountedSecretFiles(pod.containers[0]!, pod, cloud);
+}
+
+function optionsOf(service: Service, workload: string): Options {
+  const pattern = new RegExp(`/(${service}(-api)?\\.conf|settings\\.json)$`);
+  const [path, text] = [...filesOf(`${service}-${workload}`)].find(([each]) => pattern.test(each))!;
+  if (path.endsWith('.json')) return (JSON.parse(text) as { settings: Options }).settings;
+  return Object.fromEntries(
+    text
+      .split(/^\[/m)
+      .flatMap((body) =>
+        [...body.matchAll(/^(\w+) = (.*)$/gm)].map(([, key, value = '']) => [`${body.split(']')[0]}.${key}`, value]),
+      ),
+  );
+}
+
+describe.each(connections)('$caller calls $callee', ({ caller, callee, workloads, options }) => {
+  it.each(workloads)('from %s through the internal endpoint and with the CA', (workload) => {
+    expect(optionsOf(caller, workload)).toMatchObject(options);
+    expect(filesOf(`${caller}-${workload}`).get(ca)).toContain('BEGIN CERTIFICATE');
+  });
+
+  it('on a port that the network policy opens to all clients', () => {
+    const { url = keystoneUrl } = JSON.parse(
+      cloud.secrets.get(`cloud-${callee}-config`)?.['catalog.json'] ?? '{}',
+    ) as Options;
+    const rules = cloud.networkPolicies.find(({ metadata }) => metadata.name === `cloud-${callee}`)?.['spec'];
+    const ports = expect.arrayContaining([expect.objectContaining({ port: Number(new URL(url).port) })]);
+    expect(rules).toHaveProperty('ingress', expect.arrayContaining([{ ports }]));
+  });
+});
+
+it('closes each HTTPS port only after the callers that read its URL from the catalog have restarted', () => {
+  const order = sortCallersFirst(sortByUpgradeOrder(Object.values(services))).map(({ service }) => service.name);
+  const hasFixedUrl = (options: Options) =>
+    Object.keys(options).some((key) => /endpoint_(override|template)/.test(key));
+  const late = connections.filter(({ caller, callee }) => order.indexOf(caller) > order.indexOf(callee));
+  expect(late.filter(({ options }) => !hasFixedUrl(options))).toEqual([]);
+});
+
+it('lets extraConfig override a client option', () => {
+  expect(optionsOf('cinder', 'scheduler')).toMatchObject({ ...castellan, 'barbican.barbican_endpoint_type': 'public' });
+});
+
+it('enables the Barbican policy that admits project members', () => {
+  expect(optionsOf('barbican', 'api')).toMatchObject({ 'oslo_policy.enforce_new_defaults': 'true' });
+});

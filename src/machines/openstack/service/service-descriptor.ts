@@ -1,0 +1,73 @@
+import type { z } from 'zod';
+import type { KindDefinition, TypedKind } from '../../engine/kind.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import type { RestrictedOptions } from '../config/forbidden-options.ts';
+import type { RollbackSupport } from '../upgrade/releases.ts';
+
+/** Describes an OpenStack service for the control plane, the CLI and the generated documentation. */
+export interface ServiceDescriptor {
+  /** The kind in lowercase. It names the Keystone user, the database and the section of the control plane spec. */
+  readonly name: string;
+  /** The name of the Kolla image that runs the API. */
+  readonly image: string;
+  readonly uid: number;
+  /** The service type in the Keystone catalog, such as `image`. Undefined if the catalog does not list the service. */
+  readonly catalogType?: string;
+  /** The WSGI module of the API. Undefined if the kind builds its own workloads. */
+  readonly wsgiModule?: string;
+  readonly usesMessaging: boolean;
+  /**
+   * Returns true if the API mounts a PVC, which limits it to one Pod. `section` is the service's section of the control
+   * plane spec, such as `spec.glance`.
+   */
+  readonly usesApiVolume: (section: object) => boolean;
+  readonly rollback: RollbackSupport;
+  readonly restrictedOptions: readonly RestrictedOptions[];
+  readonly controlPlane: ControlPlaneIntegration;
+}
+
+/** Describes how a control plane deploys a service. The defaults suit most services. */
+export interface ControlPlaneIntegration {
+  /**
+   * Set if every control plane runs this service. Other services run only if the control plane's spec has a section for
+   * them.
+   */
+  readonly isRequired?: true;
+  /**
+   * Set if the configuration of the Pods contains the public URL. A new service then receives the URL before its
+   * endpoint is ready, so that its Pods start only once.
+   */
+  readonly readsPublicUrl?: true;
+  /** The default number of API Pods with `availability: HA`. Defaults to 2. */
+  readonly haReplicas?: 2 | 3;
+  /** The kinds that must be upgraded before this service, in addition to its dependencies. */
+  readonly upgradeAfter?: readonly string[];
+  /** The other APIs that this service calls, listed by catalog type. The list omits `identity`. */
+  readonly calls?: readonly string[];
+  /**
+   * The control plane sets these fields of the service's spec, so users cannot configure them. Each function returns
+   * the field's value, or undefined for the default. `…Ref` fields that name another component need no entry.
+   */
+  readonly managedFields?: Readonly<Record<string, (controlPlane: RenderContext<CloudSettings>) => unknown>>;
+  /**
+   * Extra fields for this service's section of the control plane spec. They add to or replace the service's own spec
+   * fields.
+   */
+  readonly sectionFields?: z.ZodRawShape;
+}
+
+/** The fields of the control plane spec that `managedFields` can read. */
+export interface CloudSettings {
+  readonly region: string;
+  readonly networkBackend: string;
+  readonly keystone?: { readonly oidc?: object };
+}
+
+/** A kind that deploys an OpenStack API service. */
+export interface OpenStackServiceKind<Spec = unknown, Status = unknown> extends TypedKind<Spec, Status> {
+  readonly service: ServiceDescriptor;
+}
+
+export function isOpenStackService(kind: KindDefinition): kind is OpenStackServiceKind {
+  return 'service' in kind;
+}

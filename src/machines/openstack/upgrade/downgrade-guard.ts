@@ -1,0 +1,133 @@
+import { type StatefulSet, Builtin } from '../../../kube/object.ts';
+import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
+import { addJobOutputsToObservation, withWriteAheadOutputs } from '../../resources/jobs/checkpoint-outputs.ts';
+import { usesOnDeleteStrategy, isPodUnableToStart, liveReplicas } from '../../resources/clustering/cluster-members.ts';
+import { hasAnyPodStarted, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
+import { workloadImage, specReplicas } from '../../resources/workloads/rollout.ts';
+import { versionInImageTag } from './releases.ts';
+import { listStatefulSetClaims } from '../../resources/data/volume.ts';
+
+interface DowngradeGuardOptions<Spec> {
+  readonly image: (scope: RenderContext<Spec>) => string;
+}
+
+/**
+ * Prevents the downgrade of a StatefulSet. Servers such as MariaDB and RabbitMQ cannot read data that a newer version
+ * wrote.
+ *
+ * The operator saves each version before it updates the StatefulSet, and afterward rejects older images. It allows a
+ * downgrade if the newer version provably never started, for example because the image pull failed. Versions come from
+ * image tags. A tag without a version is always accepted.
+ */
+export function preventDowngrade<Spec>(
+  statefulSet: ManagedResource<Spec>,
+  options: DowngradeGuardOptions<Spec>,
+): ManagedResource<Spec> {
+  return { ...statefulSet, observe: (scope) => observeWithDowngradeGuard(scope, statefulSet, options.image(scope)) };
+}
+
+function observeWithDowngradeGuard<Spec>(
+  scope: RenderContext<Spec>,
+  statefulSet: ManagedResource<Spec>,
+  image: string,
+): Observation {
+  const observation = statefulSet.observe(scope);
+  const name = statefulSet.name(scope);
+  const claims = listStatefulSetClaims(scope, name).flatMap((claim) => claim?.metadata ?? []);
+  if (claims.length === 0) return observation;
+  const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });
+  const pods = listComponentPods(scope, statefulSet.id);
+
+  // The operator saves the version history under these keys. `started` lists the versions that it observed in a running
+  // Pod. `applied` lists the versions that may have run unobserved. `claims` identifies the history's PVCs by UID.
+  const keys = {
+    started: `${statefulSet.id}-started`,
+    applied: `${statefulSet.id}-applied`,
+    claims: `${statefulSet.id}-claims`,
+  };
+  const readCheckpointList = (key: string): string[] => scope.checkpoint.jobOutputs[key]?.match(/\S+/g) ?? [];
+  const isSameData = claims.some(({ uid = '' }) => readCheckpointList(keys.claims).includes(uid));
+  const recorded = (key: string): string[] => (isSameData ? readCheckpointList(key) : []);
+  const running = pods.filter((pod) => hasAnyPodStarted([pod])).flatMap((pod) => versionsIn(podImage(pod, live)));
+  const started = newestVersions([...recorded(keys.started), ...running]);
+  // Assume that the Pod template's version may have run. The exception is a StatefulSet that is scaled to zero and has
+  // a saved version history.
+  const template =
+    live !== undefined && (liveReplicas({ live }) > 0 || !isSameData) ? versionsIn(workloadImage(live)) : [];
+  const applied = areAllStartsObserved(live, pods) ? [] : [...recorded(keys.applied), ...template];
+  const withVersions = addJobOutputsToObservation(observation, {
+    [keys.claims]: claims.map(({ uid }) => uid).join(' '),
+    [keys.started]: started.join(' '),
+    ...(isSameData ? {} : { [keys.applied]: template.join(' ') }),
+  });
+
+  const version = versionInImageTag(image);
+  const required = newestVersions([...started, ...applied]).find(
+    (other) => version !== undefined && isOlderVersion(version, other),
+  );
+  if (required === undefined) {
+    const next = startsPods(observation) ? versionsIn(image) : [];
+    return withWriteAheadOutputs(withVersions, { [keys.applied]: newestVersions([...applied, ...next]).join(' ') });
+  }
+  const claimName = claims[0]?.name;
+  const createdOrUpdated = live === undefined ? 'created' : 'updated';
+  const message =
+    `${statefulSet.type.kind}/${name} cannot be ${createdOrUpdated}, because image ${image} is a downgrade to version ${version}. ` +
+    `PersistentVolumeClaim/${claimName} may contain data from version ${required}. Older versions cannot read ` +
+    `that data. Set spec.image to version ${required} or later, or restore a backup into a new ${scope.kind} resource`;
+  const { action: _, ...rest } = withVersions;
+  return {
+    ...rest,
+    health: 'blocked',
+    completed: live !== undefined,
+    stalled: true,
+    reason: 'IncompatibleRelease',
+    message,
+  };
+}
+
+/**
+ * Returns true if the current Pods reliably show which versions have started. All Pods must exist, and none may be due
+ * for replacement. Each Pod must have started or be unable to start.
+ */
+function areAllStartsObserved(live: StatefulSet | undefined, pods: readonly CachedPod[]): boolean {
+  if (live === undefined || pods.length === 0 || pods.length < liveReplicas({ live })) return false;
+  const isStable = (pod: CachedPod): boolean =>
+    !isPodTerminating(pod) && (usesOnDeleteStrategy(live) || podImage(pod, live) === workloadImage(live));
+  return pods.every((pod) => isPodUnableToStart(pod) || (hasAnyPodStarted([pod]) && isStable(pod)));
+}
+
+function startsPods({ action }: Observation): boolean {
+  return action !== undefined && 'object' in action && specReplicas(action.object) > 0;
+}
+
+/** Returns the image of the server's container. The Pod can also have injected containers. */
+function podImage(pod: CachedPod, live: StatefulSet | undefined): string | undefined {
+  const server = live?.spec?.template.spec?.containers[0]?.name;
+  return pod.status?.containerStatuses?.find(({ name }) => name === server)?.image;
+}
+
+function versionsIn(image = ''): string[] {
+  const version = versionInImageTag(image);
+  return version === undefined ? [] : [version];
+}
+
+/** Returns the newest server version and the newest OpenStack release among `versions`. */
+function newestVersions(versions: readonly string[]): string[] {
+  return [...new Set(versions)]
+    .filter((version) => !versions.some((other) => isOlderVersion(version, other)))
+    .toSorted();
+}
+
+/**
+ * Returns true if `version` is older than `otherVersion`. Returns false when comparing an OpenStack release (2025.1)
+ * with a server version (11.4).
+ */
+export function isOlderVersion(version: string, otherVersion: string): boolean {
+  const [[major = 0, minor = 0], [otherMajor = 0, otherMinor = 0]] = [version, otherVersion].map((text) =>
+    text.split('.').map(Number),
+  ) as [number[], number[]];
+  if (major > 2000 !== otherMajor > 2000) return false;
+  return major < otherMajor || (major === otherMajor && minor < otherMinor);
+}

@@ -1,0 +1,282 @@
+/**
+ * Builds the `Upgrade` workflow of a kind from a list of stages (ADR 39). The workflow's state decides which workloads
+ * may receive a new image, and which Jobs may start.
+ */
+
+import { isSameImage } from '../../../kube/difference.ts';
+import type { ReconcilePlan } from '../../engine/kind.ts';
+import { expandInstances, type ManagedResource, type Observation } from '../../engine/managed-resource.ts';
+import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
+import { wrapWithInstances } from '../../resources/for-each.ts';
+import { workloadImage } from '../../resources/workloads/rollout.ts';
+import { getLiveWorkload, isRolledOut, runsNewerImage, runsOtherImage } from './workload-images.ts';
+
+type Predicate<Spec> = (scope: RenderContext<Spec>) => boolean;
+
+/** The name of the upgrade workflow. It is the same for all custom resource kinds. */
+export const upgradeWorkflowName = 'Upgrade';
+
+/** The state in which the operator refuses to deploy the requested release. */
+export const releaseRejectedState = 'ReleaseRejected';
+
+/** The name of every rollback state starts with this prefix. */
+export const rollbackStatePrefix = 'RollingBack';
+
+/** One state of the `Upgrade` workflow. Its workloads and its Job are not upgraded until this state is reached. */
+export interface UpgradeStage<Spec> {
+  readonly state: string;
+  readonly description: string;
+  /** The name of the guard that leads to the next stage. The last stage needs none. */
+  readonly completeWhen?: string;
+  /** The IDs of the workloads that receive their new image. The stage is complete when they have rolled out. */
+  readonly workloads?: readonly string[];
+  /** An additional condition for leaving the stage. Once it is true, it must stay true until the upgrade ends. */
+  readonly isComplete?: Predicate<Spec>;
+  /** The Job that runs in this stage. `isOutdated` returns true while the upgrade still needs the Job to run. */
+  readonly job?: { readonly id: string; readonly isOutdated: Predicate<Spec> };
+  /** Returns false if the upgrade ends before this stage. The progress count then omits the stage. */
+  readonly isNeeded?: Predicate<Spec>;
+}
+
+/** Workloads that receive a new image at the same time. */
+export interface WorkloadGroup {
+  /** The suffix of the group's state names, such as `API` in `UpgradingAPI`. */
+  readonly name: string;
+  /** The group's name in descriptions and guard names, such as `API Pods`. */
+  readonly label: string;
+  readonly workloads: readonly string[];
+}
+
+/** Returns the stage that upgrades a group of workloads. */
+export function upgradeStage({ name, label, workloads }: WorkloadGroup): UpgradeStage<unknown> {
+  const description = `The operator upgrades the ${label}.`;
+  return { state: `Upgrading${name}`, description, completeWhen: `${label} upgraded`, workloads };
+}
+
+/** Returns the stage that rolls back a group of workloads. */
+export function rollbackStage({ name, label, workloads }: WorkloadGroup): UpgradeStage<unknown> {
+  const description = `The operator rolls back the ${label}.`;
+  return { state: rollbackStatePrefix + name, description, completeWhen: `${label} rolled back`, workloads };
+}
+
+interface UpgradeOptions<Spec> {
+  readonly description: string;
+  readonly stages: readonly UpgradeStage<Spec>[];
+  /** The stages of a rollback to an older version. If the list is empty, a rollback goes through `stages`. */
+  readonly rollbackStages: readonly UpgradeStage<Spec>[];
+  /** Returns true during a rollback. Defaults to `isAnyWorkloadNewer`. */
+  readonly isRollback?: (scope: RenderContext<Spec>, isAnyWorkloadNewer: boolean) => boolean;
+  /** Returns a message if the requested release must not be deployed. */
+  readonly findRejection?: (scope: RenderContext<Spec>) => string | undefined;
+  /**
+   * Returns true if a workload may receive its new image before the workflow reaches its stage. Use it for a broken
+   * workload that an earlier stage depends on. Otherwise, that stage and the workload would wait for each other.
+   */
+  readonly skipsWait?: (id: string, observation: Observation) => boolean;
+}
+
+/**
+ * An upgrade stage whose workload IDs are resolved to managed resources. `isDone` returns true if the stage no longer
+ * has to wait for the given workload.
+ */
+interface ResolvedStage<Spec> extends UpgradeStage<Spec> {
+  readonly resources: readonly ManagedResource<Spec>[];
+  readonly isDone: (scope: RenderContext<Spec>, workload: ManagedResource<Spec>) => boolean;
+}
+
+/** The ordered stages of an upgrade and of a rollback. */
+type Branches<Spec> = Readonly<Record<'upgrade' | 'rollback', readonly ResolvedStage<Spec>[]>>;
+
+/**
+ * Returns the `Upgrade` workflow and a copy of `steps`. In the copy, each workload and Job that a stage lists is not
+ * upgraded until the workflow reaches that stage.
+ *
+ * @throws Error if a stage lists an ID that is not a workload of `steps`.
+ */
+export function withUpgradeWorkflow<Spec, DependencyName extends string>(
+  options: UpgradeOptions<Spec>,
+  steps: ReconcilePlan<Spec, DependencyName>['steps'],
+): { readonly workflow: Workflow<Spec>; readonly steps: ReconcilePlan<Spec, DependencyName>['steps'] } {
+  const resources = Object.values(steps).flatMap((step) => step.resources);
+  const findWorkload = (id: string): ManagedResource<Spec> => {
+    const workload = resources.find((resource) => resource.id === id);
+    if (workload !== undefined && (workload.desiredImage ?? workload.instances) !== undefined) return workload;
+    throw new Error(
+      `Invalid kind definition in the operator's source code: an upgrade stage lists '${id}', which is not the ID of a workload`,
+    );
+  };
+  const resolve = (stages: readonly UpgradeStage<Spec>[], isDone: ResolvedStage<Spec>['isDone']) =>
+    stages.map((stage) => ({ ...stage, isDone, resources: (stage.workloads ?? []).map(findWorkload) }));
+  const branches = {
+    upgrade: resolve(options.stages, isRolledOut),
+    rollback: resolve(options.rollbackStages, (scope, workload) => !runsNewerImage(scope, workload)),
+  };
+  const workflow = buildWorkflow(options, branches);
+  const gate = (resource: ManagedResource<Spec>): ManagedResource<Spec> => {
+    if (options.stages.some(({ workloads }) => workloads?.includes(resource.id))) {
+      return wrapWithInstances(resource, (workload) =>
+        gateWorkload(resource.id, workload, workflow, branches, options),
+      );
+    }
+    const stage = options.stages.find(({ job }) => job?.id === resource.id);
+    return stage === undefined ? resource : gateJob(resource, workflow, options.stages, stage);
+  };
+  const gated = Object.entries(steps).map(([name, step]) => [name, { ...step, resources: step.resources.map(gate) }]);
+  return { workflow, steps: Object.fromEntries(gated) };
+}
+
+/** Expands `declared` into individual workloads. For example, a node agent expands to one DaemonSet per node group. */
+function listWorkloads<Spec>(scope: RenderContext<Spec>, declared: readonly ManagedResource<Spec>[]) {
+  return expandInstances(declared, scope).filter(({ desiredImage }) => desiredImage !== undefined);
+}
+
+function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, { upgrade, rollback }: Branches<Spec>): Workflow<Spec> {
+  const { findRejection, isRollback = (_, isAnyWorkloadNewer) => isAnyWorkloadNewer } = options;
+  const declared = upgrade.flatMap(({ resources }) => resources);
+  const guards: Record<string, WorkflowGuard<Spec>> = {};
+  const states: Record<string, WorkflowState<string, string, Spec>> = {};
+  const entries: { guard: string; target: string }[] = [];
+
+  const addBranch = (guard: string, test: Predicate<Spec>, stages: readonly ResolvedStage<Spec>[]): void => {
+    if (stages[0] === undefined) return;
+    guards[guard] = test;
+    entries.unshift({ guard, target: stages[0].state });
+    stages.forEach(({ state, description, completeWhen = '', resources, isDone, isComplete, isNeeded }, index) => {
+      const next = stages[index + 1];
+      if (next !== undefined)
+        guards[completeWhen] = (scope) =>
+          listWorkloads(scope, resources).every((workload) => isDone(scope, workload)) && isComplete?.(scope) !== false;
+      states[state] = {
+        description,
+        isSkipped: (scope) => isNeeded?.(scope) === false,
+        progress: (scope) => ({
+          step: index + 1,
+          total: stages.filter((stage) => stage.isNeeded?.(scope) !== false).length,
+        }),
+        transitions: next === undefined ? [] : [{ guard: completeWhen, target: next.state }],
+      };
+    });
+  };
+
+  const isRollbackRequested = cachedPerContext((scope: RenderContext<Spec>) => {
+    const isAnyWorkloadNewer = listWorkloads(scope, declared).some((workload) => runsNewerImage(scope, workload));
+    return rollback.length > 0 && isRollback(scope, isAnyWorkloadNewer);
+  });
+  const hasOutdatedObjects = (scope: RenderContext<Spec>): boolean =>
+    listWorkloads(scope, declared).some((workload) => runsOtherImage(scope, workload)) ||
+    upgrade.some(({ job }) => job?.isOutdated(scope) === true);
+
+  // Add the rollback after the upgrade, because `Idle` tests the guards in reverse order and a rollback has priority.
+  addBranch('new image requested', (scope) => hasOutdatedObjects(scope) && !isRollbackRequested(scope), upgrade);
+  addBranch('older release requested', isRollbackRequested, rollback);
+  if (findRejection !== undefined) {
+    guards['incompatible release requested'] = (scope) => {
+      const message = findRejection(scope);
+      return message !== undefined && { satisfied: true, message };
+    };
+    entries.unshift({ guard: 'incompatible release requested', target: releaseRejectedState });
+    states[releaseRejectedState] = {
+      description: 'The requested release cannot run on this database. The Pods keep their current release.',
+      category: 'fault',
+    };
+  }
+  return defineWorkflow<Spec, string, string>({
+    name: upgradeWorkflowName,
+    description: options.description,
+    activity: 'Upgrading',
+    guards,
+    states: { Idle: { description: 'No upgrade or rollback is in progress.', transitions: entries }, ...states },
+  });
+}
+
+/** Returns the stages from the first one through `state`, or an empty array if `state` is not one of `stages`. */
+function stagesThrough<Stage extends { readonly state: string }>(stages: readonly Stage[], state: string): Stage[] {
+  return stages.slice(0, stages.findIndex((stage) => stage.state === state) + 1);
+}
+
+/**
+ * If the image of `workload` is about to change, postpones the whole update until the workflow reaches the stage that
+ * lists `id`.
+ */
+function gateWorkload<Spec>(
+  id: string,
+  workload: ManagedResource<Spec>,
+  workflow: Workflow<Spec>,
+  { upgrade, rollback }: Branches<Spec>,
+  { skipsWait }: UpgradeOptions<Spec>,
+): ManagedResource<Spec> {
+  const observe = (scope: RenderContext<Spec>): Observation => {
+    const observation = workload.observe(scope);
+    const { action, ...rest } = observation;
+    if (action?.verb !== 'apply' || action.cause !== 'desiredState') return observation;
+    const liveImage = workloadImage(getLiveWorkload(scope, workload) ?? action.object);
+    if (isSameImage(workloadImage(action.object) ?? '', liveImage) || skipsWait?.(id, observation) === true)
+      return observation;
+
+    const state = scope.workflowState(workflow);
+    // Apply the image at once if no upgrade is in progress or needed, as during the initial deployment.
+    if (state === 'Idle' && !runsOtherImage(scope, workload)) return observation;
+    // An interrupted upgrade can leave both older and newer workloads. A rollback changes only the newer ones.
+    const reached = [
+      ...stagesThrough(upgrade, state),
+      ...(runsNewerImage(scope, workload) ? stagesThrough(rollback, state) : []),
+    ];
+    if (reached.some(({ workloads }) => workloads?.includes(id))) return observation;
+
+    const current = [...upgrade, ...rollback].find((stage) => stage.state === state);
+    return withBlocker(rest, describeWait(scope, workload, state), current && findBlocker(scope, current));
+  };
+  return { ...workload, observe };
+}
+
+/** Returns the state of the first workload that the stage is still waiting for, or undefined if there is none. */
+function findBlocker<Spec>(
+  scope: RenderContext<Spec>,
+  { resources, isDone }: ResolvedStage<Spec>,
+): Observation | undefined {
+  return listWorkloads(scope, resources)
+    .find((workload) => !isDone(scope, workload))
+    ?.observe(scope);
+}
+
+/**
+ * Reports a workload whose update is postponed as still progressing. `blocker` is the state of the workload that delays
+ * the upgrade. If it is given, its reason and message are reported as the cause.
+ */
+function withBlocker(observation: Observation, message: string, blocker: Observation | undefined): Observation {
+  const waiting = { ...observation, health: 'progressing', completed: false } as const;
+  if (blocker === undefined) return { ...waiting, reason: 'Waiting', message };
+  const { reason, involvedObject, stalled = false, warning = false } = blocker;
+  return { ...waiting, reason, message: `${message}: ${blocker.message}`, involvedObject, stalled, warning };
+}
+
+/**
+ * Postpones the creation of a Job until the workflow reaches its stage. A rerun that is not part of an upgrade starts
+ * as usual.
+ */
+function gateJob<Spec>(
+  job: ManagedResource<Spec>,
+  workflow: Workflow<Spec>,
+  stages: readonly UpgradeStage<Spec>[],
+  stage: UpgradeStage<Spec>,
+): ManagedResource<Spec> {
+  const observe = (scope: RenderContext<Spec>): Observation => {
+    const observation = job.observe(scope);
+    const { action, ...rest } = observation;
+    if (action?.verb !== 'create') return observation;
+    const state = scope.workflowState(workflow);
+    const isIdleOrPast = state === 'Idle' || stagesThrough(stages, state).includes(stage);
+    const mayStart = state === stage.state || (isIdleOrPast && stage.job?.isOutdated(scope) === false);
+    // Report the postponed Job as `absent`. Other problems rank higher in the status, so it shows the object that
+    // delays the upgrade instead of this Job.
+    return mayStart
+      ? observation
+      : { ...rest, health: 'absent', reason: 'Waiting', message: describeWait(scope, job, state) };
+  };
+  return { ...job, observe };
+}
+
+function describeWait<Spec>(scope: RenderContext<Spec>, resource: ManagedResource<Spec>, state: string): string {
+  return `${resource.type.kind}/${resource.name(scope)} is waiting for the upgrade to leave the state ${state}`;
+}

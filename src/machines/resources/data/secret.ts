@@ -1,0 +1,475 @@
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import {
+  type ManagedResource,
+  type Observation,
+  type SecretGenerator,
+  type SecretGenerators,
+  unneeded,
+} from '../../engine/managed-resource.ts';
+import { findOwnershipConflict, isTrustedSecret, buildManagedObject } from '../../engine/ownership.ts';
+import {
+  managedResourceName,
+  matchesSecretDigest,
+  hasMultipleRotationTargets,
+  type userSecretKeys,
+  type RenderContext,
+  type CachedSecret,
+} from '../../engine/render-context.ts';
+import type { SecretValueRef } from '../../engine/secret-template.ts';
+import { findObjectDifference, checkTerminating } from '../applied-resource.ts';
+import { detectForeignFields, correctDrift } from '../drift.ts';
+
+/** Returns a generator for a random alphanumeric password. With 62 symbols, 22 characters give 130 bits of entropy. */
+export function passwordGenerator(length: number): SecretGenerator {
+  return { generate: 'password', length };
+}
+
+/**
+ * Specifies whether to regenerate a Secret. If `reason` is set, `keys` (by default all keys) are regenerated now.
+ * `requeueAt` is the time of the next check.
+ */
+export interface SecretRenewal {
+  readonly reason?: string;
+  readonly keys?: SecretGenerators;
+  readonly requeueAt?: number;
+}
+
+/**
+ * Hides the user's pending rotation request from the render context. Use it for a Secret that cannot be rotated yet. A
+ * later reconcile handles the request.
+ */
+export function withoutRotationRequest<Spec>(scope: RenderContext<Spec>): RenderContext<Spec> {
+  return {
+    ...scope,
+    pendingRequest: (annotation) => (annotation === 'rotate' ? undefined : scope.pendingRequest(annotation)),
+  };
+}
+
+interface GeneratedSecretOptions<Spec> {
+  readonly id: string;
+  readonly keys: SecretGenerators | ((spec: Spec, scope: RenderContext<Spec>) => SecretGenerators);
+  /** Returns true if this spec does not need the Secret, for example because the user provides one. */
+  readonly isUnused?: (spec: Spec) => boolean;
+  /**
+   * Set this for an irreplaceable key. The function describes any existing data that depends on the key. The operator
+   * regenerates a missing Secret only if the function returns undefined.
+   */
+  readonly findDependentData?: (scope: RenderContext<Spec>) => string | undefined;
+  /**
+   * True if the Secret holds an encryption key. If another client changes the key, the operator uses it only after the
+   * user confirms it with an annotation.
+   */
+  readonly encryptsData?: true;
+  /** Returns whether to regenerate the Secret's values now, for example because they are outdated or damaged. */
+  readonly renewal?: (scope: RenderContext<Spec>) => SecretRenewal;
+  /**
+   * Enables rotation. `target` is the name to use in the `openstack.k8s.io/rotate` annotation, and `everyHours` adds a
+   * schedule.
+   */
+  readonly rotate?: {
+    readonly target: string;
+    readonly everyHours?: (spec: Spec) => number;
+    /**
+     * Returns the reason why a rotation would have no effect, for example because a user-provided Secret is used
+     * instead.
+     */
+    readonly noEffectReason?: (spec: Spec) => string | undefined;
+    /**
+     * Set if a rotation invalidates the old value immediately. The rotation then waits until the affected Pods can
+     * restart. `self` means this resource's Pods, and `dependents` adds the Pods of dependent resources.
+     */
+    readonly restarts?: ManagedResource<Spec>['rotationRestarts'];
+    /** The keys to regenerate. Defaults to all keys. */
+    readonly keys?: readonly string[];
+    /**
+     * If set, a rotation writes the new value to this Secret key, such as `new-kek`, and leaves the current value
+     * unchanged. The caller must then switch to the new value.
+     */
+    readonly stagesAs?: string;
+    /**
+     * Keys that are rotated individually. To rotate one, a user puts the key's name in the `openstack.k8s.io/rotate`
+     * annotation.
+     */
+    readonly separateKeys?: readonly string[];
+  };
+}
+
+/**
+ * Declares a Secret with generated data, which stays unchanged until it is rotated. A deleted Secret is regenerated
+ * unless existing data depends on it. Changes by other clients are reported. The Secret is retained when its custom
+ * resource is deleted.
+ */
+export function generatedSecret<Spec>(options: GeneratedSecretOptions<Spec>): ManagedResource<Spec> {
+  const resource: ManagedResource<Spec> = {
+    id: options.id,
+    type: Builtin.Secret,
+    verb: 'generate',
+    retain: true,
+    ...(options.rotate === undefined
+      ? {}
+      : { rotationTargets: [options.rotate.target, ...(options.rotate.separateKeys ?? [])] }),
+    rotationRestarts: options.rotate?.restarts,
+    encryptsData: options.encryptsData,
+    name: (scope) => managedResourceName(scope, options.id),
+    observe: (scope) => observeGeneratedSecret(scope, options, resource),
+  };
+  return resource;
+}
+
+function observeGeneratedSecret<Spec>(
+  scope: RenderContext<Spec>,
+  options: GeneratedSecretOptions<Spec>,
+  resource: ManagedResource<Spec>,
+): Observation {
+  const name = resource.name(scope);
+  const involvedObject = { kind: 'Secret', name };
+  if (options.isUnused?.(scope.cr.spec) === true) {
+    const message = `Secret/${name} is not needed`;
+    return {
+      health: 'ready',
+      completed: true,
+      ...unneeded,
+      message,
+      involvedObject,
+      ...declinedRotation(scope, options, name),
+    };
+  }
+  const keys = typeof options.keys === 'function' ? options.keys(scope.cr.spec, scope) : options.keys;
+  const object = buildManagedObject(scope, resource, resource.id);
+  const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name });
+  if (live === undefined) return observeMissingSecret(scope, options, keys, object);
+  const conflict = checkTerminating(live) ?? findOwnershipConflict(scope, resource, live, object);
+  if (conflict !== undefined) return conflict;
+  const { reason, keys: renewed = keys, requeueAt = Infinity } = options.renewal?.(scope) ?? {};
+  const digestChanges = observeDigestChanges(scope, options, keys, name, live);
+  // Report missing or invalid values, unless a pending regeneration of the Secret will repair them.
+  const damage =
+    (reason === undefined ? findDamagedValue(keys, live) : undefined) ??
+    (options.encryptsData && digestChanges.events ? findReplacedKey(scope, live) : undefined);
+  if (damage !== undefined) return { health: 'failed', stalled: true, involvedObject, ...damage };
+  const rotation: Partial<Observation> =
+    reason === undefined
+      ? planRotation(scope, options, keys, live)
+      : { action: rotateAction(scope, live, renewed, reason) };
+  const repair = repairSecretMetadata(scope, live, object);
+  return {
+    health: 'ready',
+    completed: true,
+    reason: 'Exists',
+    message: `Secret/${name} exists`,
+    involvedObject,
+    ...(requeueAt === Infinity ? {} : { requeueAt }),
+    ...digestChanges,
+    ...rotation,
+    ...repair,
+    checkpointPatch: { ...digestChanges.checkpointPatch, ...rotation.checkpointPatch },
+    // If both a rotation and a metadata repair are due, execute the rotation.
+    ...(rotation.action && { action: rotation.action }),
+  };
+}
+
+/** Plans the generation of a missing Secret. If existing data depends on the lost value, reports the loss instead. */
+function observeMissingSecret<Spec>(
+  scope: RenderContext<Spec>,
+  options: GeneratedSecretOptions<Spec>,
+  keys: SecretGenerators,
+  object: KubeObject,
+): Observation {
+  const { name } = object.metadata;
+  const involvedObject = { kind: 'Secret', name };
+  const existedBefore = Object.keys(keys).some((key) => `${options.id}/${key}` in scope.checkpoint.digests);
+  const cause = options.findDependentData?.(scope);
+  if (cause !== undefined) {
+    return {
+      health: 'lost',
+      completed: false,
+      stalled: true,
+      reason: 'SecretLost',
+      message:
+        `Secret/${name} is missing and cannot be regenerated, because ${cause}. ` +
+        `Restore the Secret from a backup. It must contain these data keys: ${Object.keys(keys).join(', ')}`,
+      involvedObject,
+      action: { verb: 'relabel', type: Builtin.Secret, object },
+      // Poll, because a restored Secret may lack the labels that the watch selects.
+      requeueAt: scope.now + 10_000,
+    };
+  }
+  return {
+    health: existedBefore ? 'lost' : 'absent',
+    completed: false,
+    reason: existedBefore ? 'SecretLost' : 'Absent',
+    message: `Secret/${name} ${existedBefore ? 'was deleted and will be regenerated' : 'does not exist yet'}`,
+    involvedObject,
+    action: { verb: 'generate', type: Builtin.Secret, object, keys, isRecreation: existedBefore },
+  };
+}
+
+type SecretDamage = Pick<Observation, 'completed' | 'reason' | 'message' | 'dataRisk'>;
+
+function findDamagedValue(keys: SecretGenerators, live: CachedSecret): SecretDamage | undefined {
+  const { name } = live.metadata;
+  const missing = Object.keys(keys).find((key) => !hasKey(live, key, keys[key]));
+  if (missing !== undefined) {
+    const message = `Secret/${name} has no key '${missing}'. Restore the key. If no data depends on the Secret, you can instead delete the Secret so that the operator regenerates it`;
+    return { completed: false, reason: 'KeyMissing', message, dataRisk: 'missingKey' };
+  }
+  const invalidKey = live.invalidKeys?.find((key) => isGeneratedKey(keys, key));
+  if (invalidKey === undefined) return undefined;
+  const message =
+    keys['0']?.generate === 'fernet'
+      ? `Secret/${name} was modified, and its key '${invalidKey}' is not a valid Fernet key. Generate one with \`openssl rand -base64 32 | tr -- +/ -_\`, and store it without a trailing newline`
+      : `Secret/${name} was modified, and its key '${invalidKey}' is empty or contains a line break. Store the value without a trailing newline, for example with printf`;
+  return { completed: true, reason: 'SecretInvalid', message, dataRisk: 'invalidValue' };
+}
+
+/** Reports a changed encryption key until the user confirms it. */
+function findReplacedKey<Spec>(scope: RenderContext<Spec>, live: CachedSecret): SecretDamage | undefined {
+  const { name, annotations } = live.metadata;
+  const resourceLabel = `${scope.kind}/${scope.name}`;
+  // Require no confirmation if the operator itself regenerated the key, or if the user has already confirmed the change
+  // with the annotation.
+  if (live.externallyModifiedAt === undefined || annotations?.[Annotation.allowAdoptionBy] === resourceLabel)
+    return undefined;
+  const message =
+    `The encryption key in Secret/${name} was modified. A different key cannot decrypt the existing data. Restore the Secret ` +
+    `from a backup. If the current key is the one that encrypted the data, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${resourceLabel}`;
+  return { completed: true, reason: 'KeyReplaced', message, dataRisk: 'replacedKey' };
+}
+
+function repairSecretMetadata<Spec>(
+  scope: RenderContext<Spec>,
+  live: CachedSecret,
+  object: KubeObject,
+): Partial<Observation> {
+  const difference = findObjectDifference(live, object);
+  const uid = live.metadata.uid ?? '';
+  const apply = difference && ({ verb: 'apply', type: Builtin.Secret, object, uid, ...difference } as const);
+  return correctDrift(scope, Builtin.Secret, live, detectForeignFields(live, object), apply);
+}
+
+/** Reports a request to rotate a Secret that the current spec does not use. */
+function declinedRotation<Spec>(
+  scope: RenderContext<Spec>,
+  { rotate }: GeneratedSecretOptions<Spec>,
+  name: string,
+): Partial<Observation> {
+  const request = scope.pendingRequest('rotate');
+  if (request === undefined || request.split('=')[0] !== rotate?.target) return {};
+  const message = `The annotation ${Annotation.rotate}=${request} has no effect, because ${scope.kind}/${scope.name} does not currently use Secret/${name}`;
+  return {
+    checkpointPatch: { handledRequests: { rotate: request } },
+    events: [{ type: 'Warning', reason: 'UnknownRotation', message }],
+  };
+}
+
+function hasKey(live: CachedSecret, key: string, generator: SecretGenerator | undefined): boolean {
+  if (generator?.generate !== 'fernet') return live.digests[key] !== undefined;
+  return Object.keys(live.digests).some((name) => /^[0-9]+$/.test(name));
+}
+
+/** Returns true if the operator generates this key, and false if another client added it. */
+function isGeneratedKey(keys: SecretGenerators, key: string): boolean {
+  return key in keys || (keys['0']?.generate === 'fernet' && /^[0-9]{1,9}$/.test(key));
+}
+
+/**
+ * The operator saves the time of a Secret's last rotation under this key, next to the Secret's digests. Secret keys
+ * cannot contain `@`, so the name cannot collide.
+ */
+const rotationMarkerKey = '@rotated';
+
+/**
+ * Returns true if the Secret's rotation time is later than the one in the checkpoint (the record of completed work). An
+ * earlier time returns false: it means that the Secret was restored from a backup, not rotated.
+ */
+export function hasUnrecordedRotation<Spec>(scope: RenderContext<Spec>, id: string, live: CachedSecret): boolean {
+  const recorded = scope.checkpoint.digests[`${id}/${rotationMarkerKey}`] ?? '';
+  return (live.metadata.annotations?.[Annotation.rotatedAt] ?? '') > recorded;
+}
+
+/** Records the current digests of the Secret, and emits a warning Event if another client changed a value. */
+function observeDigestChanges<Spec>(
+  scope: RenderContext<Spec>,
+  { id, encryptsData }: GeneratedSecretOptions<Spec>,
+  keys: SecretGenerators,
+  name: string,
+  live: CachedSecret,
+): Partial<Observation> {
+  // Save digests only for the keys that the operator generates. The saved state must fit in an annotation, and other
+  // clients can add any number of keys.
+  const generatedEntries = Object.entries(live.digests).filter(([key]) => isGeneratedKey(keys, key));
+  const digests = Object.fromEntries(generatedEntries.map(([key, digest]) => [`${id}/${key}`, digest]));
+  const recordedDigests = Object.entries(scope.checkpoint.digests).filter(
+    ([path]) => path.startsWith(`${id}/`) && !path.endsWith(rotationMarkerKey),
+  );
+  const changed = recordedDigests
+    .map(([path, digest]) => [path.slice(id.length + 1), digest] as const)
+    .filter(([key, digest]) => !isGeneratedKey(keys, key) || !matchesSecretDigest(live, key, digest))
+    // Report a key only if it was removed or another client wrote to the Secret. Any other change is a value that the
+    // operator regenerated.
+    .filter(([key]) => live.externallyModifiedAt !== undefined || live.digests[key] === undefined)
+    .map(([key]) => key);
+  const rotatedAt = live.metadata.annotations?.[Annotation.rotatedAt];
+  const markerPath = `${id}/${rotationMarkerKey}`;
+  const isRotatedByOperator = encryptsData
+    ? hasUnrecordedRotation(scope, id, live)
+    : rotatedAt !== scope.checkpoint.digests[markerPath];
+  const clearedDigests = Object.fromEntries(recordedDigests.map(([path]) => [path, undefined]));
+  return {
+    checkpointPatch: { digests: { ...clearedDigests, ...digests, [markerPath]: rotatedAt } },
+    ...(changed.length === 0 || isRotatedByOperator
+      ? {}
+      : {
+          events: [
+            {
+              type: 'Warning',
+              reason: 'SecretChanged',
+              message: `Secret/${name} was modified outside the operator. Changed keys: ${changed.map((key) => `'${key}'`).join(', ')}`,
+            },
+          ],
+        }),
+  };
+}
+
+function planRotation<Spec>(
+  scope: RenderContext<Spec>,
+  options: GeneratedSecretOptions<Spec>,
+  keys: SecretGenerators,
+  live: CachedSecret,
+): Partial<Observation> {
+  const { rotate } = options;
+  if (rotate === undefined) return {};
+  const rotateKeys = (selected: readonly string[] | undefined, reason: string) => {
+    const selectedKeys = Object.entries(keys).filter(([key]) => selected?.includes(key) !== false);
+    const targets = selectedKeys.map(([key, generator]) => [rotate.stagesAs ?? key, generator]);
+    return rotateAction(scope, live, Object.fromEntries(targets), reason);
+  };
+  const request = scope.pendingRequest('rotate') ?? '';
+  const target = request.split('=')[0];
+  const separateKey = rotate.separateKeys?.find((key) => key === target);
+  if ((target !== rotate.target && separateKey === undefined) || hasMultipleRotationTargets(request)) {
+    const hours = rotate.everyHours?.(scope.cr.spec) ?? Infinity;
+    const dueAt = nextRotationTime(live, hours * 3_600_000, scope.now);
+    if (scope.now >= dueAt) return { action: rotateKeys(rotate.keys, `scheduled rotation (every ${hours} h)`) };
+    return Number.isFinite(dueAt) ? { requeueAt: dueAt } : {};
+  }
+  const handled = { checkpointPatch: { handledRequests: { rotate: request } } };
+  if (live.metadata.annotations?.[Annotation.rotatedFor] === request) return handled;
+  const cause = rotate.noEffectReason?.(scope.cr.spec);
+  if (cause !== undefined) {
+    const message = `The annotation ${Annotation.rotate}=${request} has no effect: ${cause}`;
+    return { ...handled, events: [{ type: 'Warning', reason: 'UnknownRotation', message }] };
+  }
+  const reason = `generating new Secret values, as requested with the annotation ${Annotation.rotate}`;
+  return { action: { ...rotateKeys(separateKey === undefined ? rotate.keys : [separateKey], reason), nonce: request } };
+}
+
+/** Returns the time of the next scheduled rotation, in milliseconds since the epoch. It is not finite if there is none. */
+function nextRotationTime({ metadata }: CachedSecret, intervalMs: number, now: number): number {
+  const lastRotationTime = Date.parse(metadata.annotations?.[Annotation.rotatedAt] ?? metadata.creationTimestamp ?? '');
+  // Rotate now if the last rotation time is invalid or far in the future, because such a value would stop scheduled
+  // rotations. The rotation overwrites it.
+  return lastRotationTime <= now + intervalMs || intervalMs === Infinity ? lastRotationTime + intervalMs : now;
+}
+
+/** Returns the action that replaces the entries `keys` of a Secret in one patch. */
+export function rotateAction<Spec>(
+  { namespace, now }: RenderContext<Spec>,
+  { metadata }: CachedSecret,
+  keys: SecretGenerators,
+  reason: string,
+) {
+  const { name, uid = '' } = metadata;
+  const previous = metadata.annotations?.[Annotation.rotatedAt];
+  // Add 1 ms if the time equals that of the previous rotation, because each rotation is identified by its timestamp.
+  const at = new Date(Date.parse(previous ?? '') === now ? now + 1 : now).toISOString();
+  return {
+    verb: 'rotate',
+    type: Builtin.Secret,
+    ref: { namespace, name },
+    uid,
+    keys,
+    at,
+    previous,
+    why: reason,
+  } as const;
+}
+
+/**
+ * Declares a user-provided Secret that must contain `key`. It lacks the operator's labels, so it is watched by name.
+ * `name` returns undefined if the spec references no Secret.
+ */
+export function userSecret<Spec>(options: {
+  readonly id: string;
+  readonly name: (spec: Spec) => string | undefined;
+  readonly key: (typeof userSecretKeys)[number];
+  readonly field: string;
+}): ManagedResource<Spec> {
+  return {
+    id: options.id,
+    type: Builtin.Secret,
+    verb: 'require',
+    retain: true,
+    name: (scope) => options.name(scope.cr.spec) ?? '',
+    watches: (scope) => {
+      const name = options.name(scope.cr.spec);
+      return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
+    },
+    observe: (scope) => {
+      const name = options.name(scope.cr.spec);
+      if (name === undefined) {
+        return {
+          health: 'ready',
+          completed: true,
+          ...unneeded,
+          message: `spec.${options.field} is not set`,
+          involvedObject: { kind: scope.kind, name: scope.name },
+        };
+      }
+      const involvedObject = { kind: 'Secret', name };
+      const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name });
+      if (live === undefined && scope.lookup.isExistenceUnknown(Builtin.Secret, { namespace: scope.namespace, name })) {
+        const message = `Secret/${name} (spec.${options.field}) has not been read yet, or the operator lacks permission to read it. If this persists, check the operator's log`;
+        return { health: 'blocked', completed: false, reason: 'SecretUnreadable', message, involvedObject };
+      }
+      if (live === undefined) {
+        const message = `Secret/${name} (spec.${options.field}) does not exist. Create it with the key '${options.key}'`;
+        return { health: 'blocked', completed: false, reason: 'SecretNotFound', message, involvedObject };
+      }
+      if (live.digests[options.key] === undefined) {
+        const message = `Secret/${name} (spec.${options.field}) has no key '${options.key}'. Add the key to the Secret`;
+        return { health: 'blocked', completed: false, reason: 'SecretKeyNotFound', message, involvedObject };
+      }
+      if (live.invalidKeys?.includes(options.key) === true) {
+        const problem =
+          options.key === 'ca.crt' || options.key.endsWith('.pem')
+            ? `is not in PEM format. Store only the ${options.key === 'ca.crt' ? 'certificates' : 'key'}, without comments, blank lines or Windows line endings`
+            : 'is empty or contains a line break. Store the value without a trailing newline, for example with printf or echo -n';
+        const message = `Secret/${name} (spec.${options.field}): the key '${options.key}' ${problem}`;
+        return { health: 'blocked', completed: false, stalled: true, reason: 'SecretInvalid', message, involvedObject };
+      }
+      return {
+        health: 'ready',
+        completed: true,
+        reason: 'Exists',
+        message: `Secret/${name} has the key '${options.key}'`,
+        involvedObject,
+      };
+    },
+  };
+}
+
+/**
+ * Returns the keyed digest of one value in a Secret, or undefined if the value is missing. An operator-managed Secret
+ * must also have a valid ownership signature.
+ */
+export function secretDigest<Spec>(
+  scope: RenderContext<Spec>,
+  ref: Omit<SecretValueRef, 'encoding'>,
+): string | undefined {
+  const secret = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: ref.secret });
+  if (secret === undefined || (ref.providedBy !== 'user' && !isTrustedSecret(scope, secret, ref.owner)))
+    return undefined;
+  return secret.digests[ref.key];
+}

@@ -1,0 +1,495 @@
+import { Builtin, refOf, type KubeObject, type PersistentVolumeClaim } from '../../../kube/object.ts';
+import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import { type ManagedResource, type Action, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import {
+  findOwnershipConflict,
+  getControllerRef,
+  ownedObjectExists,
+  metadataPatch,
+  buildManagedObject,
+} from '../../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { findObjectDifference } from '../applied-resource.ts';
+import { addJobOutputsToObservation } from '../jobs/checkpoint-outputs.ts';
+import { liveReplicas } from '../clustering/cluster-members.ts';
+import { detectForeignFields, correctDrift } from '../drift.ts';
+import { optionalResource } from '../optional-resource.ts';
+
+/** Returns the reason why a PVC could not be resized, or undefined if it reports no resize error. */
+function describeResizeFailure(claimLabel: string, live: PersistentVolumeClaim): string | undefined {
+  const { conditions = [], capacity } = live.status ?? {};
+  const resizeError = conditions.find(
+    ({ type, status }) => /^(Controller|Node)ResizeError$/.test(type) && status === 'True',
+  );
+  if (resizeError === undefined) return undefined;
+  const currentSize = capacity?.['storage'] ?? 'unknown';
+  const cause = resizeError.message ?? resizeError.type;
+  return `${claimLabel} could not be resized to ${storageRequestOf(live) ?? 'the requested size'} (current capacity: ${currentSize}): ${cause}`;
+}
+
+/** The `storage` section of a spec. */
+export interface StorageSpec {
+  readonly size: Quantity;
+  readonly storageClassName?: string | undefined;
+}
+
+export interface VolumeOptions<Spec> {
+  readonly id: string;
+  /** The ID of the workload that mounts the volume. */
+  readonly component: string;
+  readonly storage: (spec: Spec) => StorageSpec;
+  /**
+   * True if this PVC holds the custom resource's primary data. The PVC's UID then identifies that data. Replacing the
+   * PVC blocks reconciliation until the user confirms the new PVC with the `accept-data` annotation.
+   */
+  readonly definesDataID?: boolean;
+  /**
+   * Describes the volume's irreplaceable files in status messages. If this is set, the operator reports a replaced PVC
+   * until the user confirms the replacement. Reconciliation continues meanwhile.
+   */
+  readonly contentDescription?: string;
+}
+
+/**
+ * Declares the PVC of a StatefulSet with one replica. The operator creates the PVC first, because the StatefulSet would
+ * adopt any PVC with that name. If the PVC is deleted later, the StatefulSet controller recreates it together with the
+ * Pod.
+ */
+export function singleReplicaVolume<Spec>(
+  options: VolumeOptions<Spec> & {
+    /** The name of the StatefulSet. */
+    readonly statefulSetName: (scope: RenderContext<Spec>) => string;
+    readonly replicas: (spec: Spec) => number;
+  },
+): ManagedResource<Spec> {
+  const resource = claimResource(
+    options,
+    (scope) => `data-${options.statefulSetName(scope)}-0`,
+    options.statefulSetName,
+  );
+  return {
+    ...resource,
+    observe: (scope) => {
+      const observation = resource.observe(scope);
+      const { action, ...rest } = observation;
+      return action?.verb === 'create' && options.replicas(scope.cr.spec) === 0 ? rest : observation;
+    },
+  };
+}
+
+/**
+ * Returns the name of the first missing or unowned PVC in the range `ordinals`, if any. The StatefulSet may create the
+ * range's Pods only once the custom resource owns all their PVCs.
+ */
+export function findMissingClaim<Spec>(
+  scope: RenderContext<Spec>,
+  setName: string,
+  component: string,
+  ordinals: { readonly from: number; readonly to: number },
+): string | undefined {
+  for (let ordinal = ordinals.from; ordinal < ordinals.to; ordinal++) {
+    const name = `data-${setName}-${ordinal}`;
+    if (!ownedObjectExists(scope, { id: component, type: Builtin.PersistentVolumeClaim, retain: true, name }))
+      return name;
+  }
+  return undefined;
+}
+
+/** The maximum number of Pods in a quorum-based cluster. */
+const maxMembers = 5;
+
+/** Returns the PVCs of a cluster's StatefulSet by ordinal, up to the last one that exists. */
+export function listStatefulSetClaims<Spec>(
+  scope: RenderContext<Spec>,
+  setName: string,
+): readonly (KubeObject | undefined)[] {
+  const claims = Array.from({ length: maxMembers }, (_, ordinal) =>
+    scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name: `data-${setName}-${ordinal}` }),
+  );
+  return claims.slice(0, claims.findLastIndex((candidate) => candidate !== undefined) + 1);
+}
+
+/** The number of StatefulSet ordinals that are checked for PVCs. */
+const maxReplicas = 32;
+
+/**
+ * Declares one PVC per replica of a StatefulSet. The PVCs of removed replicas are retained, and are deleted only with
+ * the rest of the resource's data.
+ */
+export function perReplicaVolumes<Spec>(
+  options: VolumeOptions<Spec> & {
+    readonly statefulSetName: (scope: RenderContext<Spec>) => string;
+    readonly replicas: (spec: Spec) => number;
+  },
+  count = (scope: RenderContext<Spec>): number => options.replicas(scope.cr.spec),
+): ManagedResource<Spec> {
+  const volumes = Array.from({ length: maxReplicas }, (_, ordinal) =>
+    optionalResource(
+      claimResource(
+        { ...options, id: `${options.id}-${ordinal}` },
+        (scope) => `data-${options.statefulSetName(scope)}-${ordinal}`,
+        options.statefulSetName,
+      ),
+      (scope) =>
+        ordinal < count(scope)
+          ? undefined
+          : {
+              ...unneeded,
+              message:
+                'This PVC is not needed, because it belongs to a replica beyond the current size of the StatefulSet',
+            },
+    ),
+  );
+  return {
+    ...claimResource(options, (scope) => `data-${options.statefulSetName(scope)}-0`, options.statefulSetName),
+    instances: (scope) => {
+      const exists = (volume: ManagedResource<Spec>): boolean =>
+        scope.lookup.get(volume.type, { namespace: scope.namespace, name: volume.name(scope) }) !== undefined;
+      const needed = count(scope);
+      return volumes.filter((volume, ordinal) => ordinal < needed || exists(volume));
+    },
+  };
+}
+
+/**
+ * Declares the PVC of a Deployment with one replica. The operator creates and expands the PVC, and reports if it was
+ * replaced by a new one.
+ */
+export function deploymentVolume<Spec>(options: VolumeOptions<Spec>): ManagedResource<Spec> {
+  return claimResource(options, (scope) => managedResourceName(scope, options.id));
+}
+
+/** Declares a PVC. `statefulSetName` is set if the PVC belongs to a StatefulSet. */
+function claimResource<Spec>(
+  options: VolumeOptions<Spec>,
+  getName: ManagedResource<Spec>['name'],
+  statefulSetName?: (scope: RenderContext<Spec>) => string,
+): ManagedResource<Spec> {
+  const resource: ManagedResource<Spec> = {
+    id: options.id,
+    type: Builtin.PersistentVolumeClaim,
+    verb: 'claim',
+    retain: true,
+    name: getName,
+    watches: (scope) => {
+      const name = options.storage(scope.cr.spec).storageClassName;
+      return name === undefined ? [] : [{ type: Builtin.StorageClass, ref: { name } }];
+    },
+    ...(statefulSetName === undefined
+      ? {}
+      : {
+          isRecreatedByStatefulSet: (scope, live) =>
+            isRecreatedFromTemplate(scope, options, live, buildManagedObject(scope, resource, options.component)),
+        }),
+    observe: (scope) => observeClaim(scope, resource, options, statefulSetName?.(scope)),
+  };
+  return resource;
+}
+
+/** Returns the spec for a PVC or a volume claim template. */
+export function persistentVolumeClaimSpec({ size, storageClassName }: StorageSpec): object {
+  return {
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: String(size) } },
+    ...(storageClassName === undefined ? {} : { storageClassName }),
+  };
+}
+
+function observeClaim<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  options: VolumeOptions<Spec>,
+  setName: string | undefined,
+): Observation {
+  const storage = options.storage(scope.cr.spec);
+  const name = resource.name(scope);
+  const live = withoutStatefulSetOwner(
+    scope,
+    scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name }),
+    setName,
+  );
+  const object = buildManagedObject(scope, resource, options.component);
+  const recorded = options.definesDataID === true ? scope.checkpoint.dataID : scope.checkpoint.volumes[options.id];
+  const desiredClass = storage.storageClassName;
+  const isBound = claimPhase(live) === 'Bound';
+  if (!isBound && desiredClass !== undefined && isStorageClassMissing(scope, desiredClass)) {
+    const message = `StorageClass/${desiredClass} does not exist, but the storageClassName field of ${scope.kind}/${scope.name} refers to it. Create the StorageClass`;
+    return {
+      health: 'blocked',
+      completed: false,
+      reason: 'StorageClassNotFound',
+      message,
+      involvedObject: { kind: 'StorageClass', name: desiredClass },
+    };
+  }
+  const isUsedBySet = setName !== undefined && ordinalOfClaim(name) < statefulSetReplicas(scope, setName);
+  if (live === undefined) return observeMissingClaim(object, storage, recorded !== undefined, isUsedBySet);
+  const conflict = findOwnershipConflict(scope, resource, live, object);
+  const observation = observeExistingClaim(scope, options, live, object, recorded);
+  if (conflict === undefined) return observation;
+  // A StatefulSet recreates only the PVCs of its current replicas. Any other PVC must have been recognized earlier.
+  const [key, uid = ''] = [`${options.id}-recreated`, live.metadata.uid];
+  const wasRecognized = isBound && scope.checkpoint.jobOutputs[key] === uid;
+  if (!(isUsedBySet || wasRecognized) || !isRecreatedFromTemplate(scope, options, live, object)) return conflict;
+  // The first PVC may need the user's confirmation before it is signed, so save its UID in the meantime.
+  if (ordinalOfClaim(name) === 0) return addJobOutputsToObservation(observation, { [key]: uid });
+  // Sign any other PVC even while it is pending, because a scale-down may remove its replica before it is bound. Do not
+  // resize it yet, because Kubernetes rejects that for a pending PVC.
+  return { ...observation, ...planClaimUpdate(scope, live, object, { size: storageRequestOf(live) ?? storage.size }) };
+}
+
+function observeExistingClaim<Spec>(
+  scope: RenderContext<Spec>,
+  options: VolumeOptions<Spec>,
+  live: PersistentVolumeClaim,
+  object: KubeObject,
+  recordedUid: string | undefined,
+): Observation {
+  const storage = options.storage(scope.cr.spec);
+  const unusable = checkClaimUsable(live, storage.storageClassName, recordedUid);
+  if (unusable !== undefined) return unusable;
+  const involvedObject = { kind: 'PersistentVolumeClaim', name: live.metadata.name };
+  const claimLabel = `PersistentVolumeClaim/${live.metadata.name}`;
+  const observation = {
+    ...observeBoundClaim(claimLabel, involvedObject, live),
+    ...planClaimUpdate(scope, live, object, storage),
+  };
+  const volume = { claimLabel, uid: live.metadata.uid ?? '', involvedObject };
+  return options.definesDataID === true
+    ? verifyVolumeDataID(scope, observation, volume)
+    : verifyVolumeUid(scope, options, observation, volume);
+}
+
+function observeMissingClaim(
+  object: KubeObject,
+  storage: StorageSpec,
+  existedBefore: boolean,
+  willSetRecreateClaim: boolean,
+): Observation {
+  const type = Builtin.PersistentVolumeClaim;
+  const claimLabel = `${type.kind}/${object.metadata.name}`;
+  const missing = { completed: false, involvedObject: { kind: type.kind, name: object.metadata.name } };
+  const action: Action = { verb: 'create', type, object: { ...object, spec: persistentVolumeClaimSpec(storage) } };
+  if (!existedBefore)
+    return { ...missing, health: 'absent', reason: 'Absent', message: `${claimLabel} does not exist yet`, action };
+  const lost = { ...missing, health: 'lost', reason: 'VolumeLost' } as const;
+  if (!willSetRecreateClaim)
+    return { ...lost, message: `${claimLabel} was deleted and will be recreated with an empty volume`, action };
+  const message = `${claimLabel} was deleted, and its data is no longer available`;
+  return { ...lost, message, action: { verb: 'relabel', type, object } };
+}
+
+/** Reports a PVC that has lost its volume, is not bound or is being deleted. Returns undefined for a usable PVC. */
+function checkClaimUsable(
+  live: PersistentVolumeClaim,
+  desiredClass: string | undefined,
+  recordedUid: string | undefined,
+): Observation | undefined {
+  const involvedObject = { kind: 'PersistentVolumeClaim', name: live.metadata.name };
+  const claimLabel = `PersistentVolumeClaim/${live.metadata.name}`;
+  const phase = claimPhase(live) ?? 'Pending';
+  if (phase === 'Lost') {
+    const message = `${claimLabel} is in phase Lost because its PersistentVolume no longer exists. Restore the PersistentVolume, or delete the PVC to start with an empty volume`;
+    return { health: 'failed', completed: false, stalled: true, reason: 'VolumeLost', message, involvedObject };
+  }
+  if (phase !== 'Bound') {
+    const storageClassName = desiredClass ?? '(default)';
+    const message = `${claimLabel} is ${phase}: waiting for a volume of StorageClass ${storageClassName}`;
+    return { health: 'progressing', completed: false, reason: 'VolumePending', message, involvedObject };
+  }
+  if (live.metadata.deletionTimestamp === undefined) return undefined;
+  const message = `${claimLabel} is being deleted, which cannot be undone. Its data will be lost when the Pod that uses it is deleted. Back up the data now`;
+  const terminating = { reason: 'VolumeTerminating', dataRisk: 'terminatingVolume', stalled: true } as const;
+  return {
+    health: 'progressing',
+    completed: recordedUid === live.metadata.uid,
+    ...terminating,
+    message,
+    involvedObject,
+  };
+}
+
+/** Plans the expansion of the volume, or else the repair of its metadata. */
+function planClaimUpdate<Spec>(
+  scope: RenderContext<Spec>,
+  live: PersistentVolumeClaim,
+  object: KubeObject,
+  { size }: StorageSpec,
+): Partial<Observation> {
+  const target = { verb: 'patch', type: Builtin.PersistentVolumeClaim, ref: refOf(live) } as const;
+  const difference = findObjectDifference(live, object);
+  const metadataAction = difference && { ...target, patch: metadataPatch(live, object), ...difference };
+  const repair = correctDrift(scope, target.type, live, detectForeignFields(live, object), metadataAction);
+  const requestedSize = storageRequestOf(live);
+  if ((toStoredMilliValue(size) ?? 0n) <= (toStoredMilliValue(requestedSize) ?? 0n)) return repair;
+  const patch = {
+    metadata: { uid: live.metadata.uid ?? '' },
+    spec: { resources: { requests: { storage: String(size) } } },
+  };
+  const oldSize = requestedSize ?? 'an unknown size';
+  const why = `resizing the volume from ${oldSize} to ${size}`;
+  return { ...repair, action: { ...target, patch, why } };
+}
+
+interface BoundVolume {
+  readonly claimLabel: string;
+  readonly uid: string;
+  readonly involvedObject: Observation['involvedObject'];
+}
+
+/**
+ * Detects a replaced PVC by comparing its UID with the saved UID. This check is for volumes without the resource's
+ * primary data. If the volume has irreplaceable files (`contentDescription`), the user must confirm the replacement.
+ * For other volumes, the operator only emits a warning Event.
+ */
+function verifyVolumeUid<Spec>(
+  scope: RenderContext<Spec>,
+  options: VolumeOptions<Spec>,
+  observation: Observation,
+  { claimLabel, uid, involvedObject }: BoundVolume,
+): Observation {
+  const recorded = scope.checkpoint.volumes[options.id];
+  const checkpointPatch = { volumes: { [options.id]: uid } };
+  const accepted = scope.pendingRequest('acceptData');
+  if (isDataAccepted(accepted, uid))
+    return { ...observation, checkpointPatch: { ...checkpointPatch, handledRequests: { acceptData: accepted } } };
+  if (recorded === undefined || recorded === uid) return { ...observation, checkpointPatch };
+  if (options.contentDescription === undefined) {
+    const message = `${claimLabel} is a new volume (UID ${uid}). The data of the previous volume (UID ${recorded}) is lost`;
+    return { ...observation, checkpointPatch, events: [{ type: 'Warning', reason: 'VolumeReplaced', message }] };
+  }
+  const message =
+    `${claimLabel} is a new volume (UID ${uid}) that lacks the ${options.contentDescription} of the previous volume (UID ${recorded}). Restore the files, and then ` +
+    `set the annotation openstack.k8s.io/accept-data on ${scope.kind}/${scope.name} to "${uid}=restored". To continue without the files, set the annotation to "${uid}=empty"`;
+  return { health: 'failed', completed: true, stalled: true, reason: 'VolumeReplaced', message, involvedObject };
+}
+
+/**
+ * Checks that a volume holds the expected data by comparing its UID with the saved UID (the data ID). A mismatch causes
+ * a blocking `DataReplaced` failure until the user accepts the new volume. The UID is saved on first use and after
+ * acceptance.
+ */
+export function verifyVolumeDataID<Spec>(
+  scope: RenderContext<Spec>,
+  observation: Observation,
+  { claimLabel, uid, involvedObject }: BoundVolume,
+): Observation {
+  const recorded = scope.checkpoint.dataID;
+  const patch = { ...observation.checkpointPatch, dataID: uid };
+  const accepted = scope.pendingRequest('acceptData');
+  // Process the `accept-data` annotation even if the volume's UID is unchanged. A dependent service may have saved an
+  // older volume's UID. That service waits for this confirmation.
+  if (isDataAccepted(accepted, uid)) {
+    const restoredOrEmpty = accepted?.split(/[=:]/)[1];
+    const message = `The operator now uses ${claimLabel} (UID ${uid}), because a user accepted the volume as '${restoredOrEmpty}' with the annotation openstack.k8s.io/accept-data`;
+    const event = { type: 'Warning', reason: 'DataAccepted', message } as const;
+    return {
+      ...observation,
+      checkpointPatch: { ...patch, handledRequests: { acceptData: accepted } },
+      events: [event],
+    };
+  }
+  if (recorded === undefined || recorded === uid) return { ...observation, checkpointPatch: patch };
+  const message =
+    `${claimLabel} is a new volume (UID ${uid}), not the volume that held the data (UID ${recorded}). Restore a backup, and then set the annotation ` +
+    `openstack.k8s.io/accept-data on ${scope.kind}/${scope.name} to "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;
+  const failure = { health: 'failed', completed: false, stalled: true, reason: 'DataReplaced' } as const;
+  const { jobOutputs } = observation.checkpointPatch ?? {};
+  return { ...failure, message, involvedObject, ...(jobOutputs && { checkpointPatch: { jobOutputs } }) };
+}
+
+function isDataAccepted(accepted: string | undefined, uid: string): boolean {
+  const [acceptedUid = '', mode = ''] = accepted?.split(/[=:]/) ?? [];
+  return acceptedUid === uid && ['restored', 'empty'].includes(mode);
+}
+
+/**
+ * Returns true if the StatefulSet controller recreated this PVC from its claim template. Such a PVC has the operator's
+ * labels and owner annotation, but no ownership signature. The operator reports it as a replaced volume instead of
+ * requiring its adoption.
+ */
+function isRecreatedFromTemplate<Spec>(
+  scope: RenderContext<Spec>,
+  options: VolumeOptions<Spec>,
+  live: KubeObject,
+  desired: KubeObject,
+): boolean {
+  const recordedUid =
+    options.definesDataID === true ? scope.statusCheckpoint?.dataID : scope.statusCheckpoint?.volumes[options.id];
+  const { annotations = {}, labels = {}, ownerReferences = [] } = live.metadata;
+  const { annotations: desiredAnnotations = {}, labels: desiredLabels = {} } = desired.metadata;
+  const matchesTemplate =
+    annotations[Annotation.owner] === desiredAnnotations[Annotation.owner] &&
+    annotations[Annotation.signature] === undefined &&
+    Object.entries(desiredLabels).every(([name, value]) => labels[name] === value);
+  return (
+    recordedUid !== undefined &&
+    live.metadata.name === desired.metadata.name &&
+    ownerReferences.length === 0 &&
+    matchesTemplate
+  );
+}
+
+/**
+ * Returns true only if the StorageClass is known not to exist. A namespace-scoped operator cannot read StorageClasses,
+ * and relies on the PVC's status instead.
+ */
+function isStorageClassMissing<Spec>({ lookup }: RenderContext<Spec>, storageClass: string): boolean {
+  const ref = { name: storageClass };
+  return lookup.get(Builtin.StorageClass, ref) === undefined && !lookup.isExistenceUnknown(Builtin.StorageClass, ref);
+}
+
+/**
+ * Returns the PVC without its owner reference to the StatefulSet, so that the custom resource still counts as the
+ * owner. Kubernetes adds that reference if another client sets the PVC retention policy to `Delete`. The operator
+ * reverts that policy change.
+ */
+function withoutStatefulSetOwner<Spec>(
+  scope: RenderContext<Spec>,
+  claim: PersistentVolumeClaim | undefined,
+  setName = '',
+): PersistentVolumeClaim | undefined {
+  const owner = claim && getControllerRef(claim);
+  const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name: setName });
+  if (claim === undefined || owner === undefined || live?.metadata.uid !== owner.uid) return claim;
+  const { ownerReferences: _, ...metadata } = claim.metadata;
+  return { ...claim, metadata };
+}
+
+/** Returns `spec.replicas` of a StatefulSet, or 0 if it does not exist. */
+function statefulSetReplicas<Spec>({ lookup, namespace }: RenderContext<Spec>, name: string): number {
+  return liveReplicas({ live: lookup.get(Builtin.StatefulSet, { namespace, name }) });
+}
+
+function ordinalOfClaim(name: string): number {
+  return Number(name.slice(name.lastIndexOf('-') + 1));
+}
+
+function observeBoundClaim(
+  claimLabel: string,
+  involvedObject: Observation['involvedObject'],
+  live: PersistentVolumeClaim,
+): Observation {
+  const resizeFailure = describeResizeFailure(claimLabel, live);
+  if (resizeFailure !== undefined) {
+    const message = resizeFailure;
+    return {
+      health: 'progressing',
+      completed: true,
+      stalled: true,
+      reason: 'VolumeResizeFailed',
+      message,
+      involvedObject,
+    };
+  }
+  return { health: 'ready', completed: true, reason: 'Bound', message: `${claimLabel} is bound`, involvedObject };
+}
+
+function claimPhase(live: PersistentVolumeClaim | undefined): string | undefined {
+  return (live?.status ?? {}).phase;
+}
+
+function storageRequestOf(live: PersistentVolumeClaim): string | undefined {
+  return live.spec?.resources?.requests?.['storage'];
+}

@@ -1,0 +1,122 @@
+import { describe, expect, it } from 'vitest';
+import { mentioning, numbersIn } from '../../../../test/support/messages.ts';
+import { now, buildComponentPod } from '../../../../test/support/render-context.ts';
+import {
+  observeSyncJob,
+  syncJobInputs,
+  buildLiveSyncJob,
+  finishedJobStatus,
+} from '../../../../test/support/job-fixture.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import type { Observation } from '../../engine/managed-resource.ts';
+import { serializeJobInputs } from '../../engine/checkpoint.ts';
+import { jobRetryDelayMs } from './job-failure.ts';
+
+describe('a Job that failed', () => {
+  const failed = (attempt: number, overrides: object = {}) =>
+    buildLiveSyncJob('new', finishedJobStatus('Failed', { reason: 'BackoffLimitExceeded', ...overrides }), {
+      [Annotation.attempt]: String(attempt),
+    });
+  const crashed = buildComponentPod('sync', {
+    phase: 'Failed',
+    containerStatuses: [
+      { name: 'sync', state: { terminated: { exitCode: 3, reason: 'Error', message: 'no such table\n' } } },
+    ],
+  });
+
+  // detects-mutation: failed-job-not-retried
+  it.each([
+    { attempt: 1, seconds: 10 },
+    { attempt: 2, seconds: 20 },
+    { attempt: 3, seconds: 40 },
+    { attempt: 6, seconds: 320 },
+    { attempt: 7, seconds: 600 },
+    { attempt: 100, seconds: 600 },
+    { attempt: 5000, seconds: 600 },
+  ])('is replaced $seconds s after failure $attempt, not earlier', ({ attempt, seconds }) => {
+    expect(jobRetryDelayMs(attempt)).toBe(seconds * 1000);
+    const early = observeSyncJob({ objects: [failed(attempt)], now: now + seconds * 1000 - 1 });
+    expect(early).toMatchObject({
+      health: 'failed',
+      completed: false,
+      requeueAt: now + seconds * 1000,
+      failures: attempt,
+    });
+    expect(early.action).toBeUndefined();
+    const late = observeSyncJob({ objects: [failed(attempt)], now: now + seconds * 1000 });
+    expect(late.action).toMatchObject({ verb: 'delete', uid: 'uid-of-job', why: mentioning(attempt + 1) });
+  });
+
+  it.each([
+    { attempt: 1, stalled: undefined },
+    { attempt: 2, stalled: undefined },
+    { attempt: 3, stalled: true },
+    { attempt: 9, stalled: true },
+  ])('reports stalled=$stalled after failure $attempt', ({ attempt, stalled }) => {
+    expect(observeSyncJob({ objects: [failed(attempt)] }).stalled).toBe(stalled);
+  });
+
+  it('reports the exit code, the end of the log and the time of the next attempt', () => {
+    const { message } = observeSyncJob({ objects: [failed(2), crashed] });
+    expect(message).toEqual(mentioning('Job/a-sync', 'Pod/a-sync-x', 'no such table', '2026-01-01T00:00:20'));
+    expect(numbersIn(message)).toEqual([2, 3]);
+  });
+
+  it('reports an exceeded deadline as a failure', () => {
+    const observation = observeSyncJob({
+      objects: [failed(1, { reason: 'DeadlineExceeded' })],
+      settings: { jobDeadlineSeconds: 60 },
+    });
+    expect(observation).toMatchObject({ health: 'failed', reason: 'JobDeadlineExceeded' });
+    expect(observation.message).toEqual(mentioning(60));
+  });
+
+  it('increments the attempt for the same inputs, and restarts at 1 for new inputs', () => {
+    const attempts = { sync: { key: serializeJobInputs(syncJobInputs('new')), failures: 4 } };
+    const attemptOf = ({ action }: Observation) =>
+      action?.verb === 'create' ? action.object.metadata.annotations?.[Annotation.attempt] : undefined;
+    expect(attemptOf(observeSyncJob({ attempts }))).toBe('5');
+    expect(attemptOf(observeSyncJob({ attempts, spec: { image: 'newer' } }))).toBe('1');
+  });
+
+  it('is replaced immediately on a retry request, once for each nonce', () => {
+    const annotations = { [Annotation.retry]: 'now' };
+    const requested = observeSyncJob({ objects: [failed(9)], annotations });
+    expect(requested).toMatchObject({ action: { verb: 'delete', why: mentioning('now') } });
+    // The retry request must not be marked as handled yet. That happens only after a new Job carries the request's
+    // nonce, so that the request cannot be lost.
+    expect(requested.checkpointPatch?.handledRequests).toBeUndefined();
+    const retriedJob = buildLiveSyncJob('new', finishedJobStatus('Failed', { reason: 'BackoffLimitExceeded' }), {
+      [Annotation.attempt]: '9',
+      [Annotation.retriedFor]: 'now',
+    });
+    expect(observeSyncJob({ objects: [retriedJob], annotations })).toMatchObject({
+      checkpointPatch: { handledRequests: { retry: 'now' } },
+    });
+    expect(observeSyncJob({ objects: [retriedJob], annotations }).action).toBeUndefined();
+    const alreadyHandled = observeSyncJob({
+      objects: [failed(9)],
+      annotations,
+      checkpoint: { handledRequests: { retry: 'now' } },
+    });
+    expect(alreadyHandled.action).toBeUndefined();
+  });
+
+  it.each(['abc', '', '-3', '1.5', '0', 'Infinity'])(
+    'counts as the first failure when its attempt annotation is %j',
+    (count) => {
+      const tampered = buildLiveSyncJob('new', finishedJobStatus('Failed'), { [Annotation.attempt]: count });
+      expect(observeSyncJob({ objects: [tampered] })).toMatchObject({
+        health: 'failed',
+        failures: 1,
+        requeueAt: now + 10_000,
+      });
+    },
+  );
+
+  it('is retried immediately if the time of the failure is unknown', () => {
+    expect(observeSyncJob({ objects: [failed(1, { lastTransitionTime: undefined })] }).action).toMatchObject({
+      verb: 'delete',
+    });
+  });
+});

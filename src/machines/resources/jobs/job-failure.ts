@@ -1,0 +1,70 @@
+import { Builtin } from '../../../kube/object.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import type { Action, Observation } from '../../engine/managed-resource.ts';
+import type { RenderContext, CachedPod, CachedJob } from '../../engine/render-context.ts';
+import { buildDeleteAction } from '../delete-action.ts';
+import { findPodFailure } from '../pods/pods.ts';
+
+/** Returns the action that deletes a Job and its Pods. A later reconcile recreates the Job. */
+export function deleteJobForRerun(live: CachedJob, why: string): { action: Action } {
+  return { action: buildDeleteAction(Builtin.Job, live, 'Foreground', why) };
+}
+
+/**
+ * Returns the delay before a failed Job is retried. It starts at 10 s and doubles with each attempt, up to 10 minutes.
+ */
+export function jobRetryDelayMs(attempt: number): number {
+  return Math.min(10_000 * 2 ** (attempt - 1), 600_000);
+}
+
+/** After this many failed attempts, the resource reports `Stalled`. The retries continue. */
+const stalledAfterAttempts = 3;
+
+/** Reports a failed Job. The Job is deleted for a retry when its back-off has elapsed or a user requests a retry. */
+export function observeFailedJob<Spec>(
+  scope: RenderContext<Spec>,
+  live: CachedJob,
+  failed: { reason?: string; message?: string; lastTransitionTime?: string },
+  pods: readonly CachedPod[],
+  involvedObject: Observation['involvedObject'],
+): Observation {
+  const attempt = attemptOf(live);
+  const failedAt = Date.parse(failed.lastTransitionTime ?? '');
+  const retryAt = Number.isNaN(failedAt) ? scope.now : failedAt + jobRetryDelayMs(attempt);
+  const podFailure = findPodFailure(pods);
+  const cause = podFailure?.message ?? failed.message ?? failed.reason ?? 'no reason reported';
+  const timeoutNote =
+    failed.reason === 'DeadlineExceeded' ? `, deadline of ${scope.settings.jobDeadlineSeconds} s exceeded` : '';
+  const retryTime = new Date(retryAt).toISOString();
+  const message = `Job/${live.metadata.name} failed (attempt ${attempt}${timeoutNote}): ${cause}; the operator retries the Job at ${retryTime}`;
+  const base: Observation = {
+    health: 'failed',
+    completed: false,
+    reason: failed.reason === 'DeadlineExceeded' ? 'JobDeadlineExceeded' : 'JobFailed',
+    message,
+    involvedObject,
+    failures: attempt,
+    ...(attempt >= stalledAfterAttempts ? { stalled: true } : {}),
+  };
+  const retryNonce = scope.pendingRequest('retry');
+  if (retryNonce !== undefined && live.metadata.annotations?.[Annotation.retriedFor] !== retryNonce) {
+    return {
+      ...base,
+      ...deleteJobForRerun(
+        live,
+        `deleting the failed Job to run it again, because the annotation ${Annotation.retry} was set to '${retryNonce}'`,
+      ),
+    };
+  }
+  const nextAttempt = attempt + 1;
+  // mutation-site: failed-job-not-retried
+  return scope.now >= retryAt
+    ? { ...base, ...deleteJobForRerun(live, `deleting the failed Job to run it again (attempt ${nextAttempt})`) }
+    : { ...base, requeueAt: retryAt };
+}
+
+/** Returns the attempt number of a Job. Any client can write the annotation, so an invalid value counts as 1. */
+function attemptOf(live: CachedJob): number {
+  const text = live.metadata.annotations?.[Annotation.attempt] ?? '';
+  return /^[1-9][0-9]{0,5}$/.test(text) ? Number(text) : 1;
+}

@@ -1,0 +1,542 @@
+import type { V1JobCondition } from '@kubernetes/client-node';
+import { Builtin, type KubeObject, refOf, type Wire } from '../../../kube/object.ts';
+import { Annotation, Label, MANAGED_BY } from '../../engine/annotations.ts';
+import type { ManagedResource, Action, Observation } from '../../engine/managed-resource.ts';
+import {
+  stripInvalidationMarker,
+  changedJobInputs,
+  isInvalidatedForNewData,
+  isJobRunInvalidated,
+  serializeJobInputs,
+  invalidateJobRun,
+  parseJobInputs,
+  type JobInputs,
+  type CheckpointPatch,
+} from '../../engine/checkpoint.ts';
+import {
+  findOwnershipConflict,
+  isOwned,
+  metadataPatch,
+  buildManagedObject,
+  selectorLabels,
+} from '../../engine/ownership.ts';
+import {
+  managedResourceName,
+  type RenderContext,
+  type CachedJob,
+  type CachedPod,
+} from '../../engine/render-context.ts';
+import { findObjectDifference } from '../applied-resource.ts';
+import { revertDrift } from '../drift.ts';
+import { observeFailedJob, deleteJobForRerun } from './job-failure.ts';
+import { describeRunningJob } from './job-progress.ts';
+import { migrationPodSettings } from './migration-job.ts';
+import { jobPodMetadata, restrictedPodSpec, type PodScheduling, type ContainerOptions } from '../pods/pod-spec.ts';
+import { diagnoseMissingPods, podAdmissionDenied } from '../pods/missing-pods.ts';
+import {
+  hasPodSucceeded,
+  findMainContainerFailure,
+  hasPodFinished,
+  hasAnyPodStarted,
+  isPodOwnedByJob,
+  escalatePodFailure,
+  listComponentPods,
+  terminationMessage,
+  findPodFailure,
+} from '../pods/pods.ts';
+
+/** The reason why a value, such as the inputs of a Job, cannot be computed yet. */
+export interface BlockedResult {
+  readonly blocked: Omit<Observation, 'health' | 'completed' | 'action'>;
+}
+
+interface JobOptions<Spec> {
+  readonly id: string;
+  /**
+   * Returns the inputs that identify a run, or the reason why they cannot be computed yet. The Job runs once for each
+   * set of inputs. Use values such as the image, the database and password digests, never the rendered Pod.
+   */
+  readonly inputs: (scope: RenderContext<Spec>) => JobInputs | BlockedResult;
+  readonly container: (scope: RenderContext<Spec>) => ContainerOptions;
+  /**
+   * Returns additional entries to save when the Job succeeds. They go into the checkpoint, the operator's persisted
+   * record of completed Jobs.
+   */
+  readonly checkpointOnSuccess?: (scope: RenderContext<Spec>) => CheckpointPatch;
+  /**
+   * The termination message that a successful run must write. Any other message fails the run, and the Job is retried.
+   * The status then reports `missingMessage` as the cause.
+   */
+  readonly output?: { readonly missingMessage: string; readonly pattern: RegExp };
+  /** Another resource in the same reconcile step that must complete before this Job starts. */
+  readonly after?: ManagedResource<Spec>;
+  /** The name of a lock. Jobs of the same custom resource that use the same lock run one at a time. */
+  readonly mutex?: string;
+  /**
+   * Set if the Job must not be interrupted. It then has no deadline. Also wrap it in `withMigrationBudget`, which
+   * blocks the eviction of its Pod.
+   */
+  readonly isMigration?: true;
+}
+
+/**
+ * Declares a Job that runs once for each set of inputs, such as an image and a database. It runs again if the database
+ * is replaced, or if a run with other inputs has happened since.
+ *
+ * The Job has a fixed name, so a new run starts only after the previous Job and its Pods are deleted. A failed Job is
+ * replaced with exponential back-off. A Job with outdated inputs is replaced immediately if it has not started, and is
+ * allowed to finish if it has.
+ */
+export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Spec> {
+  const resource: ManagedResource<Spec> = {
+    id: options.id,
+    type: Builtin.Job,
+    verb: 'run',
+    retain: false,
+    ...(options.after === undefined ? {} : { after: options.after.id }),
+    ...(options.mutex === undefined
+      ? {}
+      : { lock: { name: options.mutex, holderState: (scope) => getLockState(scope, resource) } }),
+    name: (scope) => managedResourceName(scope, options.id),
+    observe: (scope) => {
+      const predecessor = options.after?.observe(scope);
+      if (predecessor?.completed === false) {
+        const name = resource.name(scope);
+        const message = `Job/${name} is waiting for ${predecessor.involvedObject.kind}/${predecessor.involvedObject.name}`;
+        return {
+          health: 'absent',
+          completed: false,
+          reason: 'Waiting',
+          message,
+          involvedObject: { kind: 'Job', name },
+        };
+      }
+      const inputs = options.inputs(scope);
+      if (isBlocked(inputs)) return { ...inputs.blocked, health: 'blocked', completed: false };
+      const observation = observeJob(scope, options, resource, inputs);
+      return {
+        ...observation,
+        ...acknowledgeRetryRequest(scope, resource, observation),
+        jobInputs: serializeJobInputs(inputs),
+      };
+    },
+  };
+  return resource;
+}
+
+/** Returns the cached Job named `<custom resource name>-<id>`, regardless of its owner. */
+export function getLiveJob<Spec>(scope: RenderContext<Spec>, id: string): CachedJob | undefined {
+  return scope.lookup.get(Builtin.Job, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+}
+
+/**
+ * Reports whether the Job holds its mutex, which makes related Jobs run one at a time. The Job holds the mutex as long
+ * as the Job or one of its Pods can run. For a Job that has not started, the result includes a delete action.
+ */
+function getLockState<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+): 'running' | Action | undefined {
+  const live = getLiveJob(scope, resource.id);
+  const pods = listComponentPods(scope, resource.id);
+  const isFinished = live === undefined || isJobFinished(live) || hasJobPodSucceeded(live, pods);
+  if (isFinished) return pods.every(hasPodFinished) ? undefined : 'running';
+  if (live.metadata.deletionTimestamp !== undefined || hasAnyPodStarted(pods)) return 'running';
+  if (!isOwned(live, buildManagedObject(scope, resource, resource.id))) return undefined;
+  return deleteJobForRerun(live, 'deleting this pending Job, because a conflicting Job must run first').action;
+}
+
+/** Returns true if the Job has the `Complete` or the `Failed` condition. */
+export function isJobFinished(live: CachedJob): boolean {
+  return conditionOf(live, 'Complete') !== undefined || conditionOf(live, 'Failed') !== undefined;
+}
+
+function conditionOf(live: CachedJob, type: string): Wire<V1JobCondition> | undefined {
+  const { conditions = [] } = live.status ?? {};
+  return conditions.find((entry) => entry.type === type && entry.status === 'True');
+}
+
+/** Returns the phase of a Job, regardless of its inputs. */
+export function jobPhase(live: CachedJob, pods: readonly CachedPod[]): 'pending' | 'running' | 'failed' | 'succeeded' {
+  if (conditionOf(live, 'Complete') !== undefined || hasJobPodSucceeded(live, pods)) return 'succeeded';
+  if (isJobFinished(live)) return 'failed';
+  return hasAnyPodStarted(pods) ? 'running' : 'pending';
+}
+
+/**
+ * Returns true if the Job's Pod has succeeded and no other Pod is running. This detects success about one second before
+ * the Job status does, because the Job controller batches Pod updates.
+ */
+function hasJobPodSucceeded(live: CachedJob, pods: readonly CachedPod[]): boolean {
+  return pods.every(hasPodFinished) && pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodSucceeded(pod));
+}
+
+/**
+ * Marks a user's retry request as handled once a new Job carries the request's value. Marking the request earlier could
+ * lose the retry.
+ */
+function acknowledgeRetryRequest<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  observation: Observation,
+): Pick<Observation, 'checkpointPatch'> {
+  const retryNonce = scope.pendingRequest('retry');
+  const live = getLiveJob(scope, resource.id);
+  if (retryNonce === undefined || live?.metadata.annotations?.[Annotation.retriedFor] !== retryNonce) return {};
+  return { checkpointPatch: { ...observation.checkpointPatch, handledRequests: { retry: retryNonce } } };
+}
+
+export function isBlocked(inputs: JobInputs | BlockedResult): inputs is BlockedResult {
+  return typeof inputs['blocked'] === 'object';
+}
+
+/** The facts about a Job that the checks below read. */
+interface JobState<Spec> {
+  readonly scope: RenderContext<Spec>;
+  readonly options: JobOptions<Spec>;
+  readonly resource: ManagedResource<Spec>;
+  readonly involvedObject: Observation['involvedObject'];
+  readonly desired: JobInputs;
+  /** The inputs of the Job's last successful run, as the operator persisted them. */
+  readonly recorded: JobInputs | undefined;
+  readonly pods: readonly CachedPod[];
+}
+
+/** Returns the observation of a live Job if the check applies to it, and undefined otherwise. */
+type JobCheck = <Spec>(job: JobState<Spec>, live: CachedJob) => Observation | undefined;
+
+/**
+ * These checks apply to an existing Job until its success is recorded. The first matching check determines the result.
+ * If none matches, the Job is reported as active.
+ */
+const liveJobChecks: readonly JobCheck[] = [
+  checkTerminating,
+  checkOwnership,
+  checkOutdatedInputs,
+  checkMissingOutput,
+  checkSucceeded,
+  checkFailed,
+  checkUnstartedCleanup,
+];
+
+/**
+ * Returns a Job's state and next action. A Job with outdated inputs may undo the last successful run, so it is handled
+ * first. The operator deletes that Job if it has not started, and lets it finish if it has. The Job then runs with the
+ * desired inputs, even if they succeeded before.
+ */
+function observeJob<Spec>(
+  scope: RenderContext<Spec>,
+  options: JobOptions<Spec>,
+  resource: ManagedResource<Spec>,
+  desired: JobInputs,
+): Observation {
+  const involvedObject = { kind: 'Job', name: resource.name(scope) };
+  const recorded = scope.checkpoint.jobs[options.id];
+  const live = getLiveJob(scope, options.id);
+  const job = {
+    scope,
+    options,
+    resource,
+    involvedObject,
+    desired,
+    recorded,
+    pods: listComponentPods(scope, options.id),
+  };
+  // mutation-site: job-not-rerun
+  const isRecordValid =
+    recorded !== undefined && !isJobRunInvalidated(recorded) && changedJobInputs(recorded, desired).length === 0;
+  if (isRecordValid) return observeRecordedRun(job, recorded, live);
+  if (live === undefined) return observeAbsentJob(job);
+  for (const check of liveJobChecks) {
+    const observation = check(job, live);
+    if (observation !== undefined) return observation;
+  }
+  return {
+    health: 'progressing',
+    completed: false,
+    involvedObject,
+    ...describeActiveJob(job, live),
+    ...repairJobMetadata(job, live),
+  };
+}
+
+/**
+ * Observes a Job that has already succeeded with the desired inputs. It counts as complete unless a newer Job with
+ * other inputs has invalidated that run.
+ */
+function observeRecordedRun<Spec>(job: JobState<Spec>, recorded: JobInputs, live: CachedJob | undefined): Observation {
+  const { options, involvedObject, desired } = job;
+  // Save the inputs again. This refreshes their digests if the operator's digest key has changed.
+  if (live === undefined || !supersedesRecordedRun(job, live))
+    return observeSuccess(job, live, { jobs: { [options.id]: desired } });
+  const message = `Job/${involvedObject.name} was last started with outdated settings. The operator will rerun it with the current settings`;
+  const checkpointPatch = { jobs: { [options.id]: invalidateJobRun(recorded) } };
+  return { health: 'lost', completed: false, reason: 'Superseded', message, involvedObject, checkpointPatch };
+}
+
+function observeAbsentJob<Spec>(job: JobState<Spec>): Observation {
+  const { scope, options, resource, involvedObject, desired, recorded, pods } = job;
+  const jobRef = `Job/${involvedObject.name}`;
+  if (pods.length > 0)
+    return waitingObservation(
+      involvedObject,
+      `Waiting for the Pods of the previous ${jobRef} to be deleted`,
+      'PodsTerminating',
+    );
+  const object = buildJobManifest(scope, options, resource, desired);
+  const writeAhead = recorded && { writeAhead: { jobs: { [options.id]: invalidateJobRun(recorded) } } };
+  const action: Action = { verb: 'create', type: Builtin.Job, object, ...writeAhead };
+  const message = `${jobRef} must run because ${describeRunReason(job)}`;
+  return { health: recorded ? 'lost' : 'absent', completed: false, reason: 'NotRun', message, involvedObject, action };
+}
+
+function checkTerminating<Spec>({ involvedObject }: JobState<Spec>, live: CachedJob): Observation | undefined {
+  if (live.metadata.deletionTimestamp === undefined) return undefined;
+  const message = `Waiting for the previous Job/${involvedObject.name} to be deleted`;
+  return waitingObservation(involvedObject, message, 'JobTerminating');
+}
+
+function checkOwnership<Spec>({ scope, resource }: JobState<Spec>, live: CachedJob): Observation | undefined {
+  return findOwnershipConflict(scope, resource, live, buildManagedObject(scope, resource, resource.id));
+}
+
+function checkOutdatedInputs<Spec>(job: JobState<Spec>, live: CachedJob): Observation | undefined {
+  if (hasDesiredInputs(job, live)) return undefined;
+  const { involvedObject, recorded, pods } = job;
+  const runReason = describeRunReason(job);
+  if (!isJobFinished(live) && hasAnyPodStarted(pods)) {
+    const message = `Job/${involvedObject.name} is still running with outdated settings. When it finishes, the operator will rerun it because ${runReason}`;
+    return waitingObservation(involvedObject, message, 'OldRunActive');
+  }
+  const message = `The operator will rerun Job/${involvedObject.name} because ${runReason}`;
+  const health = recorded ? 'lost' : 'absent';
+  return {
+    ...deleteJobForRerun(live, runReason),
+    health,
+    completed: false,
+    reason: 'KeyChanged',
+    message,
+    involvedObject,
+  };
+}
+
+function checkMissingOutput<Spec>(job: JobState<Spec>, live: CachedJob): Observation | undefined {
+  const { scope, options, involvedObject, pods } = job;
+  const complete = conditionOf(live, 'Complete');
+  if (complete === undefined || hasValidOutput(job)) return undefined;
+  // The Pod watch can lag behind the Job watch. The termination message is available only after the Pod's exit is
+  // observed.
+  const isPodExitObserved = pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodFinished(pod));
+  const waitUntil = Date.parse(complete.lastTransitionTime ?? '') + maxWatchDelayMs;
+  const notObservedMessage = `Job/${involvedObject.name} has completed. The operator is waiting for the final status of the Job's Pod`;
+  if (!isPodExitObserved && scope.now < waitUntil)
+    return { ...waitingObservation(involvedObject, notObservedMessage, 'PodNotSeen'), requeueAt: waitUntil };
+  const message = `the container exited successfully, but its termination message is invalid: ${options.output?.missingMessage}`;
+  return observeFailedJob(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, involvedObject);
+}
+
+function checkSucceeded<Spec>(job: JobState<Spec>, live: CachedJob): Observation | undefined {
+  const { scope, options, desired, pods } = job;
+  const hasPodResult =
+    conditionOf(live, 'Failed') === undefined && hasValidOutput(job) && hasJobPodSucceeded(live, pods);
+  if (conditionOf(live, 'Complete') === undefined && !hasPodResult) return undefined;
+  const patch = options.checkpointOnSuccess?.(scope) ?? {};
+  const outputPatch = options.output && { jobOutputs: { [options.id]: terminationMessage(pods)?.trim() } };
+  return observeSuccess(job, live, { ...patch, ...outputPatch, jobs: { ...patch.jobs, [options.id]: desired } });
+}
+
+/** A failed container counts as a failure of the Job, even before the Job controller reports it. */
+function checkFailed<Spec>({ scope, involvedObject, pods }: JobState<Spec>, live: CachedJob): Observation | undefined {
+  const [exit] = pods.flatMap((pod) => (isPodOwnedByJob(pod, live) && findMainContainerFailure(pod)) || []);
+  const failure =
+    conditionOf(live, 'Failed') ?? (exit && (exit.finishedAt ? { lastTransitionTime: exit.finishedAt } : {}));
+  return failure && observeFailedJob(scope, live, failure, pods, involvedObject);
+}
+
+/**
+ * Starts a cleanup Job, which the operator creates with `parallelism: 0`. The API server can execute a timed-out create
+ * request after the custom resource is gone. Such a Job is never started, so it cannot drop the database of a new custom
+ * resource with the same name.
+ */
+function checkUnstartedCleanup<Spec>(
+  { scope, involvedObject }: JobState<Spec>,
+  live: CachedJob,
+): Observation | undefined {
+  if (!isCleanup(scope) || live.spec?.parallelism !== 0) return undefined;
+  const patch = { metadata: { uid: live.metadata.uid }, spec: { parallelism: 1 } };
+  return {
+    ...waitingObservation(involvedObject, `The operator is starting Job/${involvedObject.name}`, 'NotRun'),
+    action: { verb: 'patch', type: Builtin.Job, ref: refOf(live), patch, why: 'starting this cleanup Job' },
+  };
+}
+
+/** Returns true if the custom resource is being deleted. The operator then runs only cleanup Jobs. */
+function isCleanup<Spec>({ cr }: RenderContext<Spec>): boolean {
+  return cr.metadata.deletionTimestamp !== undefined;
+}
+
+/** Explains what an unfinished Job is doing, or why it makes no progress. */
+function describeActiveJob<Spec>(
+  { scope, options, pods }: JobState<Spec>,
+  live: CachedJob,
+): Pick<Observation, 'reason' | 'message'> & Partial<Observation> {
+  const { name } = live.metadata;
+  if (conditionOf(live, 'Suspended') !== undefined) {
+    // Report a suspended Job without resuming it, because a queueing controller may be holding it until there is
+    // capacity.
+    const message =
+      `Job/${name} was suspended by a user or a Job queueing controller. To resume it, run: ` +
+      `kubectl patch job ${name} --type merge -p '{"spec":{"suspend":false}}'`;
+    return { reason: 'JobSuspended', message, warning: true };
+  }
+  const podFailure = findPodFailure(pods);
+  if (podFailure !== undefined) {
+    const { reason, involvedObject, since } = podFailure;
+    const message = `Job/${name} is blocked: ${podFailure.message}`;
+    return { reason, message, involvedObject, since, ...escalatePodFailure(podFailure, scope.now) };
+  }
+  const { denialMessage, ...diagnosis } = diagnoseMissingPods(scope, Builtin.Job, live, pods) ?? {};
+  return denialMessage === undefined
+    ? { ...describeRunningJob(scope, live, pods, options.isMigration === true), ...diagnosis }
+    : { message: `Job/${name} cannot create its Pod: ${denialMessage}`, ...podAdmissionDenied, ...diagnosis };
+}
+
+function hasValidOutput<Spec>({ options, pods }: JobState<Spec>): boolean {
+  return options.output?.pattern.test(terminationMessage(pods)?.trim() ?? '') ?? true;
+}
+
+/**
+ * Returns true if the live Job has the desired inputs. Returns false if the database was replaced or restored after the
+ * Job ran.
+ */
+function hasDesiredInputs<Spec>({ desired, recorded }: JobState<Spec>, { metadata }: KubeObject): boolean {
+  const liveInputs = parseJobInputs(metadata.annotations?.[Annotation.key]);
+  const isForReplacedData = recorded !== undefined && isInvalidatedForNewData(recorded, metadata.uid ?? '');
+  return liveInputs !== undefined && !isForReplacedData && changedJobInputs(liveInputs, desired, recorded).length === 0;
+}
+
+/**
+ * Returns true if an existing Job with different inputs invalidates the last successful run. Jobs with another owner do
+ * not count. Neither do finished Jobs for a different database.
+ */
+function supersedesRecordedRun<Spec>(job: JobState<Spec>, live: CachedJob): boolean {
+  const { scope, resource, desired, pods } = job;
+  if (hasDesiredInputs(job, live) || !isOwned(live, buildManagedObject(scope, resource, resource.id))) return false;
+  const { database } = parseJobInputs(live.metadata.annotations?.[Annotation.key]) ?? {};
+  const isForOtherDatabase =
+    database !== undefined && desired['database'] !== undefined && database !== desired['database'];
+  return !isForOtherDatabase || !(isJobFinished(live) || hasJobPodSucceeded(live, pods));
+}
+
+function describeRunReason<Spec>({ recorded, desired }: JobState<Spec>): string {
+  if (recorded === undefined) return 'no successful run of the Job is recorded';
+  const changed = changedJobInputs(stripInvalidationMarker(recorded), desired);
+  if (changed.length > 0) return `its inputs have changed (${changed.join(', ')})`;
+  return isInvalidatedForNewData(recorded)
+    ? 'the database or data volume was replaced or restored after the Job last ran'
+    : 'the most recent run of the Job may have used outdated settings';
+}
+
+function observeSuccess<Spec>(
+  job: JobState<Spec>,
+  live: CachedJob | undefined,
+  checkpointPatch: CheckpointPatch,
+): Observation {
+  const { involvedObject } = job;
+  const message = `Job/${involvedObject.name} has succeeded`;
+  const repair = repairJobMetadata(job, live);
+  return { health: 'ready', completed: true, reason: 'Succeeded', message, involvedObject, checkpointPatch, ...repair };
+}
+
+/** Returns an observation for a managed resource that is progressing and needs no action. */
+export function waitingObservation(
+  involvedObject: Observation['involvedObject'],
+  message: string,
+  reason: string,
+): Observation {
+  return { health: 'progressing', completed: false, reason, message, involvedObject };
+}
+
+/** Reverts drift in the labels and the ownership of a Job. It uses a metadata patch and never sends the spec again. */
+function repairJobMetadata<Spec>(
+  { scope, resource }: JobState<Spec>,
+  live: CachedJob | undefined,
+): Partial<Observation> {
+  if (live === undefined || live.metadata.deletionTimestamp !== undefined) return {};
+  const object = buildManagedObject(scope, resource, resource.id);
+  if (!isOwned(live, object)) return {};
+  const difference = findObjectDifference(live, object);
+  if (difference === undefined) return {};
+  const patch = metadataPatch(live, object);
+  const { action } = revertDrift(scope, live, {
+    verb: 'patch',
+    type: Builtin.Job,
+    ref: refOf(live),
+    patch,
+    ...difference,
+  });
+  // Only the action is returned, so that metadata drift does not affect the health of the Job.
+  return action === undefined ? {} : { action };
+}
+
+/**
+ * The longest time that a watch event can be delayed. Within this time, a stalled watch is restarted and delivers the
+ * events that it missed.
+ */
+const maxWatchDelayMs = 120_000;
+
+function buildJobManifest<Spec>(
+  scope: RenderContext<Spec>,
+  options: JobOptions<Spec>,
+  resource: ManagedResource<Spec>,
+  inputs: JobInputs,
+): KubeObject {
+  const retryNonce = scope.pendingRequest('retry');
+  const previous = scope.attempts[options.id];
+  const attempt = previous?.key === serializeJobInputs(inputs) ? previous.failures + 1 : 1;
+  const object = buildManagedObject(scope, resource, options.id);
+  const { metadata } = object;
+  const container = options.container(scope);
+  const { scheduling = scope.cr.spec as PodScheduling } = container;
+  const { jobEnv } = scope.podDefaults();
+  const protection = options.isMigration === true ? migrationPodSettings : undefined;
+  const env = jobEnv && { env: { ...jobEnv, ...container.env } };
+  return {
+    ...object,
+    metadata: {
+      ...metadata,
+      annotations: {
+        ...metadata.annotations,
+        [Annotation.key]: serializeJobInputs(inputs),
+        [Annotation.attempt]: String(attempt),
+        ...(retryNonce === undefined ? {} : { [Annotation.retriedFor]: retryNonce }),
+      },
+    },
+    spec: {
+      backoffLimit: 0,
+      completions: 1,
+      parallelism: isCleanup(scope) ? 0 : 1,
+      podReplacementPolicy: 'Failed',
+      ...(protection === undefined ? { activeDeadlineSeconds: scope.settings.jobDeadlineSeconds } : {}),
+      template: {
+        metadata: jobPodMetadata(scheduling, {
+          labels: { ...selectorLabels(scope, options.id), [Label.managedBy]: MANAGED_BY, ...protection?.labels },
+          annotations: { ...protection?.annotations },
+        }),
+        spec: restrictedPodSpec(scope, { ...container, scheduling, ...env, ...protection?.container }, 'Never'),
+      },
+    },
+  };
+}
+
+/**
+ * Returns the parts of a Job that affect reconciliation: its metadata and its `Complete`, `Failed` and `Suspended`
+ * conditions. Changes to Pod counts and interim conditions do not change the result.
+ */
+export function jobFingerprint({ metadata, ...job }: CachedJob): unknown {
+  const { conditions = [] } = job.status ?? {};
+  const relevantConditions = conditions.filter(
+    ({ type }) => type === 'Complete' || type === 'Failed' || type === 'Suspended',
+  );
+  return [{ ...metadata, resourceVersion: '' }, relevantConditions];
+}

@@ -1,0 +1,89 @@
+import { Builtin } from '../../../kube/object.ts';
+import { Label } from '../../engine/annotations.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import { buildManagedObject } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { serverSideAppliedResource } from '../applied-resource.ts';
+import { nonBlockingResource, optionalResource } from '../optional-resource.ts';
+import * as z from 'zod';
+import { patternStringField } from '../field-validation.ts';
+
+/**
+ * Declares a NetworkPolicy if `spec.networkPolicy` is set. Only the expected clients can then reach the custom
+ * resource's Pods. NetworkPolicies are additive, so users can admit their own Pods with another policy.
+ */
+export function ingressNetworkPolicy<Spec extends NetworkPolicySpec>(): ManagedResource<Spec> {
+  const resource = serverSideAppliedResource<Spec>({
+    id: 'network-policy',
+    suffix: '',
+    type: Builtin.NetworkPolicy,
+    desired: (scope, self) => ({
+      object: {
+        ...buildManagedObject(scope, self, self.id),
+        spec: { podSelector: ownPodsSelector(scope), policyTypes: ['Ingress'], ingress: ingressRulesFor(scope) },
+      },
+    }),
+  });
+  return optionalResource(nonBlockingResource(resource), ({ cr }) =>
+    cr.spec.networkPolicy === undefined ? { ...unneeded, message: 'spec.networkPolicy is not set' } : undefined,
+  );
+}
+
+function ownPodsSelector({ kind, name }: Pick<RenderContext<unknown>, 'kind' | 'name'>) {
+  return { matchLabels: { [Label.name]: kind.toLowerCase(), [Label.instance]: name } };
+}
+
+function ingressRulesFor<Spec extends NetworkPolicySpec>(scope: RenderContext<Spec>): readonly object[] {
+  const { publicPorts, dependents, otherKinds = {}, nodes, dependentKinds } = scope.ingressRules;
+  const ranges = scope.cr.spec.networkPolicy?.nodeCIDRs ?? [];
+  return [
+    { from: [{ podSelector: ownPodsSelector(scope) }] },
+    ...ingressRule(dependents, dependentKinds.length === 0 ? [] : [peerForKinds(dependentKinds)]),
+    ...Object.entries(otherKinds).flatMap(([kind, ports]) => ingressRule(ports, [peerForKinds([kind])])),
+    ...ingressRule(
+      nodes,
+      ranges.map((cidr) => ({ ipBlock: { cidr } })),
+    ),
+    ...ingressRule(publicPorts),
+  ];
+}
+
+function peerForKinds(kinds: readonly string[]): object {
+  const values = kinds.map((kind) => kind.toLowerCase()).toSorted();
+  return { podSelector: { matchExpressions: [{ key: Label.name, operator: 'In', values }] } };
+}
+
+/**
+ * Returns an ingress rule for these ports. If `from` is omitted, the rule admits all sources. If `from` is empty, no
+ * rule is returned, because Kubernetes would also interpret an empty list as all sources.
+ */
+function ingressRule(portNumbers: readonly number[] = [], from?: readonly object[]): readonly object[] {
+  if (portNumbers.length === 0 || from?.length === 0) return [];
+  return [{ ...(from === undefined ? {} : { from }), ports: portNumbers.map((port) => ({ protocol: 'TCP', port })) }];
+}
+
+export const networkPolicyField = z
+  .strictObject({
+    nodeCIDRs: z
+      .array(
+        patternStringField(
+          43,
+          /^[0-9a-f.:]+\/[0-9]{1,3}$/,
+          'each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24',
+        ),
+      )
+      .max(16)
+      .optional()
+      .describe(
+        'IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.',
+      ),
+  })
+  .optional()
+  .describe(
+    'If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.',
+  );
+
+/** The spec of a kind that supports `spec.networkPolicy`. */
+export interface NetworkPolicySpec {
+  readonly networkPolicy?: z.output<typeof networkPolicyField>;
+}

@@ -1,0 +1,68 @@
+import { Builtin, type Service } from '../../../kube/object.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { serverSideAppliedResource } from '../applied-resource.ts';
+
+interface ServiceMetadataSpec {
+  readonly serviceLabels?: Readonly<Record<string, string>>;
+  readonly serviceAnnotations?: Readonly<Record<string, string>>;
+}
+
+/**
+ * Declares a Service for one workload. A headless Service gives each Pod a DNS name, by default even if the Pod is not
+ * ready.
+ */
+export function serviceResource<Spec>(options: {
+  readonly id: string;
+  readonly suffix?: string;
+  /** The ID of the workload that the Service selects. */
+  readonly workloadId: string | ((scope: RenderContext<Spec>) => string);
+  readonly ports: Readonly<Record<string, number>> | ((scope: RenderContext<Spec>) => Readonly<Record<string, number>>);
+  /** Set this to route all ports to a single container port. */
+  readonly targetPort?: number;
+  readonly headless?: boolean;
+  /** Selects only the StatefulSet Pod with this ordinal, which gives that Pod a stable address. */
+  readonly podIndex?: string;
+  /** Set this to also route traffic to Pods that are not ready. */
+  readonly publishNotReadyAddresses?: boolean;
+  /** Returns true if a headless Service should publish only ready Pods. */
+  readonly publishesOnlyReady?: (scope: RenderContext<Spec>) => boolean;
+}): ManagedResource<Spec> {
+  const resolveWorkloadId = (scope: RenderContext<Spec>): string =>
+    typeof options.workloadId === 'string' ? options.workloadId : options.workloadId(scope);
+  return serverSideAppliedResource<Spec, Service>({
+    id: options.id,
+    ...(options.suffix === undefined ? {} : { suffix: options.suffix }),
+    type: Builtin.Service,
+    desired: (scope, self) => ({
+      object: {
+        ...buildManagedObject(scope, self, options.podIndex === undefined ? resolveWorkloadId(scope) : self.id),
+        spec: {
+          ...(options.headless === true ? { clusterIP: 'None' } : {}),
+          ...((options.headless === true && options.publishesOnlyReady?.(scope) !== true) ||
+          options.publishNotReadyAddresses === true
+            ? { publishNotReadyAddresses: true }
+            : {}),
+          selector: {
+            ...selectorLabels(scope, resolveWorkloadId(scope)),
+            ...(options.podIndex === undefined ? {} : { 'apps.kubernetes.io/pod-index': options.podIndex }),
+          },
+          ports: Object.entries(typeof options.ports === 'function' ? options.ports(scope) : options.ports).map(
+            ([name, port]) => ({ name, port, protocol: 'TCP', targetPort: options.targetPort ?? port }),
+          ),
+        },
+      },
+      extraLabels: (scope.cr.spec as ServiceMetadataSpec).serviceLabels,
+      extraAnnotations: (scope.cr.spec as ServiceMetadataSpec).serviceAnnotations,
+    }),
+    assessHealth: (_, { metadata: { name }, spec }) => {
+      // Report a Service whose primary IP family is IPv6 as a problem. Without this check, the only symptom would be
+      // probes that fail with "connection refused".
+      if (spec?.ipFamilies?.[0] !== 'IPv6')
+        return { health: 'ready', completed: true, reason: 'Exists', message: `Service/${name} exists` };
+      const message = `Service/${name} uses IPv6 as its primary IP family, but the operator supports only IPv4. Use a cluster whose primary Service IP family is IPv4`;
+      return { health: 'failed', completed: false, stalled: true, reason: 'IPv6Unsupported', message };
+    },
+  });
+}

@@ -1,0 +1,26 @@
+import { asset, shellCommand } from '../../engine/asset.ts';
+
+const launchScript = asset(import.meta.url, 'scripts/launch.sh');
+
+/**
+ * Determines the effect of SIGTERM on a program that has not installed a handler yet.
+ *
+ * - `interruptible`: the program runs under an init process, so it exits.
+ * - `direct`: no init process is added. If the program is PID 1, the kernel discards the signal.
+ */
+export type LaunchMode = 'interruptible' | 'direct';
+
+/** Shell source that defines the function `wait_for_servers SECONDS HOST:PORT...`. */
+export const waitForServersScript = asset(import.meta.url, 'scripts/wait_for_servers.sh');
+
+/** How long a container waits for its servers. kube-router needs up to 2 s to allow the connections of a new Pod. */
+const serverWaitSeconds = 30;
+
+/**
+ * Wraps the command of a container (ADR 55). The wrapper waits for `servers`, which are `host:port` addresses. It also
+ * sets the open-file limit, for which a Pod spec has no field.
+ */
+export function launchCommand(mode: LaunchMode, command: readonly string[], servers: readonly string[] = []): string[] {
+  const wait = `${waitForServersScript}wait_for_servers ${serverWaitSeconds} ${servers.join(' ')}\n`;
+  return shellCommand(servers.length === 0 ? launchScript : wait + launchScript, mode, ...command);
+}

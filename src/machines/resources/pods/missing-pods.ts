@@ -1,0 +1,68 @@
+import { specReplicas } from '../workloads/rollout.ts';
+import { refOf, type ResourceType, Builtin, ofType, type KubeObject } from '../../../kube/object.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import type { Observation, PendingDiagnosis } from '../../engine/managed-resource.ts';
+import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
+import { isPodReady } from './pods.ts';
+
+/**
+ * The status to report when admission control rejects a Pod. It is marked as stalled, because an administrator must
+ * raise the quota or fix the admission policy.
+ */
+export const podAdmissionDenied = { reason: 'FailedCreate', stalled: true } as const;
+
+const podCreationRetryMs = 60_000;
+
+/**
+ * Makes Kubernetes retry a rejected Pod creation once a minute, by patching an annotation on the workload. Any write
+ * triggers an immediate retry. Without one, the workload controllers back off for up to about 15 minutes.
+ */
+export function retryPodCreation(
+  type: ResourceType,
+  live: KubeObject,
+  now: number,
+): Pick<Observation, 'action' | 'requeueAt'> {
+  const { annotations = {}, creationTimestamp = '' } = live.metadata;
+  const last = Date.parse(annotations[Annotation.askedAgain] ?? creationTimestamp);
+  // A timestamp in the future must not postpone the retry. The patch overwrites it.
+  if (last <= now && now - last < podCreationRetryMs) return { requeueAt: last + podCreationRetryMs };
+  const patch = { metadata: { annotations: { [Annotation.askedAgain]: new Date(now).toISOString() } } };
+  return {
+    action: {
+      verb: 'patch',
+      type,
+      ref: refOf(live),
+      patch,
+      why: 'changing an annotation on the workload, so that Kubernetes tries again to create the missing Pod',
+    },
+  };
+}
+
+/**
+ * Diagnoses a workload or Job whose Pods are healthy but too few. The result makes the operator search the Kubernetes
+ * Events for a rejected Pod creation. Once a rejection is found, the result includes its message.
+ */
+export function diagnoseMissingPods<Spec>(
+  { lookup, namespace, now }: RenderContext<Spec>,
+  type: ResourceType,
+  live: KubeObject,
+  pods: readonly CachedPod[],
+):
+  | (Pick<Observation, 'action' | 'requeueAt'> & {
+      readonly pendingDiagnosis: PendingDiagnosis;
+      readonly denialMessage?: string;
+    })
+  | undefined {
+  const { uid = '' } = live.metadata;
+  const desired = ofType(Builtin.DaemonSet, live)?.status?.desiredNumberScheduled ?? specReplicas(live);
+  const activePods = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  // Skip the diagnosis if enough Pods exist or one is unready. A controller may wait for an unready Pod before it
+  // creates the next one.
+  if (activePods.length >= desired || !activePods.every(isPodReady)) return undefined;
+  const denialMessage = lookup.diagnosis(uid);
+  const createdAt = Date.parse(live.metadata.creationTimestamp ?? '');
+  return {
+    pendingDiagnosis: { uid, namespace, ...(Number.isNaN(createdAt) ? {} : { createdAt }) },
+    ...(denialMessage === undefined ? {} : { denialMessage, ...retryPodCreation(type, live, now) }),
+  };
+}

@@ -1,0 +1,77 @@
+import type { V1PodSpec, V1PodTemplateSpec } from '@kubernetes/client-node';
+import { Builtin, type KubeObject, type WithPodTemplate, type StatefulSet, type Wire } from '../../../kube/object.ts';
+import { Annotation, KubernetesLabel } from '../../engine/annotations.ts';
+import { parseCertificateIDs, type CertificateIDs } from '../../engine/certificates.ts';
+import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
+import { listSecretMounts } from './pod-spec.ts';
+
+/**
+ * An annotation in every Pod template lists the certificates that the Pods mount. A renewal changes the annotation and
+ * so replaces the Pods, because most servers read certificates only at startup. During a CA rollover, the annotation
+ * also shows which CAs each running Pod trusts.
+ */
+
+function templateOf(workload: WithPodTemplate | undefined): Pick<Wire<V1PodTemplateSpec>, 'metadata'> {
+  return workload?.spec?.template ?? {};
+}
+
+/**
+ * Returns the Pod template annotation that lists the mounted certificates, or no annotation if there are none. `live`
+ * is the existing workload.
+ */
+export function mountedCertificatesAnnotation<Spec>(
+  { lookup, namespace }: RenderContext<Spec>,
+  pod: V1PodSpec,
+  live: KubeObject | undefined,
+): Readonly<Record<string, string>> {
+  const ids = listSecretMounts(pod).flatMap(({ secret: name, keys: mounted }) => {
+    const secret = lookup.get(Builtin.Secret, { namespace, name });
+    if (secret === undefined) return [undefined];
+    return Object.entries(secret.certificateIDs ?? {}).flatMap(([key, keyIDs]) =>
+      mounted?.includes(key) === false ? [] : keyIDs,
+    );
+  });
+  // Keep the existing annotation while a certificate Secret is missing. Changing it would roll out new Pods that cannot
+  // start.
+  const value =
+    live !== undefined && ids.includes(undefined)
+      ? (templateOf(live).metadata?.annotations?.[Annotation.certificates] ?? '')
+      : [...new Set(ids.filter((id) => id !== undefined))].sort().join(' ');
+  return value === '' ? {} : { [Annotation.certificates]: value };
+}
+
+/** The certificates with which a Pod was started. */
+export function certificatesOfPod({ metadata }: Pick<Wire<V1PodTemplateSpec>, 'metadata'>): CertificateIDs {
+  return parseCertificateIDs(metadata?.annotations?.[Annotation.certificates] ?? '');
+}
+
+/**
+ * Returns an outdated StatefulSet Pod that cannot establish mutual TLS with updated Pods. Either its certificate has
+ * expired, or one side distrusts the other's CA. Such a Pod would block a one-at-a-time rollout forever, because the
+ * first updated Pod could not join the cluster.
+ */
+export function findPodWithUnusableCertificate(
+  statefulSet: StatefulSet,
+  pods: readonly CachedPod[],
+  now: number,
+): KubeObject | undefined {
+  const { updateRevision, observedGeneration } = statefulSet.status ?? {};
+  const desired = certificatesOfPod(templateOf(statefulSet));
+  const accepts = ({ caKeyIDs }: CertificateIDs, { leaves }: CertificateIDs): boolean =>
+    leaves.every(({ issuerID, notAfter }) => now < notAfter && caKeyIDs.includes(issuerID));
+  if (
+    observedGeneration !== statefulSet.metadata.generation ||
+    desired.leaves.length === 0 ||
+    !accepts(desired, desired)
+  )
+    return undefined;
+  return pods.find((pod) => {
+    const { labels, deletionTimestamp } = pod.metadata;
+    if (deletionTimestamp !== undefined || labels?.[KubernetesLabel.revision] === updateRevision) return false;
+    const current = certificatesOfPod(pod);
+    // Compare the number of certificates first. A standalone server gains a certificate when it becomes a cluster. In
+    // that case, the old Pod need not trust the new certificates.
+    const isSameRole = current.leaves.length === desired.leaves.length;
+    return !accepts(desired, current) || (isSameRole && !accepts(current, desired));
+  });
+}

@@ -1,0 +1,338 @@
+import type {
+  V1Container,
+  V1PodSpec,
+  V1Probe,
+  V1ResourceRequirements,
+  V1Toleration,
+  V1Volume,
+  V1VolumeMount,
+} from '@kubernetes/client-node';
+import { selectorLabels } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import type { Quantity } from '../../../kube/quantity.ts';
+import { launchCommand } from './launch.ts';
+
+/** CPU and memory requests and limits, as specified in a custom resource. */
+type Resources = Readonly<
+  Partial<Record<'requests' | 'limits', Readonly<Partial<Record<string, Quantity>>> | undefined>>
+>;
+
+/** The only Pod settings that users can specify in a custom resource. */
+export interface PodScheduling {
+  readonly resources?: Resources | undefined;
+  readonly nodeSelector?: Record<string, string> | undefined;
+  readonly tolerations?: readonly object[] | undefined;
+  readonly priorityClassName?: string | undefined;
+  readonly topologyKey?: string | undefined;
+  readonly podLabels?: Readonly<Record<string, string>> | undefined;
+  readonly podAnnotations?: Readonly<Record<string, string>> | undefined;
+}
+
+/** The metadata of a Pod template. */
+export interface PodMetadata {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly annotations?: Readonly<Record<string, string>>;
+}
+
+/**
+ * Merges the user's `podLabels` and `podAnnotations` with the operator's Pod metadata (`own`). The operator's values
+ * win if a key is in both.
+ */
+export function podMetadata({ podLabels, podAnnotations }: PodScheduling, own: PodMetadata): PodMetadata {
+  const annotations = { ...podAnnotations, ...own.annotations };
+  return { labels: { ...podLabels, ...own.labels }, ...(Object.keys(annotations).length === 0 ? {} : { annotations }) };
+}
+
+/**
+ * Returns the metadata of a Job's Pod. It disables service mesh injection, because a sidecar that keeps running would
+ * prevent the Job from completing.
+ */
+export function jobPodMetadata(spec: PodScheduling, own: PodMetadata): PodMetadata {
+  return podMetadata(spec, {
+    labels: { 'sidecar.istio.io/inject': 'false', 'kuma.io/sidecar-injection': 'disabled', ...own.labels },
+    annotations: { 'linkerd.io/inject': 'disabled', ...own.annotations },
+  });
+}
+
+/**
+ * A container from a Kolla image that runs an explicit command as a non-root user, bypassing the image's entry point.
+ */
+export interface ContainerOptions {
+  readonly name: string;
+  readonly image: string;
+  /** The UID that Kolla assigns to the service. It is also used as the GID. */
+  readonly user: number;
+  readonly command: readonly string[];
+  /**
+   * The `host:port` addresses for which the container waits, for a bounded time, before it runs the command. Defaults
+   * to the servers in the `podDefaults` of the kind.
+   */
+  readonly servers?: readonly string[];
+  readonly env?: Readonly<Record<string, string | { readonly secret: string; readonly key: string }>>;
+  readonly mounts: readonly ContainerMount[];
+  readonly ports?: Readonly<Record<string, number>>;
+  readonly startup?: V1Probe;
+  readonly readiness?: V1Probe;
+  readonly liveness?: V1Probe;
+  /** A command that runs before SIGTERM, for example to hand over the work of a cluster member. */
+  readonly preStop?: readonly string[];
+  /** Seconds between SIGTERM and SIGKILL. */
+  readonly gracePeriodSeconds?: number;
+  readonly scheduling?: PodScheduling;
+  /**
+   * Resource requests that replace the defaults. Set them to the container's measured idle usage (see
+   * docs/configure/resources.md).
+   */
+  readonly requests?: Partial<ResourceRequests>;
+  /** Containers that must succeed, in this order, before this one starts. */
+  readonly initContainers?: readonly AdditionalContainer[];
+  /** Containers that run next to this one. */
+  readonly sidecars?: readonly AdditionalContainer[];
+}
+
+/**
+ * An init container or sidecar. It runs as the same user as the main container. Containers that mount an `emptyDir` at
+ * the same path share that volume.
+ */
+export type AdditionalContainer = Omit<ContainerOptions, 'user' | 'gracePeriodSeconds' | 'initContainers' | 'sidecars'>;
+
+export interface ResourceRequests {
+  readonly cpu: string;
+  readonly memory: string;
+}
+
+export type ContainerMount =
+  /** A writable `emptyDir` volume. */
+  | { readonly path: string; readonly empty: true }
+  /** A whole Secret as a directory. Changes to the Secret appear without a restart. */
+  | { readonly path: string; readonly secret: string }
+  /** One key of a Secret as a single file, so that the other files in the directory stay visible. */
+  | { readonly path: string; readonly secret: string; readonly file: string }
+  /** A PersistentVolumeClaim that the operator manages. */
+  | { readonly path: string; readonly claim: string }
+  /** A volume that is declared elsewhere, such as a claim template. */
+  | { readonly path: string; readonly volume: string; readonly subPath?: string };
+
+/**
+ * Returns a Pod spec that meets the `restricted` Pod Security Standard. The Pod runs as non-root, with a read-only root
+ * filesystem, no capabilities and no API token.
+ */
+export function restrictedPodSpec<Spec>(
+  scope: RenderContext<Spec>,
+  options: ContainerOptions,
+  restartPolicy: 'Always' | 'Never' = 'Always',
+): V1PodSpec {
+  const { initContainers = [], sidecars = [] } = options;
+  const { sysctls, servers } = scope.podDefaults();
+  const volumes = new Map<string, V1Volume>();
+  const emptyDirNames = new Map<string, string>();
+  // A Job may use its grace period to finish, because some, such as migrations, must not be interrupted.
+  const mode = restartPolicy === 'Always' ? 'interruptible' : 'direct';
+  const build = (each: AdditionalContainer) =>
+    buildContainer(
+      { ...each, command: launchCommand(mode, each.command, each.servers ?? servers) },
+      declareVolumes(each.mounts, volumes, emptyDirNames),
+    );
+  const containers = [options, ...sidecars].map(build);
+  return {
+    restartPolicy,
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    terminationGracePeriodSeconds: options.gracePeriodSeconds ?? 30,
+    securityContext: {
+      runAsNonRoot: true,
+      runAsUser: options.user,
+      runAsGroup: options.user,
+      fsGroup: options.user,
+      fsGroupChangePolicy: 'OnRootMismatch',
+      seccompProfile: { type: 'RuntimeDefault' },
+      ...(restartPolicy === 'Always' && sysctls !== undefined ? { sysctls } : {}),
+    },
+    ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
+    ...(options.scheduling?.nodeSelector === undefined ? {} : { nodeSelector: options.scheduling.nodeSelector }),
+    ...(options.scheduling?.tolerations === undefined
+      ? {}
+      : { tolerations: options.scheduling.tolerations as V1Toleration[] }),
+    ...(options.scheduling?.priorityClassName === undefined
+      ? {}
+      : { priorityClassName: options.scheduling.priorityClassName }),
+    ...(initContainers.length === 0 ? {} : { initContainers: initContainers.map(build) }),
+    containers,
+    ...(volumes.size === 0 ? {} : { volumes: [...volumes.values()] }),
+  };
+}
+
+function buildContainer(options: AdditionalContainer, volumeMounts: V1VolumeMount[]): V1Container {
+  return {
+    name: options.name,
+    image: options.image,
+    command: [...options.command],
+    ...(options.env === undefined ? {} : { env: Object.entries(options.env).map(envVar) }),
+    ...(options.ports === undefined
+      ? {}
+      : {
+          ports: Object.entries(options.ports).map(([name, containerPort]) => ({
+            name,
+            containerPort,
+            protocol: 'TCP',
+          })),
+        }),
+    ...containerResourcesFor(options),
+    ...(options.startup === undefined ? {} : { startupProbe: options.startup }),
+    ...(options.readiness === undefined ? {} : { readinessProbe: options.readiness }),
+    ...(options.liveness === undefined ? {} : { livenessProbe: options.liveness }),
+    ...(options.preStop === undefined ? {} : { lifecycle: { preStop: { exec: { command: [...options.preStop] } } } }),
+    securityContext: {
+      allowPrivilegeEscalation: false,
+      readOnlyRootFilesystem: true,
+      capabilities: { drop: ['ALL'] },
+    },
+    terminationMessagePolicy: 'FallbackToLogsOnError',
+    volumeMounts,
+  };
+}
+
+/**
+ * Returns an anti-affinity that spreads the Pods of a component across nodes and across the domains of
+ * `spec.topologyKey`. With `Preferred`, Pods may share a node or a domain if no other is available.
+ */
+export function podAntiAffinityFor<Spec>(
+  scope: RenderContext<Spec>,
+  component: string,
+  mode: 'Required' | 'Preferred' = 'Required',
+): Pick<V1PodSpec, 'affinity'> {
+  const host = 'kubernetes.io/hostname';
+  const { topologyKey: zone = host } = scope.cr.spec as PodScheduling;
+  // The hostname term is always included, because a zone term has no effect on nodes without the zone label.
+  const terms = [...new Set([host, zone])].map((topologyKey) => ({
+    topologyKey,
+    labelSelector: { matchLabels: selectorLabels(scope, component) },
+  }));
+  const weightedTerms = terms.map((podAffinityTerm) => ({ weight: 100, podAffinityTerm }));
+  const podAntiAffinity =
+    mode === 'Required'
+      ? { requiredDuringSchedulingIgnoredDuringExecution: terms }
+      : { preferredDuringSchedulingIgnoredDuringExecution: weightedTerms };
+  return { affinity: { podAntiAffinity } };
+}
+
+/** Requests for a lightweight process, such as a small C daemon. */
+export const minimalResourceRequests: ResourceRequests = { cpu: '20m', memory: '64Mi' };
+
+/** Requests for one Python process that has loaded an OpenStack service. */
+const defaultRequests: ResourceRequests = { cpu: '50m', memory: '192Mi' };
+
+/**
+ * Returns the container's requests and limits from the spec, and fills in default requests. A container without
+ * requests is evicted first, and a namespace quota rejects it. There are no default limits.
+ */
+export function containerResourcesFor({ scheduling, requests }: Pick<ContainerOptions, 'scheduling' | 'requests'>): {
+  resources: V1ResourceRequirements;
+} {
+  const configured = scheduling?.resources === undefined ? undefined : stringifyQuantities(scheduling.resources);
+  // Add a default request only for a resource that has neither a request nor a limit. If only a limit is set,
+  // Kubernetes uses it as the request.
+  const defaults = Object.entries({ ...defaultRequests, ...requests }).filter(
+    ([name]) => configured?.requests?.[name] === undefined && configured?.limits?.[name] === undefined,
+  );
+  return { resources: { ...configured, requests: { ...Object.fromEntries(defaults), ...configured?.requests } } };
+}
+
+/** Converts numeric quantities to strings, which is how the API server stores them. */
+function stringifyQuantities(resources: Resources): V1ResourceRequirements {
+  const entries = Object.entries(resources).map(([bound, amounts = {}]) => {
+    const strings = Object.entries(amounts).map(([name, amount]) => [name, String(amount)]);
+    return [bound, Object.fromEntries(strings)];
+  });
+  return Object.fromEntries(entries) as V1ResourceRequirements;
+}
+
+function envVar([name, value]: [string, string | { secret: string; key: string }]): NonNullable<
+  V1Container['env']
+>[number] {
+  if (typeof value === 'string') return { name, value };
+  return { name, valueFrom: { secretKeyRef: { name: value.secret, key: value.key } } };
+}
+
+/**
+ * Returns the volume mounts of one container, and adds the volumes that they need to `volumes`. `emptyDirNames` maps a
+ * mount path to the name of its `emptyDir` volume, so that containers with the same path share one volume.
+ */
+function declareVolumes(
+  mounts: readonly ContainerMount[],
+  volumes: Map<string, V1Volume>,
+  emptyDirNames: Map<string, string>,
+): V1VolumeMount[] {
+  const suffix = volumes.size === 0 ? '' : `-${volumes.size}`;
+  return mounts.map((mount, index): V1VolumeMount => {
+    if ('volume' in mount) {
+      return {
+        name: mount.volume,
+        mountPath: mount.path,
+        ...(mount.subPath === undefined ? {} : { subPath: mount.subPath }),
+      };
+    }
+    if ('claim' in mount) {
+      volumes.set(mount.claim, { name: mount.claim, persistentVolumeClaim: { claimName: mount.claim } });
+      return { name: mount.claim, mountPath: mount.path };
+    }
+    if ('empty' in mount) {
+      const name = emptyDirNames.get(mount.path) ?? `empty-${index}${suffix}`;
+      emptyDirNames.set(mount.path, name);
+      volumes.set(name, { name, emptyDir: {} });
+      return { name, mountPath: mount.path };
+    }
+    // Only root and the service's group can read the files.
+    volumes.set(mount.secret, { name: mount.secret, secret: { secretName: mount.secret, defaultMode: 0o440 } });
+    return {
+      name: mount.secret,
+      mountPath: mount.path,
+      readOnly: true,
+      ...('file' in mount ? { subPath: mount.file } : {}),
+    };
+  });
+}
+
+/**
+ * The timing of an exec readiness probe. It runs less often than the Kubernetes default, because each exec costs more
+ * CPU time than most idle services use. The Pod still becomes unready after 30 s of failures.
+ */
+export const infrequentReadiness = { periodSeconds: 15, failureThreshold: 2 } as const;
+
+/** Returns an HTTP probe. Kubernetes treats the status codes 200–399 as success. */
+function httpProbe(httpGet: NonNullable<V1Probe['httpGet']>, timing: Partial<V1Probe> = {}): V1Probe {
+  return { httpGet, timeoutSeconds: 5, ...timing };
+}
+
+/**
+ * Returns the startup, readiness and liveness probes of an HTTP API. The API has five minutes to start, becomes unready
+ * after 30 s of failures, and is restarted after three minutes of failures.
+ *
+ * The thresholds are generous so that a busy API stays in service. It may be the only replica, and a restart costs more
+ * CPU than any request.
+ */
+export function httpProbes(
+  port: number,
+  readinessPath: string,
+  livenessPath = readinessPath,
+  scheme: 'HTTP' | 'HTTPS' = 'HTTP',
+): Pick<ContainerOptions, 'startup' | 'readiness' | 'liveness'> {
+  return {
+    startup: httpProbe({ path: readinessPath, port, scheme }, { periodSeconds: 1, failureThreshold: 300 }),
+    readiness: httpProbe({ path: readinessPath, port, scheme }, { periodSeconds: 5, failureThreshold: 6 }),
+    liveness: httpProbe(
+      { path: livenessPath, port, scheme },
+      { periodSeconds: 10, failureThreshold: 18, timeoutSeconds: 10 },
+    ),
+  };
+}
+
+/** Returns the Secret mounts of all containers of a Pod. `keys` is undefined if a mount contains the whole Secret. */
+export function listSecretMounts(pod: V1PodSpec): { readonly secret: string; readonly keys: string[] | undefined }[] {
+  const mounts = [...(pod.initContainers ?? []), ...pod.containers].flatMap(({ volumeMounts = [] }) => volumeMounts);
+  return mounts.flatMap(({ name, subPath }) => {
+    const { secretName, items } = pod.volumes?.find((volume) => volume.name === name)?.secret ?? {};
+    const keys = items?.map(({ key }) => key) ?? (subPath === undefined ? undefined : [subPath]);
+    return secretName === undefined ? [] : [{ secret: secretName, keys }];
+  });
+}

@@ -1,0 +1,166 @@
+import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
+import { Builtin, type DaemonSet } from '../../../kube/object.ts';
+import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext, type CachedPod } from '../../engine/render-context.ts';
+import {
+  rollingDaemonSetStatus,
+  hasTooManyUnreachableNodes,
+  onDeleteDaemonSetStatus,
+  type DaemonSetPods,
+} from './daemon-set-rollout.ts';
+import { isPodReady, isNodeUnreachable, findUnreadyPod, listWorkloadPods, findPodFailure } from '../pods/pods.ts';
+import { workloadResource, type WorkloadOptions } from './workload.ts';
+
+/** The fields of a custom resource that apply to all of its DaemonSets. */
+interface DaemonSpec {
+  readonly nodeRollout?: { readonly maxUnavailable?: number | string | undefined } | undefined;
+  readonly networkPolicy?: object | undefined;
+}
+
+export interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
+  /** Set if the Pods never connect to the control plane, so that a NetworkPolicy cannot affect them. */
+  readonly isNodeLocal?: true;
+  /** With `OnDelete`, outdated Pods run until a user deletes them. Defaults to `RollingUpdate`. */
+  readonly updateStrategy?: (spec: Spec) => 'RollingUpdate' | 'OnDelete';
+}
+
+/**
+ * Declares a DaemonSet that counts as ready once it is rolled out on all reachable nodes (ADR 32).
+ *
+ * The operator raises `maxUnavailable` by one for each unreachable node, because the Pod on that node counts as
+ * unavailable and would block the rollout. Kubernetes updates that Pod when the node returns.
+ */
+export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): ManagedResource<Spec> {
+  const isOnDelete = (scope: RenderContext<Spec>): boolean => options.updateStrategy?.(scope.cr.spec) === 'OnDelete';
+  const resource = workloadResource(
+    { ...options, pod: (scope) => withLostNodeTolerations(options.pod(scope)) },
+    Builtin.DaemonSet,
+    (live, _, scope) =>
+      (isOnDelete(scope) ? onDeleteDaemonSetStatus : rollingDaemonSetStatus)(
+        live,
+        getDaemonSetPods(scope, options.id, live),
+      ),
+    (scope) => {
+      if (isOnDelete(scope)) return { updateStrategy: { type: 'OnDelete' } };
+      const name = managedResourceName(scope, options.suffix ?? options.id);
+      const live = scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name });
+      const maxUnavailable = rolloutBudget(scope.cr.spec as DaemonSpec, getDaemonSetPods(scope, options.id, live));
+      return { updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable, maxSurge: 0 } } };
+    },
+  );
+  return {
+    ...resource,
+    observe: (scope) => withNodeDiagnosis(scope, options, resource.observe(scope)),
+    watches: (scope) =>
+      suspectNodes(listOwnPods(scope, options)).map((name) => ({ type: Builtin.Node, ref: { name } })),
+  };
+}
+
+function listOwnPods<Spec>(scope: RenderContext<Spec>, { id, podLabels = {} }: DaemonSetOptions<Spec>) {
+  return listWorkloadPods(scope, id, { spec: { selector: { matchLabels: podLabels } } });
+}
+
+/** Returns the Pods of the DaemonSet with this resource ID, split by the state of their nodes. */
+export function getDaemonSetPods<Spec>(
+  scope: RenderContext<Spec>,
+  id: string,
+  live: DaemonSet | undefined,
+): DaemonSetPods {
+  const pods = listWorkloadPods(scope, id, live);
+  const unreachable = pods.filter((pod) => isPodNodeDown(scope, pod));
+  const reachable = pods.filter((pod) => !unreachable.includes(pod));
+  const { desiredNumberScheduled = 0 } = live?.status ?? {};
+  // Also count the nodes that have a Pod. `desiredNumberScheduled` omits a node with an untolerated NoSchedule taint,
+  // although the Pod remains there.
+  const occupied = nodeNamesOf(pods).length;
+  return {
+    reachable,
+    unreachable,
+    unreachableNodes: nodeNamesOf(unreachable),
+    total: live === undefined ? 0 : Math.max(desiredNumberScheduled, occupied),
+  };
+}
+
+/** Returns the sorted names of the nodes that these Pods are bound to. */
+export function nodeNamesOf(pods: readonly CachedPod[]): string[] {
+  return [...new Set(pods.map((pod) => pod.nodeName).filter((name) => typeof name === 'string'))].sort();
+}
+
+/**
+ * Returns true if the Pod's node is down. It checks the Pod's status, and also the Node object if the operator watches
+ * that Node.
+ */
+export function isPodNodeDown<Spec>({ lookup }: RenderContext<Spec>, pod: CachedPod): boolean {
+  if (isNodeUnreachable(pod)) return true;
+  const name = pod.nodeName;
+  if (typeof name !== 'string' || isPodReady(pod)) return false;
+  const status = lookup.get(Builtin.Node, { name })?.status;
+  return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status !== 'True') === true;
+}
+
+/**
+ * The operator watches the Nodes of unready Pods, up to this many. The limit matters while many Pods are starting or
+ * failing.
+ */
+const MAX_WATCHED_NODES = 16;
+
+/**
+ * Returns the nodes that have unready Pods and may be down. The status of an already unready Pod does not show the loss
+ * of its node. The operator must therefore check the Node object.
+ */
+function suspectNodes(pods: readonly CachedPod[]): string[] {
+  return nodeNamesOf(pods.filter((pod) => !isPodReady(pod) && !isNodeUnreachable(pod))).slice(0, MAX_WATCHED_NODES);
+}
+
+/**
+ * Adds tolerations for unreachable and not-ready nodes. Without them, the DaemonSet stops counting a lost node in
+ * `desiredNumberScheduled` and does not recreate a deleted Pod there.
+ */
+function withLostNodeTolerations(pod: V1PodSpec): V1PodSpec {
+  const tolerations = ['unreachable', 'not-ready'].map((taint): V1Toleration => ({
+    key: `node.kubernetes.io/${taint}`,
+    operator: 'Exists',
+    effect: 'NoSchedule',
+  }));
+  return { ...pod, tolerations: [...(pod.tolerations ?? []), ...tolerations] };
+}
+
+function rolloutBudget({ nodeRollout }: DaemonSpec, pods: DaemonSetPods): number | string {
+  const configured = String(nodeRollout?.maxUnavailable ?? 1);
+  const skipped = hasTooManyUnreachableNodes(pods) ? 0 : pods.unreachableNodes.length;
+  if (!configured.endsWith('%')) return Number(configured) + skipped;
+  // Convert the percentage to a Pod count, rounding up as Kubernetes does, so that the unreachable nodes can be added.
+  return skipped === 0 ? configured : Math.ceil((pods.total * Number.parseInt(configured)) / 100) + skipped;
+}
+
+/**
+ * How often to check whether a new Pod has been bound to a node. The binding does not trigger a reconcile, and on a
+ * lost node no further Pod event follows.
+ */
+const BINDING_POLL_MS = 10_000;
+
+const NETWORK_POLICY_HINT =
+  'a NetworkPolicy may be blocking connections from these host-network Pods to the OpenStack control plane. Check that spec.networkPolicy.nodeCIDRs includes the node addresses. On Cilium, also set policyCIDRMatchMode=nodes';
+
+/**
+ * Adds causes and remedies to a DaemonSet's health report. They cover problems of host-network Pods that are tied to
+ * one node.
+ */
+function withNodeDiagnosis<Spec>(
+  scope: RenderContext<Spec>,
+  options: DaemonSetOptions<Spec>,
+  observation: Observation,
+): Observation {
+  if (observation.health !== 'progressing') return observation;
+  if (observation.reason === 'PodStuckTerminating') return { ...observation, reason: 'NodePodStuckTerminating' };
+  const pods = listOwnPods(scope, options).filter((pod) => !isPodNodeDown(scope, pod));
+  const hasPolicies = (scope.cr.spec as DaemonSpec).networkPolicy !== undefined && options.isNodeLocal !== true;
+  const isBinding = pods.some((pod) => pod.nodeName === undefined && findPodFailure([pod]) === undefined);
+  return {
+    ...observation,
+    ...(hasPolicies && findUnreadyPod(pods) !== undefined
+      ? { message: `${observation.message}; ${NETWORK_POLICY_HINT}` }
+      : {}),
+    ...(isBinding ? { requeueAt: Math.min(observation.requeueAt ?? Infinity, scope.now + BINDING_POLL_MS) } : {}),
+  };
+}

@@ -1,0 +1,142 @@
+import type { V1DeploymentCondition, V1DeploymentStatus } from '@kubernetes/client-node';
+import type { CachedPod } from '../../engine/render-context.ts';
+import type { WithPodTemplate, Deployment, DaemonSet, StatefulSet, Wire } from '../../../kube/object.ts';
+
+/** The progress of a workload's rollout, derived from the workload status. */
+export interface RolloutStatus {
+  readonly complete: boolean;
+  /** True while Pods are being replaced with a new template, or while the workload is scaling down. */
+  readonly rolling: boolean;
+  /** Describes the progress, including what an incomplete rollout is waiting for. */
+  readonly message: string;
+  /** The Pods that can block this rollout. Defaults to all Pods of the workload. */
+  readonly pods?: readonly CachedPod[];
+  readonly failed?:
+    | undefined
+    | {
+        readonly reason: string;
+        readonly message: string;
+        /** When admission started to reject new Pods, in milliseconds since the epoch. */ readonly deniedAt?: number;
+      };
+  /** True if the only unready Pods are cluster members that are leaving during a scale-down. */
+  readonly isMemberLeaving?: true;
+}
+
+/** Returns the image of the first container in the Pod template of a workload. */
+export function workloadImage(live: WithPodTemplate): string | undefined {
+  return live.spec?.template?.spec?.containers?.[0]?.image;
+}
+
+export function deploymentRolloutStatus(live: Deployment): RolloutStatus {
+  const status = live.status ?? {};
+  const desired = specReplicas(live);
+  const { replicas = 0, updatedReplicas = 0, availableReplicas = 0 } = status;
+  const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
+  const complete = isObserved && [updatedReplicas, replicas, availableReplicas].every((count) => count === desired);
+  const failedCondition = status.conditions?.find(
+    (condition) =>
+      (condition.type === 'ReplicaFailure' && condition.status === 'True') ||
+      (condition.type === 'Progressing' && condition.status === 'False'),
+  );
+  const progress = status.conditions?.find(({ type }) => type === 'Progressing')?.reason ?? '';
+  return {
+    complete,
+    rolling:
+      !isObserved ||
+      updatedReplicas < replicas ||
+      replicas > desired ||
+      // Too few updated Pods also means that a rollout is in progress: the Recreate strategy deletes the old Pod before
+      // it creates the new one.
+      (updatedReplicas < desired && failedCondition === undefined) ||
+      ['ReplicaSetUpdated', 'NewReplicaSetCreated'].includes(progress),
+    message: isObserved
+      ? describeReplicaCounts(status, desired, 'available', updatedReplicas < replicas)
+      : notObservedMessage,
+    ...(failedCondition === undefined ? {} : { failed: toRolloutFailure(failedCondition) }),
+  };
+}
+
+/** A rejected Pod creation is reported as stalled only after this time. Transient rejections clear sooner. */
+export const admissionDenialGraceMs = 5_000;
+
+function toRolloutFailure({
+  type,
+  reason = type,
+  message = '',
+  lastTransitionTime = '',
+}: Wire<V1DeploymentCondition>): RolloutStatus['failed'] {
+  const deniedAt = type === 'ReplicaFailure' ? Date.parse(lastTransitionTime) : NaN;
+  return { reason, message, ...(Number.isNaN(deniedAt) ? {} : { deniedAt }) };
+}
+
+const notObservedMessage = 'waiting for kube-controller-manager to process the latest spec of the workload';
+
+/**
+ * Formats the number of ready or available replicas for a status message. If that number is sufficient, the message
+ * also states what the rollout is waiting for.
+ */
+function describeReplicaCounts(
+  status: Partial<Wire<V1DeploymentStatus>>,
+  desired: number,
+  countType: 'ready' | 'available',
+  hasOutdatedPods: boolean,
+): string {
+  const { replicas = 0, updatedReplicas = 0, [`${countType}Replicas` as const]: serving = 0 } = status;
+  // Count the new replicas that are ready, assuming that all outdated Pods are ready. The workload status does not show
+  // which Pods are ready.
+  const count = hasOutdatedPods ? Math.max(0, serving - (replicas - updatedReplicas)) : serving;
+  const replicaSummary = `${Math.min(count, desired)} of ${desired} ${hasOutdatedPods ? 'new ' : ''}replicas ${countType}`;
+  if (count < desired) return replicaSummary;
+  const [surplusCount, outdatedCount] = [replicas - desired, desired - updatedReplicas];
+  if (surplusCount > 0) return `${replicaSummary}; waiting for ${surplusCount} surplus Pod(s) to terminate`;
+  return outdatedCount > 0
+    ? `${replicaSummary}; waiting for ${outdatedCount} outdated Pod(s) to be replaced`
+    : replicaSummary;
+}
+
+/**
+ * Returns the rollout status of a StatefulSet. Pass `hasOutdatedPods` if the caller has more accurate information than
+ * the revisions in the status.
+ */
+export function statefulSetRolloutStatus(live: StatefulSet, hasOutdatedPods?: boolean): RolloutStatus {
+  const status: Partial<StatefulSet['status']> = live.status ?? {};
+  const desired = specReplicas(live);
+  const { readyReplicas = 0, updatedReplicas = 0, replicas = 0 } = status;
+  const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
+  const isChanged = status.updateRevision !== status.currentRevision;
+  const mayHaveOutdatedPods = isChanged && updatedReplicas < Math.min(replicas, desired);
+  return {
+    // Use the replica counts to decide whether the rollout is complete. `currentRevision` and `updateRevision` are
+    // unreliable: reverting a template change makes them equal while changed Pods still run.
+    complete: isObserved && updatedReplicas === desired && replicas === desired && readyReplicas === desired,
+    rolling: !isObserved || isChanged || replicas > desired,
+    message: isObserved
+      ? describeReplicaCounts(status, desired, 'ready', hasOutdatedPods ?? mayHaveOutdatedPods)
+      : notObservedMessage,
+  };
+}
+
+export function daemonSetRolloutStatus(live: DaemonSet): RolloutStatus {
+  const status: Partial<DaemonSet['status']> = live.status ?? {};
+  const { desiredNumberScheduled: desired = 0, updatedNumberScheduled = 0, numberAvailable = 0 } = status;
+  const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
+  return {
+    complete: isObserved && updatedNumberScheduled === desired && numberAvailable === desired,
+    rolling: !isObserved || updatedNumberScheduled < desired,
+    message: !isObserved
+      ? notObservedMessage
+      : desired === 0
+        ? `the DaemonSet has no Pods, because no eligible node has the label ${formatNodeSelector(live)}`
+        : `${Math.min(updatedNumberScheduled, numberAvailable)} of ${desired} nodes ready`,
+  };
+}
+
+/** Formats the labels that a node needs to run the DaemonSet. */
+function formatNodeSelector(live: DaemonSet): string {
+  const labels = Object.entries(live.spec?.template.spec?.nodeSelector ?? {});
+  return labels.map(([key, value]) => `${key}=${value}`).join(' and ');
+}
+
+export function specReplicas(live: WithPodTemplate): number {
+  return (live.spec ?? {}).replicas ?? 1;
+}

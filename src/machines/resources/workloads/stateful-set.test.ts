@@ -1,0 +1,103 @@
+import { describe, expect, it } from 'vitest';
+import { buildComponentPod } from '../../../../test/support/render-context.ts';
+import {
+  workloadRenderContext,
+  statefulSetFixture,
+  buildLiveWorkload,
+  readyWorkloadStatus,
+} from '../../../../test/support/workload-fixture.ts';
+import { Builtin } from '../../../kube/object.ts';
+
+describe('a StatefulSet', () => {
+  const current = { ...readyWorkloadStatus, currentRevision: 'r2', updateRevision: 'r2' };
+
+  it('is complete when every replica is ready at the current revision', () => {
+    expect(
+      statefulSetFixture.observe(
+        workloadRenderContext({ objects: [buildLiveWorkload(statefulSetFixture, {}, current)] }),
+      ).health,
+    ).toBe('ready');
+    const old = { ...current, currentRevision: 'r1', updatedReplicas: 0 };
+    expect(
+      statefulSetFixture.observe(workloadRenderContext({ objects: [buildLiveWorkload(statefulSetFixture, {}, old)] }))
+        .health,
+    ).toBe('progressing');
+  });
+
+  // detects-mutation: observed-generation-ignored
+  it.each([
+    { description: 'the status is empty', status: {} },
+    { description: 'the latest generation is not observed', status: { ...current, observedGeneration: 1 } },
+    { description: 'a replica is not ready', status: { ...current, readyReplicas: 0 } },
+    { description: 'a surplus replica remains', status: { ...current, replicas: 2 } },
+    {
+      description: 'a replica has the old revision',
+      status: { ...current, currentRevision: 'r1', updatedReplicas: 0 },
+    },
+  ])('is not complete when $description', ({ status }) => {
+    const observation = statefulSetFixture.observe(
+      workloadRenderContext({ objects: [buildLiveWorkload(statefulSetFixture, {}, status)] }),
+    );
+    expect(observation).toMatchObject({ health: 'progressing', completed: false });
+  });
+
+  // detects-mutation: existing-object-not-updated
+  it('is applied again when its image, replicas or configuration change', () => {
+    const objects = [buildLiveWorkload(statefulSetFixture, {}, current)];
+    for (const spec of [{ image: 'image:2' }, { replicas: 2 }, { config: 'other' }]) {
+      expect(statefulSetFixture.observe(workloadRenderContext({ objects, spec })).action).toMatchObject({
+        verb: 'apply',
+        cause: 'desiredState',
+      });
+    }
+    expect(statefulSetFixture.observe(workloadRenderContext({ objects })).action).toBeUndefined();
+  });
+
+  it('is recreated without deleting its Pods when the storage size increases', () => {
+    const objects = [buildLiveWorkload(statefulSetFixture, {}, current)];
+    expect(statefulSetFixture.observe(workloadRenderContext({ objects, spec: { size: '20Gi' } })).action).toMatchObject(
+      {
+        verb: 'delete',
+        type: Builtin.StatefulSet,
+        propagation: 'Orphan',
+      },
+    );
+    expect(
+      statefulSetFixture.observe(workloadRenderContext({ objects, spec: { size: '10240Mi' } })).action?.verb,
+    ).not.toBe('delete');
+  });
+
+  it('deletes a Pod only if it is both failing and outdated', () => {
+    const broken = { containerStatuses: [{ name: 'api', state: { waiting: { reason: 'ImagePullBackOff' } } }] };
+    const podWithRevision = (hash: string, status: object) => {
+      const base = buildComponentPod('api', status);
+      return {
+        ...base,
+        metadata: { ...base.metadata, labels: { ...base.metadata.labels, 'controller-revision-hash': hash } },
+      };
+    };
+    const objects = [
+      buildLiveWorkload(
+        statefulSetFixture,
+        {},
+        { ...current, currentRevision: 'r1', updatedReplicas: 0, readyReplicas: 0 },
+      ),
+    ];
+    expect(
+      statefulSetFixture.observe(workloadRenderContext({ objects: [...objects, podWithRevision('r1', broken)] }))
+        .action,
+    ).toMatchObject({
+      verb: 'delete',
+      type: Builtin.Pod,
+    });
+    expect(
+      statefulSetFixture.observe(workloadRenderContext({ objects: [...objects, podWithRevision('r2', broken)] }))
+        .action,
+    ).toBeUndefined();
+    expect(
+      statefulSetFixture.observe(
+        workloadRenderContext({ objects: [...objects, podWithRevision('r1', { phase: 'Running' })] }),
+      ).action,
+    ).toBeUndefined();
+  });
+});

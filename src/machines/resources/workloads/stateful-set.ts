@@ -1,0 +1,228 @@
+import { Builtin, type StatefulSet } from '../../../kube/object.ts';
+import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
+import { Annotation, Label, MANAGED_BY } from '../../engine/annotations.ts';
+import type { ManagedResource, Action, Observation } from '../../engine/managed-resource.ts';
+import { selectorLabels } from '../../engine/ownership.ts';
+import { type RenderContext, type CachedPod } from '../../engine/render-context.ts';
+import { addJobOutputsToObservation, withWriteAheadOutputs } from '../jobs/checkpoint-outputs.ts';
+import { buildDeleteAction } from '../delete-action.ts';
+import { withOptimisticLock } from '../optimistic-lock.ts';
+import { persistentVolumeClaimSpec, findMissingClaim, type StorageSpec } from '../data/volume.ts';
+import { findPodWithUnusableCertificate } from '../pods/pod-certificates.ts';
+import {
+  type QuorumClusterState,
+  currentClusterSize,
+  hasQuorum,
+  usesOnDeleteStrategy,
+  liveReplicas,
+  clusterRolloutStatus,
+  findUnreachableMembers,
+} from '../clustering/cluster-members.ts';
+import {
+  planMembership,
+  sizeCheckpointKey,
+  unconfirmedCopiesEntry,
+  type MembershipPlan,
+  type QuorumCluster,
+} from '../clustering/membership.ts';
+import { listComponentPods, findFailingOutdatedPod } from '../pods/pods.ts';
+import { statefulSetRolloutStatus } from './rollout.ts';
+import { workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
+
+interface StatefulSetOptions<Spec> extends ReplicatedWorkloadOptions<Spec> {
+  readonly service: (scope: RenderContext<Spec>) => string;
+  readonly storage: (spec: Spec) => StorageSpec;
+  /**
+   * Set if the Pods can form a quorum-based cluster. Clustered Pods start in parallel, and the workload is available
+   * only while a majority is ready.
+   */
+  readonly cluster?: QuorumCluster<Spec>;
+}
+
+/** Declares a StatefulSet with one volume claim template, named `data`. */
+export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): ManagedResource<Spec> {
+  const isQuorumCluster = (scope: RenderContext<Spec>): boolean => options.cluster?.isClustered(scope.cr.spec) === true;
+  const membershipOf = (scope: RenderContext<Spec>) =>
+    options.cluster !== undefined && isQuorumCluster(scope) ? planMembership(scope, options.cluster) : undefined;
+  const resource = workloadResource(
+    options,
+    Builtin.StatefulSet,
+    (live, pods, scope) =>
+      usesOnDeleteStrategy(live)
+        ? clusterRolloutStatus(
+            live,
+            pods,
+            options.replicas(scope.cr.spec),
+            membershipOf(scope)?.cluster.publishedCount(),
+          )
+        : statefulSetRolloutStatus(live),
+    (scope) => ({
+      replicas: membershipOf(scope)?.replicas ?? options.replicas(scope.cr.spec),
+      serviceName: options.service(scope),
+      volumeClaimTemplates: [claimTemplate(scope, options.id, options.storage(scope.cr.spec))],
+      // Use `OnDelete` so that the operator controls Pod replacement. A rolling update could replace one Pod while
+      // another is down, and lose the quorum.
+      ...(isQuorumCluster(scope) ? { podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } } : {}),
+    }),
+  );
+  const locked = withOptimisticLock(resource);
+  return {
+    ...resource,
+    observe: (scope) => {
+      const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name: resource.name(scope) });
+      const pods = listComponentPods(scope, options.id);
+      const plan = membershipOf(scope);
+      const claims = plan === undefined ? options.replicas(scope.cr.spec) : requiredClaimCount(plan.cluster);
+      const afterClaims = waitForClaims(
+        scope,
+        options.id,
+        resource.name(scope),
+        { from: liveReplicas({ live }), to: claims },
+        (plan === undefined ? resource : locked).observe(scope),
+      );
+      const observation =
+        plan === undefined
+          ? afterClaims
+          : addJobOutputsToObservation(
+              withQuorumCheck(withRecordedSize(afterClaims, options.id, plan), live, pods),
+              unconfirmedCopiesEntry(scope, options.id, plan.cluster),
+            );
+      if (
+        live === undefined ||
+        observation.health === 'absent' ||
+        observation.health === 'failed' ||
+        observation.health === 'blocked'
+      )
+        return observation;
+      const recreation = recreateForImmutableFields(live, options.storage(scope.cr.spec).size, isQuorumCluster(scope));
+      const action =
+        (recreation && afterSavingSize(recreation, options.id, plan)) ??
+        replaceUnusableCertificate(live, pods, scope.now) ??
+        replaceOutdatedPod(live, pods, plan?.replace);
+      return action === undefined ? observation : { ...observation, action };
+    },
+  };
+}
+
+/**
+ * Adds the cluster size to the state that the operator persists. A new size is saved before the StatefulSet is scaled.
+ */
+function withRecordedSize(
+  observation: Observation,
+  id: string,
+  { cluster, replicas: next }: MembershipPlan,
+): Observation {
+  const replicas = liveReplicas(cluster);
+  if (next === 0 && replicas === 0) return observation;
+  const entry = { [sizeCheckpointKey(id)]: String(next || currentClusterSize(cluster)) };
+  const isCurrent = next === replicas || (replicas === 0 && cluster.recorded === undefined);
+  return isCurrent ? addJobOutputsToObservation(observation, entry) : withWriteAheadOutputs(observation, entry);
+}
+
+/**
+ * Makes the deletion of a StatefulSet wait until the cluster size is saved. The operator would otherwise derive the size
+ * from the PVCs, which may already include those of members that have not joined yet.
+ */
+function afterSavingSize(deletion: Action, id: string, plan: MembershipPlan | undefined): Action {
+  const size = plan === undefined ? 0 : currentClusterSize(plan.cluster);
+  if (size === 0 || deletion.verb !== 'delete') return deletion;
+  return { ...deletion, writeAhead: { jobOutputs: { [sizeCheckpointKey(id)]: String(size) } } };
+}
+
+/** Returns the number of PVCs that a cluster needs now. During a scale-down, this exceeds the replicas in the spec. */
+export function requiredClaimCount(cluster: QuorumClusterState): number {
+  return cluster.desired === 0 ? 0 : Math.max(cluster.desired, currentClusterSize(cluster));
+}
+
+/** Marks a cluster without quorum as unavailable, even if some of its Pods are ready. */
+function withQuorumCheck(
+  observation: Observation,
+  live: StatefulSet | undefined,
+  pods: readonly CachedPod[],
+): Observation {
+  if (live === undefined || hasQuorum(live, pods)) return observation;
+  return {
+    ...observation,
+    ...(observation.health === 'progressing' ? findUnreachableMembers(live, pods) : {}),
+    available: false,
+  };
+}
+
+/**
+ * Waits to create or update a StatefulSet until this custom resource owns all the required PVCs. A StatefulSet mounts
+ * any PVC with a matching name, regardless of the PVC's owner.
+ */
+function waitForClaims<Spec>(
+  scope: RenderContext<Spec>,
+  id: string,
+  statefulSetName: string,
+  ordinals: { readonly from: number; readonly to: number },
+  observation: Observation,
+): Observation {
+  const { action, ...rest } = observation;
+  if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;
+  const claim = findMissingClaim(scope, statefulSetName, id, ordinals);
+  if (claim === undefined) return observation;
+  const message = `StatefulSet/${statefulSetName} is waiting for PersistentVolumeClaim/${claim}`;
+  return action.verb === 'create' ? { ...rest, reason: 'Waiting', message } : rest;
+}
+
+function claimTemplate<Spec>(scope: RenderContext<Spec>, component: string, storage: StorageSpec) {
+  return {
+    metadata: {
+      name: 'data',
+      labels: { ...selectorLabels(scope, component), [Label.managedBy]: MANAGED_BY },
+      annotations: { [Annotation.owner]: `${scope.kind}/${scope.name}` },
+    },
+    spec: persistentVolumeClaimSpec(storage),
+  };
+}
+
+/**
+ * Returns a delete action if an immutable field must change. The Pods are orphaned, and a later reconcile recreates the
+ * StatefulSet.
+ */
+function recreateForImmutableFields(live: StatefulSet, size: Quantity, isQuorumCluster: boolean): Action | undefined {
+  const { volumeClaimTemplates: templates = [], podManagementPolicy: policy } = live.spec ?? {};
+  const currentSizeRequest = templates[0]?.spec?.resources?.requests?.['storage'];
+  const why =
+    currentSizeRequest !== undefined && toStoredMilliValue(currentSizeRequest) !== toStoredMilliValue(size)
+      ? `the requested storage size changed from ${currentSizeRequest} to ${size}, and volumeClaimTemplates is immutable`
+      : isQuorumCluster && policy !== 'Parallel'
+        ? 'clustering requires podManagementPolicy: Parallel, and that field is immutable'
+        : undefined;
+  if (why === undefined) return undefined;
+  return buildDeleteAction(
+    Builtin.StatefulSet,
+    live,
+    'Orphan',
+    `recreating the StatefulSet because ${why}. The existing Pods keep running`,
+  );
+}
+
+function replaceUnusableCertificate(live: StatefulSet, pods: readonly CachedPod[], now: number): Action | undefined {
+  const pod = findPodWithUnusableCertificate(live, pods, now);
+  const why =
+    'replacing the Pod because its TLS certificate has expired or was signed by a previous CA, so the updated cluster members reject the certificate';
+  return pod === undefined ? undefined : buildDeleteAction(Builtin.Pod, pod, 'Background', why);
+}
+
+/** Deletes an outdated Pod that is failing, or else the cluster member that the `Membership` workflow has selected. */
+function replaceOutdatedPod(
+  live: StatefulSet,
+  pods: readonly CachedPod[],
+  member: CachedPod | undefined,
+): Action | undefined {
+  const { updateRevision } = live.status ?? {};
+  const stuck = findFailingOutdatedPod(pods, updateRevision);
+  const pod = stuck ?? member;
+  if (pod === undefined) return undefined;
+  const why =
+    stuck === undefined
+      ? 'replacing the outdated Pod now that all other cluster members are ready'
+      : 'replacing the outdated Pod, because it is failing and blocks the rollout of the StatefulSet';
+  // Delete the Pod only if its resourceVersion is unchanged. A Pod that has become ready in the meantime must be
+  // replaced in the normal rollout order.
+  const { resourceVersion } = pod.metadata;
+  return { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion };
+}

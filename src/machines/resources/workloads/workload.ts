@@ -1,0 +1,386 @@
+import type { V1PodSpec } from '@kubernetes/client-node';
+import { isSameImage } from '../../../kube/difference.ts';
+import {
+  Builtin,
+  type KubeObject,
+  type ResourceType,
+  type WithPodTemplate,
+  type Workload,
+} from '../../../kube/object.ts';
+import { Annotation, KubernetesLabel, Label, MANAGED_BY } from '../../engine/annotations.ts';
+import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import { isProvisioned, isSameInputValue } from '../../engine/checkpoint.ts';
+import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
+import type { RenderContext, CachedPod, Cached } from '../../engine/render-context.ts';
+import {
+  serverSideAppliedResource,
+  isLastApplied,
+  type DesiredObject,
+  type DesiredResult,
+  type HealthResult,
+} from '../applied-resource.ts';
+import { mountedCertificatesAnnotation } from '../pods/pod-certificates.ts';
+import { withConnectionDraining } from '../pods/connection-draining.ts';
+import { podAntiAffinityFor, podMetadata, type PodScheduling } from '../pods/pod-spec.ts';
+import { retryPodCreation, diagnoseMissingPods, podAdmissionDenied } from '../pods/missing-pods.ts';
+import {
+  isDegradedByPodDeletion,
+  escalatePodFailure,
+  findStuckTerminatingPod,
+  findUnreadyPod,
+  listWorkloadPods,
+  findRecentlyCrashedPod,
+  podReadinessTimes,
+  findPodFailure,
+  isPodReady,
+  isPodTerminating,
+} from '../pods/pods.ts';
+import {
+  deploymentRolloutStatus,
+  workloadImage,
+  admissionDenialGraceMs,
+  type RolloutStatus,
+  specReplicas,
+} from './rollout.ts';
+
+export interface WorkloadOptions<Spec> {
+  readonly id: string;
+  readonly suffix?: string;
+  /**
+   * Returns a reason if the Pod template cannot be computed at the moment. An existing workload is then left unchanged.
+   */
+  readonly blockedBy?: (scope: RenderContext<Spec>) => Exclude<DesiredResult, DesiredObject> | undefined;
+  readonly image: (scope: RenderContext<Spec>) => string;
+  readonly pod: (scope: RenderContext<Spec>) => V1PodSpec;
+  /** The digest of the configuration that the Pods read at startup. A new digest restarts them. */
+  readonly config?: (scope: RenderContext<Spec>, pod: V1PodSpec) => string | undefined;
+  /** Labels that extend or override the standard labels of the Pods and of the selector. */
+  readonly podLabels?: Readonly<Record<string, string>>;
+  /** Set if the custom resource stays available while this workload is down. */
+  readonly isAuxiliary?: true;
+}
+
+export interface ReplicatedWorkloadOptions<Spec> extends WorkloadOptions<Spec> {
+  readonly replicas: (spec: Spec) => number;
+}
+
+/**
+ * Declares a Deployment. It blocks reconciliation until the desired image is fully rolled out. A later Pod restart does
+ * not block reconciliation again.
+ */
+export function deploymentResource<Spec>(
+  options: ReplicatedWorkloadOptions<Spec> & {
+    /** `Recreate` stops the old Pods before it starts new ones. Use a function if the strategy depends on the spec. */
+    readonly strategy?: 'Recreate' | ((spec: Spec) => 'Recreate' | 'RollingUpdate') | undefined;
+    /**
+     * How long a terminating Pod waits for its open connections to close. Do not set it if clients keep pooled
+     * connections open, because the Pod would always wait for the full time.
+     */
+    readonly drainSeconds?: number;
+  },
+): ManagedResource<Spec> {
+  const podWithAntiAffinity = (scope: RenderContext<Spec>): V1PodSpec => ({
+    // Spread the replicas, so that the loss of one node does not affect several of them.
+    ...podAntiAffinityFor(scope, options.id, 'Preferred'),
+    ...options.pod(scope),
+  });
+  const strategyFor = (spec: Spec) =>
+    typeof options.strategy === 'function' ? options.strategy(spec) : options.strategy;
+  const pod = (scope: RenderContext<Spec>) =>
+    strategyFor(scope.cr.spec) === 'Recreate'
+      ? podWithAntiAffinity(scope)
+      : withConnectionDraining(podWithAntiAffinity(scope), options.drainSeconds);
+  return workloadResource({ ...options, pod }, Builtin.Deployment, deploymentRolloutStatus, (scope) => ({
+    replicas: options.replicas(scope.cr.spec),
+    ...strategyOf(strategyFor(scope.cr.spec), options.replicas(scope.cr.spec)),
+  }));
+}
+
+/**
+ * Returns a rollout strategy that keeps each Pod until its replacement is ready. With up to three replicas, the default
+ * suffices, because a `maxUnavailable` of 25% rounds down to zero.
+ */
+function strategyOf(type: 'Recreate' | 'RollingUpdate' | undefined, replicas: number): object {
+  if (type === 'Recreate') return { strategy: { type } };
+  // Set both `rollingUpdate` fields, so that server-side apply removes them if the strategy later changes to
+  // `Recreate`. Defaulted fields would remain, and the API server rejects `Recreate` together with `rollingUpdate`.
+  if (type === 'RollingUpdate') return { strategy: { type, rollingUpdate: { maxUnavailable: 0, maxSurge: '25%' } } };
+  return replicas < 4 ? {} : { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } } };
+}
+
+type RolloutStatusReader<Spec, T extends Workload> = (
+  live: Cached<T>,
+  pods: readonly CachedPod[],
+  scope: RenderContext<Spec>,
+) => RolloutStatus;
+
+/**
+ * Declares a Deployment, StatefulSet or DaemonSet. `spec` returns the fields that are specific to the type, without the
+ * selector and the Pod template.
+ */
+export function workloadResource<Spec, T extends Workload>(
+  options: WorkloadOptions<Spec>,
+  type: ResourceType<T>,
+  getRolloutStatus: RolloutStatusReader<Spec, T>,
+  spec: (scope: RenderContext<Spec>) => object,
+): ManagedResource<Spec> {
+  const applied = serverSideAppliedResource<Spec, T>({
+    id: options.id,
+    ...(options.suffix === undefined ? {} : { suffix: options.suffix }),
+    type,
+    desired: (scope, self) =>
+      options.blockedBy?.(scope) ?? { object: buildWorkloadManifest(scope, self, options, spec(scope)) },
+    assessHealth: (scope, live, desired) =>
+      assessWorkloadHealth(scope, options, type, live, getRolloutStatus, isLastApplied(live, desired)),
+  });
+  const resource = { ...applied, desiredImage: options.image };
+  if (options.isAuxiliary === true || type === Builtin.DaemonSet) return resource;
+  return {
+    ...resource,
+    observe: (scope) => {
+      const live = scope.lookup.get<Workload>(type, { namespace: scope.namespace, name: resource.name(scope) });
+      const observation = resource.observe(scope);
+      const { until = Infinity, ...availability } = assessAvailability(
+        live,
+        listWorkloadPods(scope, options.id),
+        scope.now,
+      );
+      const requeueAt = Math.min(observation.requeueAt ?? Infinity, until);
+      return { ...observation, ...availability, ...(requeueAt === Infinity ? {} : { requeueAt }) };
+    },
+  };
+}
+
+/**
+ * Reports whether a Pod of any revision is ready. The transition times are known only for a single replica. `until` is
+ * the time at which the result can change without a watch event.
+ */
+function assessAvailability(
+  live: Workload | undefined,
+  pods: readonly CachedPod[],
+  now: number,
+): Pick<Observation, 'available' | 'since' | 'interruptedAt'> & { readonly until?: number } {
+  if (live === undefined || live.kind === 'DaemonSet') return { available: false };
+  const { readyReplicas = 0, conditions } = live.status ?? {};
+  const recentCrash = readyReplicas === 1 ? findRecentlyCrashedPod(pods, now) : undefined;
+  const isAvailable = readyReplicas > 0 && recentCrash === undefined;
+  const until = recentCrash?.until === undefined ? {} : { until: recentCrash.until };
+  const [pod] = pods;
+  if (specReplicas(live) !== 1 || pod === undefined || pods.length > 1) return { available: isAvailable, ...until };
+  const times = podReadinessTimes(pod, isAvailable);
+  // Take the transition time from the workload's `Available` condition if possible. The Pod's own time can be too
+  // recent, because the Pod may have replaced another without an outage.
+  const availableCondition = conditions?.find(({ type }) => type === 'Available');
+  const since =
+    (availableCondition?.status === 'True') === isAvailable
+      ? Date.parse(availableCondition?.lastTransitionTime ?? '')
+      : NaN;
+  return { available: isAvailable, ...until, ...times, ...(Number.isNaN(since) ? {} : { since }) };
+}
+
+function buildWorkloadManifest<Spec>(
+  scope: RenderContext<Spec>,
+  self: ManagedResource<Spec>,
+  options: WorkloadOptions<Spec>,
+  spec: object,
+): KubeObject {
+  const live = scope.lookup.get(self.type, { namespace: scope.namespace, name: self.name(scope) });
+  const matchLabels = { ...selectorLabels(scope, options.id), ...options.podLabels };
+  const labels = { ...matchLabels, [Label.managedBy]: MANAGED_BY };
+  const pod = options.pod(scope);
+  const { podDigest, equivalentDigest } = getConfigDigests(options.config?.(scope, pod), live);
+  const annotations = {
+    ...configDigestMetadata(podDigest).annotations,
+    ...mountedCertificatesAnnotation(scope, pod, live),
+  };
+  const template = { metadata: podMetadata(scope.cr.spec as PodScheduling, { labels, annotations }), spec: pod };
+  return {
+    ...buildManagedObject(scope, self, options.id, configDigestMetadata(equivalentDigest).annotations),
+    spec: { ...spec, selector: { matchLabels }, template },
+  };
+}
+
+function configDigestMetadata(config: string | undefined): { readonly annotations?: Readonly<Record<string, string>> } {
+  return config === undefined ? {} : { annotations: { [Annotation.config]: config } };
+}
+
+/**
+ * The digests of a workload's configuration. `podDigest` is the digest in the Pod template. If the operator's digest
+ * key has changed, `equivalentDigest` is the same configuration's digest under the new key.
+ */
+interface ConfigDigests {
+  readonly podDigest?: string | undefined;
+  readonly equivalentDigest?: string;
+}
+
+/**
+ * Returns the configuration digests for a workload. When the operator's digest key changes, the Pod template keeps its
+ * old digest, so that the Pods do not restart. The workload also stores the digest under the new key, which is used to
+ * detect the next configuration change.
+ */
+function getConfigDigests(desired: string | undefined, live: WithPodTemplate | undefined): ConfigDigests {
+  const templateDigest = live?.spec?.template?.metadata?.annotations?.[Annotation.config];
+  if (desired === undefined || templateDigest === undefined || templateDigest === desired)
+    return { podDigest: desired };
+  if (!isSameInputValue(templateDigest, desired)) return { podDigest: desired };
+  const recorded = live?.metadata.annotations?.[Annotation.config] ?? desired;
+  return isSameInputValue(recorded, desired)
+    ? { podDigest: templateDigest, equivalentDigest: desired }
+    : { podDigest: desired };
+}
+
+function assessWorkloadHealth<Spec, T extends Workload>(
+  scope: RenderContext<Spec>,
+  options: WorkloadOptions<Spec>,
+  type: ResourceType,
+  live: Cached<T>,
+  getRolloutStatus: RolloutStatusReader<Spec, T>,
+  isDesiredUnchanged: boolean,
+): HealthResult {
+  const image = options.image(scope);
+  const workloadRef = `${live.kind}/${live.metadata.name}`;
+  const hasDesiredImage = isSameImage(image, workloadImage(live));
+  const completedImage = scope.checkpoint.completed[options.id];
+  const allPods = listWorkloadPods(scope, options.id);
+  const rollout = getRolloutStatus(live, allPods, scope);
+  const pods = rollout.pods ?? allPods;
+  const wasReady = completedImage === image && hasDesiredImage && !rollout.rolling;
+  const recentCrash = wasReady ? findRecentlyCrashedPod(pods, scope.now) : undefined;
+  if (recentCrash !== undefined) {
+    const { reason, message, involvedObject, until } = recentCrash;
+    return {
+      health: 'progressing',
+      completed: true,
+      reason,
+      message: `${workloadRef}: ${message}`,
+      involvedObject,
+      ...escalatePodFailure(recentCrash, scope.now),
+      ...(until === undefined ? {} : { requeueAt: until }),
+    };
+  }
+  if (rollout.complete && hasDesiredImage) {
+    return {
+      health: 'ready',
+      completed: true,
+      reason: 'Available',
+      message: `${workloadRef}: ${rollout.message}`,
+      checkpointPatch: {
+        completed: { [options.id]: image },
+        digests: { [rolloutKey(options.id)]: appliedDigest(live) },
+      },
+    };
+  }
+  // Forget a completed rollout once the workload gets another image. If the image change is reverted, the rollout must
+  // complete again.
+  const isCompletionStale =
+    completedImage !== undefined && !isSameImage(completedImage, workloadImage(live)) && !isDesiredUnchanged;
+  const isCompleted = completedImage === image && !isCompletionStale;
+  const isChanging = !isCompleted || isRolloutRequested(scope, options.id, live, rollout, pods);
+  const isLost = !isChanging && !rollout.rolling && isDegradedByPodDeletion(pods, specReplicas(live));
+  const { detail, ...problem } = diagnoseRollout(scope, type, live, { ...rollout, pods }, isCompleted);
+  return {
+    health: 'progressing',
+    completed: isCompleted,
+    reason: isChanging ? 'RollingOut' : 'Degraded',
+    message: `${workloadRef}: ${rollout.message}${detail === undefined ? '' : `; ${detail}`}`,
+    ...problem,
+    ...(isCompletionStale ? { checkpointPatch: { completed: { [options.id]: undefined } } } : {}),
+    ...(isChanging ? checkRolloutDeadline(scope, { ...rollout, pods }, problem) : { isFault: true }),
+    ...(isLost ? { podsLost: true } : {}),
+  };
+}
+
+const rolloutKey = (id: string): string => `rollout:${id}`;
+const appliedDigest = ({ metadata }: KubeObject): string | undefined => metadata.annotations?.[Annotation.applied];
+
+/**
+ * Returns true if a workload lacks ready Pods because of a rollout, rather than because it lost a Pod. Both cases look
+ * the same in the workload's status, so this function compares the current manifest with the last one that was fully
+ * rolled out. `kubectl rollout restart` does not change the operator's manifest. It is detected by surplus Pods, or by
+ * Pods of two revisions.
+ */
+function isRolloutRequested<Spec>(
+  { checkpoint }: RenderContext<Spec>,
+  id: string,
+  live: WithPodTemplate & KubeObject,
+  { rolling: isRolling, isMemberLeaving }: RolloutStatus,
+  pods: readonly CachedPod[],
+): boolean {
+  if (isMemberLeaving) return true;
+  const rolledOut = checkpoint.digests[rolloutKey(id)];
+  if (rolledOut === undefined) return isRolling;
+  if (!isSameInputValue(rolledOut, appliedDigest(live))) return true;
+  const revisions = new Set(pods.map(({ metadata }) => metadata.labels?.[KubernetesLabel.revision]));
+  return isRolling && (revisions.size > 1 || pods.filter(isPodReady).length >= specReplicas(live));
+}
+
+/**
+ * A Pod that stays unready this long during a rollout counts as a fault. The value matches the default
+ * `progressDeadlineSeconds` of a Deployment.
+ */
+const rolloutDeadlineMs = 600_000;
+
+/**
+ * Returns `isFault` if the rollout has failed, or if a Pod has been unready for `rolloutDeadlineMs`. Before that
+ * deadline, returns the time at which to check again. The deadline does not apply during the first deployment.
+ */
+function checkRolloutDeadline<Spec>(
+  { checkpoint, cr, now }: RenderContext<Spec>,
+  { pods = [], failed }: RolloutStatus,
+  { requeueAt = Infinity }: RolloutProblem,
+): Pick<Observation, 'isFault' | 'requeueAt'> {
+  if (failed !== undefined) return { isFault: true };
+  const unreadySince = pods
+    .filter((pod) => !isPodReady(pod) && !isPodTerminating(pod))
+    .map((pod) => podReadinessTimes(pod).since ?? (Date.parse(pod.metadata.creationTimestamp ?? '') || now));
+  if (unreadySince.length === 0 || !isProvisioned(checkpoint, cr)) return {};
+  const deadline = Math.min(...unreadySince) + rolloutDeadlineMs;
+  return deadline <= now ? { isFault: true } : { requeueAt: Math.min(deadline, requeueAt) };
+}
+
+/** The cause of an incomplete rollout. `detail` is appended to the replica counts in the message. */
+type RolloutProblem = Partial<HealthResult> & { readonly detail?: string | undefined };
+
+/** Returns the most specific cause of an incomplete rollout. The result is empty if the rollout is only in progress. */
+function diagnoseRollout<Spec>(
+  scope: RenderContext<Spec>,
+  type: ResourceType,
+  live: KubeObject,
+  { pods, failed }: RolloutStatus & { readonly pods: readonly KubeObject[] },
+  isCompleted: boolean,
+): RolloutProblem {
+  const stuck = findStuckTerminatingPod(pods, scope.now);
+  if (typeof stuck === 'object')
+    return { reason: stuck.reason, detail: stuck.message, involvedObject: stuck.involvedObject, stalled: true };
+  const stuckRequeue = stuck === undefined ? {} : { requeueAt: stuck };
+  const podFailure = findPodFailure(pods);
+  if (podFailure !== undefined) {
+    const { reason, message: detail, involvedObject } = podFailure;
+    return { reason, detail, involvedObject, ...stuckRequeue, ...escalatePodFailure(podFailure, scope.now, stuck) };
+  }
+  if (failed !== undefined) {
+    const { reason, message: detail, deniedAt } = failed;
+    if (deniedAt === undefined) return { reason, detail, ...stuckRequeue };
+    const stalledAt = deniedAt + admissionDenialGraceMs;
+    if (scope.now < stalledAt) return { reason, detail, requeueAt: stalledAt };
+    return { reason, detail, stalled: true, ...retryPodCreation(type, live, scope.now), ...stuckRequeue };
+  }
+  const missing = diagnoseMissingPods(scope, type, live, pods);
+  // Report an unready Pod only if the workload has completed a rollout before. Unready Pods are normal during the first
+  // rollout.
+  if (missing === undefined) return { ...(isCompleted ? diagnoseUnreadyPod(scope, pods) : {}), ...stuckRequeue };
+  const { denialMessage, ...diagnosis } = missing;
+  const denial =
+    denialMessage === undefined ? {} : { detail: `cannot create a Pod: ${denialMessage}`, ...podAdmissionDenied };
+  return { ...denial, ...diagnosis, ...stuckRequeue };
+}
+
+function diagnoseUnreadyPod<Spec>(scope: RenderContext<Spec>, pods: readonly KubeObject[]): RolloutProblem {
+  const pod = findUnreadyPod(pods);
+  if (pod === undefined) return {};
+  const { uid, message, involvedObject } = pod;
+  if (uid === undefined) return { detail: message, involvedObject };
+  const cause = scope.lookup.diagnosis(uid);
+  const detail = cause === undefined ? message : `${message}: ${cause}`;
+  return { detail, involvedObject, pendingDiagnosis: { uid, namespace: scope.namespace } };
+}
