@@ -3,7 +3,7 @@ import { chmodSync, readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { kinds } from '../src/machines/index.ts';
-import { findDiagramDirectory, loadDiagrams } from '../src/web/diagrams.ts';
+import { findDiagramDirectory, loadDiagrams } from '../src/diagram/diagrams.ts';
 import { bundleOptions } from './bundle-options.ts';
 
 /**

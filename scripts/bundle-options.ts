@@ -37,14 +37,14 @@ const assumeNoSideEffects: Plugin = {
 };
 
 /**
- * Escapes the non-ASCII characters of the web UI, which esbuild leaves unchanged in tagged templates and regular
- * expressions. V8 keeps the text of the bundle in memory, and a single such character doubles its size.
+ * Escapes the non-ASCII characters of the web UI and its libraries, which esbuild leaves unchanged in tagged templates
+ * and regular expressions. V8 keeps the text of the bundle in memory, and a single such character doubles its size.
  */
 const escapeWebSources: Plugin = {
   name: 'escape-web-sources',
   setup(hooks) {
     const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-    hooks.onLoad({ filter: /\/src\/web\/.*\.ts$/ }, ({ path }) => ({
+    hooks.onLoad({ filter: /\/src\/(web|diagnosis|diagram|markup)\/.*\.ts$/ }, ({ path }) => ({
       contents: readFileSync(path, 'utf8').replaceAll(/[\u0080-\uffff]/g, escape),
       loader: 'ts',
     }));

@@ -23,10 +23,10 @@ import { getCompiledMachine } from '../src/machines/engine/machine/next-state.ts
 import { kinds } from '../src/machines/index.ts';
 import { renderMetricsReference } from '../src/runtime/server/metrics-reference.ts';
 import { systemClock } from '../src/runtime/system.ts';
-import { buildStateMachineGraph } from '../src/web/diagram/graph.ts';
-import { layoutStateMachine } from '../src/web/diagram/layout.ts';
-import { renderMermaid } from '../src/web/diagram/mermaid.ts';
-import { renderSvg } from '../src/web/diagram/svg.ts';
+import { buildStateMachineGraph } from '../src/diagram/graph.ts';
+import { layoutStateMachine } from '../src/diagram/layout.ts';
+import { renderMermaid } from '../src/diagram/mermaid.ts';
+import { renderSvg } from '../src/diagram/svg.ts';
 import { renderHelmValues } from './helm-values.ts';
 import { buildRuleFile, renderAlertRunbooks } from './monitoring/alerts.ts';
 import { renderDashboard } from './monitoring/dashboard.ts';

@@ -19,7 +19,7 @@ import { DEMO_DELAYS } from './sandbox/nodes/delays.ts';
 import { createPlayground } from './playground/playground.ts';
 import { startSimulatedCluster, type SimulatedCluster } from './sandbox/cluster.ts';
 import { createDryRunPatch, loopbackAuthenticator } from './web/access/access.ts';
-import { findDiagramDirectory } from './web/diagrams.ts';
+import { findDiagramDirectory } from './diagram/diagrams.ts';
 import { mountWebUiAndApi } from './web/web.ts';
 
 const namespace = 'openstack';

@@ -1,19 +1,23 @@
 import { omitUndefined, type KubeObject } from '../kube/object.ts';
 import { isOperatingState } from '../machines/engine/machine/state-value.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
-import { buildSuggestedAction, type SuggestedAction } from '../web/advice.ts';
+import { buildSuggestedAction, type SuggestedAction } from '../diagnosis/advice.ts';
 import {
   findRootCause,
   getBlockingObject,
   followBlockingChain,
   type RootCause,
   type ResourceRef,
-} from '../web/root-cause.ts';
-import { findLastSpecWrite, findLastRotationRequest, type FieldManagerWrite } from '../web/history/managed-fields.ts';
-import { describeState, getStatusMessage, type ResourceSummary } from '../web/summary.ts';
-import { formatResourceKey } from '../web/keys.ts';
-import { collectUniqueWarnings } from '../web/warnings.ts';
-import { isControlledBy, groupOwnedResourcesByStep } from '../web/owned.ts';
+} from '../diagnosis/root-cause.ts';
+import {
+  findLastSpecWrite,
+  findLastRotationRequest,
+  type FieldManagerWrite,
+} from '../diagnosis/history/managed-fields.ts';
+import { describeState, getStatusMessage, type ResourceSummary } from '../diagnosis/summary.ts';
+import { formatResourceKey } from '../diagnosis/keys.ts';
+import { collectUniqueWarnings } from '../diagnosis/warnings.ts';
+import { isControlledBy, groupOwnedResourcesByStep } from '../diagnosis/owned.ts';
 import type { ResourceEntry } from './resource-entries.ts';
 import { getOperatorNamespace } from './operator-health.ts';
 import type { PodReport } from './pod-report.ts';

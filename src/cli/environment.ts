@@ -2,7 +2,7 @@ import type { Writable } from 'node:stream';
 import type { KubeClient } from '../kube/client.ts';
 import type { Clock } from '../kube/clock.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import type { DiagramLayout } from '../web/diagram/geometry.ts';
+import type { DiagramLayout } from '../diagram/geometry.ts';
 
 /** The external dependencies of the kubectl plugin: cluster access, kubectl, the terminal and the clock. */
 export interface CliEnvironment {

@@ -1,15 +1,15 @@
 import { sanitizeForTerminal } from '../kube/sanitize.ts';
-import type { SuggestedAction } from '../web/advice.ts';
-import type { TimelineEntry } from '../web/history/activity.ts';
+import type { SuggestedAction } from '../diagnosis/advice.ts';
+import type { TimelineEntry } from '../diagnosis/history/activity.ts';
 import {
   describeState,
   isUnreadyOrOutdated,
   countReadyResources,
   getStatusMessage,
   type ResourceSummary,
-} from '../web/summary.ts';
-import { formatResourceKey } from '../web/keys.ts';
-import { healthGlyphs, healthLabels, type ResourceHealth } from '../web/health.ts';
+} from '../diagnosis/summary.ts';
+import { formatResourceKey } from '../diagnosis/keys.ts';
+import { healthGlyphs, healthLabels, type ResourceHealth } from '../diagnosis/health.ts';
 import type { DependencyTree, ResourceDiagnosis } from './diagnosis.ts';
 import type { ResourceEntry } from './resource-entries.ts';
 import type { OperatorHealth } from './operator-health.ts';

@@ -3,7 +3,7 @@ import { isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject, type Lease } from '../kube/object.ts';
 import { sleep, type Clock } from '../kube/clock.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
-import type { SuggestedAction } from '../web/advice.ts';
+import type { SuggestedAction } from '../diagnosis/advice.ts';
 
 /** The name of the operator's Deployment and its Lease. */
 export const operatorName = 'openstack-operator';

@@ -4,9 +4,9 @@ import { Builtin, type ResourceType, type Workload, type Pod, omitUndefined } fr
 import { getControllerRef } from '../machines/engine/ownership.ts';
 import { hasTerminalPhase } from '../machines/resources/pods/pods.ts';
 import { listEventsForObject } from '../runtime/controller/list-events.ts';
-import type { ResourceRef } from '../web/root-cause.ts';
-import { findFailingContainer } from '../web/children.ts';
-import { summarizeEvents } from '../web/events.ts';
+import type { ResourceRef } from '../diagnosis/root-cause.ts';
+import { findFailingContainer } from '../diagnosis/children.ts';
+import { summarizeEvents } from '../diagnosis/events.ts';
 
 /** Live details of a failing Pod. They supplement the status of the custom resource. */
 export interface PodReport {

@@ -3,8 +3,8 @@ import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { UsageError } from '../usage-error.ts';
-import { sortSummaries, summarizeResource, type ResourceSummary } from '../web/summary.ts';
-import { isControlledBy } from '../web/owned.ts';
+import { sortSummaries, summarizeResource, type ResourceSummary } from '../diagnosis/summary.ts';
+import { isControlledBy } from '../diagnosis/owned.ts';
 import type { CommandContext } from './command.ts';
 import { listPaginated } from './retained.ts';
 

@@ -1,5 +1,5 @@
 import type { KubeClient } from '../kube/client.ts';
-import { reconcileGracePeriodMs } from '../web/summary.ts';
+import { reconcileGracePeriodMs } from '../diagnosis/summary.ts';
 import type { CliEnvironment } from './environment.ts';
 import { listCustomResources, type ResourceEntry } from './resource-entries.ts';
 import { getOperatorNamespace, checkOperatorHealth, adviceForMissingLeader } from './operator-health.ts';

@@ -52,6 +52,12 @@ export type ApiObject<Kind extends string, Model> = KubeObject & { kind: Kind } 
     Omit<Model, 'apiVersion' | 'kind' | 'metadata'>
   >;
 
+/**
+ * A Kubernetes Event with only the fields that the operator uses. Some are deprecated, but kubelets and older
+ * controllers write them. An unset timestamp is null.
+ */
+export type KubeEvent = KubeObject & Partial<Wire<Omit<k8s.EventsV1Event, 'apiVersion' | 'kind' | 'metadata'>>>;
+
 export type Secret = ApiObject<'Secret', k8s.V1Secret>;
 export type Service = ApiObject<'Service', k8s.V1Service>;
 export type Pod = ApiObject<'Pod', k8s.V1Pod>;

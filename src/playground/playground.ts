@@ -4,8 +4,8 @@ import type { SimulatedCluster } from '../sandbox/cluster.ts';
 import { requireSameOrigin } from '../web/access/sign-in.ts';
 import { HttpProblemError } from '../web/api/problem.ts';
 import { requireStateMachine, type WebContext } from '../web/context.ts';
-import { html, type Html } from '../web/html.ts';
-import { getResourceIdentity } from '../web/keys.ts';
+import { html, type Html } from '../markup/html.ts';
+import { getResourceIdentity } from '../diagnosis/keys.ts';
 import {
   renderEmptyState,
   renderHealthBadge,
@@ -18,7 +18,7 @@ import {
 } from '../web/pages/components.ts';
 import type { WebPage } from '../web/pages/page.ts';
 import { renderWorkflowProgress } from '../web/pages/workflows.ts';
-import { summarizeResource } from '../web/summary.ts';
+import { summarizeResource } from '../diagnosis/summary.ts';
 import type { WebUiExtension } from '../web/web.ts';
 import {
   listChangeScenarios,

@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Express, Request, Response } from 'express';
-import { diagramCss } from './diagram/style.ts';
+import { diagramCss } from '../diagram/style.ts';
 import { logoSvg } from './pages/logo.ts';
 import type { AssetPaths } from './pages/page.ts';
 import { sendTextResponse } from './send.ts';
-import { themeCss } from './theme.ts';
+import { themeCss } from '../markup/theme.ts';
 
 interface WebAsset {
   readonly name: string;

@@ -6,15 +6,15 @@ import type { OperatorView } from '../runtime/server/operator-view.ts';
 import { findForbiddenKinds, type RequestAuthenticator, type DryRunPatch, type Authorizer } from './access/access.ts';
 import type { ConcurrencyLimiter } from './access/concurrency-limiter.ts';
 import { HttpProblemError } from './api/problem.ts';
-import type { DiagramLayout } from './diagram/geometry.ts';
-import type { TransitionCoverage } from './diagrams.ts';
+import type { DiagramLayout } from '../diagram/geometry.ts';
+import type { TransitionCoverage } from '../diagram/diagrams.ts';
 import {
   matchesFilter,
   sortSummaries,
   summarizeResource,
   type ResourceFilter,
   type ResourceSummary,
-} from './summary.ts';
+} from '../diagnosis/summary.ts';
 import type { ResourceChangeStream } from './stream.ts';
 
 /** Dependencies shared by all page and API handlers. */

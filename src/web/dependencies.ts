@@ -2,9 +2,9 @@ import * as z from 'zod';
 import { parseCustomResource } from '../runtime/controller/snapshot.ts';
 import type { Authorizer } from './access/access.ts';
 import type { WebContext } from './context.ts';
-import { ResourceSummary, summarizeResource, isBlockedBy } from './summary.ts';
-import { formatResourceKey } from './keys.ts';
-import { isControlledBy, getOwnedCustomKinds } from './owned.ts';
+import { ResourceSummary, summarizeResource, isBlockedBy } from '../diagnosis/summary.ts';
+import { formatResourceKey } from '../diagnosis/keys.ts';
+import { isControlledBy, getOwnedCustomKinds } from '../diagnosis/owned.ts';
 
 /** The dependency graph of custom resources. Each edge stands for a reference in a spec or for ownership. */
 export const DependencyGraph = z.object({

@@ -7,7 +7,7 @@ import type { MachineTransition } from '../machines/engine/machine/machine.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 import type { ResourceEvaluation, OperatorView } from '../runtime/server/operator-view.ts';
 import type { Authorizer } from './access/access.ts';
-import { SuggestedAction, buildSuggestedAction } from './advice.ts';
+import { SuggestedAction, buildSuggestedAction } from '../diagnosis/advice.ts';
 import {
   RootCause,
   findBlockingStep,
@@ -15,9 +15,9 @@ import {
   getBlockingObject,
   ResourceRef,
   followBlockingChain,
-} from './root-cause.ts';
-import { findFailingContainer } from './children.ts';
-import { getStatusMessage, summarizeResource, isBlockedBy, type ResourceSummary } from './summary.ts';
+} from '../diagnosis/root-cause.ts';
+import { findFailingContainer } from '../diagnosis/children.ts';
+import { getStatusMessage, summarizeResource, isBlockedBy, type ResourceSummary } from '../diagnosis/summary.ts';
 
 /** The result of a state machine guard, with the observed value and the required value. */
 export const GuardDiagnosis = z.object({

@@ -2,8 +2,8 @@ import type { Response } from 'express';
 import type { Clock } from '../kube/clock.ts';
 import type { OperatorView } from '../runtime/server/operator-view.ts';
 import type { Authorizer } from './access/access.ts';
-import { matchesFilter, summarizeResource, type ResourceFilter, type ResourceSummary } from './summary.ts';
-import { parseResourceKey } from './keys.ts';
+import { matchesFilter, summarizeResource, type ResourceFilter, type ResourceSummary } from '../diagnosis/summary.ts';
+import { parseResourceKey } from '../diagnosis/keys.ts';
 
 /** A change to a resource or to one of its owned objects. `summary` is undefined if the resource was deleted. */
 export interface ResourceChange {

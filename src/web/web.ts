@@ -8,7 +8,7 @@ import { HttpProblemError } from './api/problem.ts';
 import { toHttpProblem, mountHttpApi } from './api/routes.ts';
 import { mountAssets } from './assets.ts';
 import { listVisibleNamespaces, type WebContext } from './context.ts';
-import { loadTransitionCoverage, loadDiagrams } from './diagrams.ts';
+import { loadTransitionCoverage, loadDiagrams } from '../diagram/diagrams.ts';
 import { renderActivityPage } from './pages/activity.ts';
 import { hasNarrowScreen } from './pages/canvas.ts';
 import { renderDependenciesPage } from './pages/dependencies.ts';

@@ -9,8 +9,8 @@ import { Builtin } from '../../src/kube/object.ts';
 import type { Action } from '../../src/machines/engine/managed-resource.ts';
 import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
 import type { OperatorOptions } from '../../src/runtime/operator.ts';
-import { buildStateMachineGraph } from '../../src/web/diagram/graph.ts';
-import { renderMermaid } from '../../src/web/diagram/mermaid.ts';
+import { buildStateMachineGraph } from '../../src/diagram/graph.ts';
+import { renderMermaid } from '../../src/diagram/mermaid.ts';
 import { createTestCluster, isReady, namespace } from '../support/test-cluster.ts';
 import { openSandboxCluster } from './cluster.ts';
 import { runModelTest } from './report.ts';
@@ -45,12 +45,7 @@ describe('the example kind', () => {
   it('needs no OpenStack module, and neither do the controller and the generators', async () => {
     const { metafile } = await build({
       absWorkingDir: join(import.meta.dirname, '../..'),
-      entryPoints: [
-        'examples/guestbook.ts',
-        'src/runtime/operator.ts',
-        'src/codegen/crd.ts',
-        'src/web/diagram/graph.ts',
-      ],
+      entryPoints: ['examples/guestbook.ts', 'src/runtime/operator.ts', 'src/codegen/crd.ts', 'src/diagram/graph.ts'],
       bundle: true,
       format: 'esm',
       platform: 'node',

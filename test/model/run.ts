@@ -6,8 +6,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cloudKinds } from '../../src/machines/index.ts';
-import { buildStateMachineGraph } from '../../src/web/diagram/graph.ts';
-import { findDiagramDirectory, hashTransitions, type TransitionCoverage } from '../../src/web/diagrams.ts';
+import { buildStateMachineGraph } from '../../src/diagram/graph.ts';
+import { findDiagramDirectory, hashTransitions, type TransitionCoverage } from '../../src/diagram/diagrams.ts';
 import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 import { startRealCluster } from '../support/real-cluster.ts';
 import { parseScriptArgs } from '../support/script-args.ts';

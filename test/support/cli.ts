@@ -4,7 +4,7 @@ import type { KubeClient } from '../../src/kube/client.ts';
 import type { Clock } from '../../src/kube/clock.ts';
 import { Builtin } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { loadDiagrams } from '../../src/web/diagrams.ts';
+import { loadDiagrams } from '../../src/diagram/diagrams.ts';
 
 const diagrams = loadDiagrams(kinds, join(import.meta.dirname, '..', '..', 'visualizations'));
 

@@ -10,7 +10,7 @@ import { startSimulatedCluster } from '../../src/sandbox/cluster.ts';
 import { cephExitCodes, type FaultName } from '../../src/sandbox/faults/fault-spec.ts';
 import { startSandboxHttpServer } from '../../src/sandbox/http/server.ts';
 import { loopbackAuthenticator } from '../../src/web/access/access.ts';
-import { healthGlyphs, type ResourceHealth } from '../../src/web/health.ts';
+import { healthGlyphs, type ResourceHealth } from '../../src/diagnosis/health.ts';
 import { createCephKeySecrets, testCeph } from '../support/ceph.ts';
 import { createTestCli, renewOperatorLease } from '../support/cli.ts';
 import { visibleText } from '../support/messages.ts';

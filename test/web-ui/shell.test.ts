@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { loadWebAssets } from '../../src/web/assets.ts';
-import { findDiagramDirectory } from '../../src/web/diagrams.ts';
+import { findDiagramDirectory } from '../../src/diagram/diagrams.ts';
 import { getMachineState, openBrowser, openMonitoredPage, waitUntil, waitUntilLive, WebUiHarness } from './harness.ts';
 
 let browser: Browser;

@@ -6,7 +6,7 @@ import { Builtin, type ObjectRef } from '../../kube/object.ts';
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../machines/openstack/service/identity.ts';
-import { getStatusMessage } from '../../web/summary.ts';
+import { getStatusMessage } from '../../diagnosis/summary.ts';
 import { selectResourceOfKind } from '../resource-entries.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { loadResources } from '../resources.ts';

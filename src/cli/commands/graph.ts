@@ -1,6 +1,6 @@
-import { renderMermaid } from '../../web/diagram/mermaid.ts';
-import { renderSvg } from '../../web/diagram/svg.ts';
-import { buildResourceOverlay, currentMoment } from '../../web/overlay.ts';
+import { renderMermaid } from '../../diagram/mermaid.ts';
+import { renderSvg } from '../../diagram/svg.ts';
+import { buildResourceOverlay, currentMoment } from '../../diagram/overlay.ts';
 import { CommandError, ExitCode, outputOption, toJson, type CommandDefinition } from '../command.ts';
 import { loadResource, resourceArgument } from '../resources.ts';
 

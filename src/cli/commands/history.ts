@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { buildActivityTimeline, type TimelineEntry } from '../../web/history/activity.ts';
+import { buildActivityTimeline, type TimelineEntry } from '../../diagnosis/history/activity.ts';
 import type { ResourceEntry } from '../resource-entries.ts';
 import { allNamespacesOption, ExitCode, outputOption, parseDurationMs, toJson } from '../command.ts';
 import type { CommandDefinition } from '../command.ts';

@@ -1,6 +1,6 @@
 import type { KubeClient } from '../../kube/client.ts';
-import { isUnreadyOrOutdated } from '../../web/summary.ts';
-import { compareByUrgency } from '../../web/incidents.ts';
+import { isUnreadyOrOutdated } from '../../diagnosis/summary.ts';
+import { compareByUrgency } from '../../diagnosis/incidents.ts';
 import {
   listMissingCapabilities,
   mergeDiagnosesByCause,

@@ -1,12 +1,5 @@
-import type { EventsV1Event } from '@kubernetes/client-node';
 import type { KubeClient } from '../../kube/client.ts';
-import { Builtin, type KubeObject, type ObjectRef, type Wire } from '../../kube/object.ts';
-
-/**
- * A Kubernetes Event with only the fields that the operator uses. Some are deprecated, but kubelets and older
- * controllers write them. An unset timestamp is null.
- */
-export type KubeEvent = KubeObject & Partial<Wire<Omit<EventsV1Event, 'apiVersion' | 'kind' | 'metadata'>>>;
+import { Builtin, type KubeEvent, type KubeObject, type ObjectRef } from '../../kube/object.ts';
 
 /**
  * The length to which the strings of an Event are truncated. It equals the events.k8s.io limit for `note`. An Event

@@ -5,6 +5,7 @@ import {
   type KubeObject,
   type ObjectRef,
   type ResourceType,
+  type KubeEvent,
 } from '../../kube/object.ts';
 import type { Action } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
@@ -14,7 +15,7 @@ import { observeCustomResource } from '../../machines/engine/observe.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { StoreChange } from '../cache/store.ts';
 import type { ReconcileContext } from '../controller/context.ts';
-import { listEventsForObject, type KubeEvent } from '../controller/list-events.ts';
+import { listEventsForObject } from '../controller/list-events.ts';
 import { reconcileKey, ownerReconcileKey } from '../controller/keys.ts';
 import { getTerminationState } from '../controller/live-reads.ts';
 import { parseCustomResource, reachableSecretNames, buildClusterSnapshot } from '../controller/snapshot.ts';

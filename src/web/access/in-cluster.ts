@@ -3,7 +3,7 @@ import type { Express, Request } from 'express';
 import type { HttpKubeClient } from '../../runtime/client/client.ts';
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import { systemClock } from '../../runtime/system.ts';
-import { findDiagramDirectory } from '../diagrams.ts';
+import { findDiagramDirectory } from '../../diagram/diagrams.ts';
 import { mountWebUiAndApi } from '../web.ts';
 import { createDryRunPatch, getBearerToken, type DryRunPatch } from './access.ts';
 import { createClusterAuthenticator } from './cluster-access.ts';

@@ -1,7 +1,7 @@
 import { urlencoded, type Express, type NextFunction, type Request, type Response } from 'express';
 import type { Clock } from '../../kube/clock.ts';
 import { HttpProblemError } from '../api/problem.ts';
-import { html } from '../html.ts';
+import { html } from '../../markup/html.ts';
 import { renderCommands } from '../pages/components.ts';
 import type { WebPage } from '../pages/page.ts';
 import type { RequestAuthenticator } from './access.ts';

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { getCompiledMachine, toPersistedSnapshot } from '../../machines/engine/machine/next-state.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import { findForbiddenKinds, type Authorizer } from '../access/access.ts';
-import { ChildSummary, summarizeChild } from '../children.ts';
+import { ChildSummary, summarizeChild } from '../../diagnosis/children.ts';
 import {
   listVisibleChildren,
   requireVisibleResource,
@@ -13,22 +13,22 @@ import {
   type WebContext,
 } from '../context.ts';
 import { DependencyGraph, buildDependencyGraph } from '../dependencies.ts';
-import { renderMermaid } from '../diagram/mermaid.ts';
-import { renderSvg, type DiagramOverlay } from '../diagram/svg.ts';
-import { EventSummary, summarizeEvents } from '../events.ts';
-import { ResourceFilter, paginateSummaries } from '../summary.ts';
+import { renderMermaid } from '../../diagram/mermaid.ts';
+import { renderSvg, type DiagramOverlay } from '../../diagram/svg.ts';
+import { EventSummary, summarizeEvents } from '../../diagnosis/events.ts';
+import { ResourceFilter, paginateSummaries } from '../../diagnosis/summary.ts';
 import {
   countResourcesByState,
   buildStateCountOverlay,
   buildCoverageOverlay,
   currentMoment,
   buildResourceOverlay,
-} from '../overlay.ts';
-import { getTransitionHistory } from '../history/replay.ts';
+} from '../../diagram/overlay.ts';
+import { getTransitionHistory } from '../../diagnosis/history/replay.ts';
 import { sendTextResponse } from '../send.ts';
 import { InvalidPreviewError, previewChange, ChangePreview, PreviewRequest } from '../preview.ts';
 import { ResourceDiagnosis, createSummaryLookup, diagnoseResource } from '../diagnosis.ts';
-import { findRootCause } from '../root-cause.ts';
+import { findRootCause } from '../../diagnosis/root-cause.ts';
 import { buildOpenApiDocument } from './openapi.ts';
 import { HttpProblemError, sendProblemDetails } from './problem.ts';
 import type { ApiRequest, ApiRoute } from './route.ts';
@@ -253,9 +253,8 @@ function describeStateMachine(
   name: string,
 ): z.infer<typeof StateMachineResponse> {
   const { kind, geometry } = requireStateMachine(context, name);
-  const counts = countResourcesByState(context.view, kind, geometry, (cr) =>
-    authorizer.canView(cr.kind, cr.metadata.namespace ?? ''),
-  );
+  const visible = context.view.all(kind).filter((cr) => authorizer.canView(cr.kind, cr.metadata.namespace ?? ''));
+  const counts = countResourcesByState(kind, geometry, visible);
   const testCoverage = context.coverage.get(geometry.id);
   const coverage = testCoverage && {
     transitions: testCoverage.transitions,

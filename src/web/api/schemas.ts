@@ -1,6 +1,6 @@
 /** Response schemas of the HTTP API. */
 import * as z from 'zod';
-import { ResourceSummary } from '../summary.ts';
+import { ResourceSummary } from '../../diagnosis/summary.ts';
 
 export const StateMachineResponse = z.object({
   kind: z.string(),

@@ -1,5 +1,5 @@
-import type { ResourceSummary } from '../summary.ts';
-import { formatDuration } from '../duration.ts';
+import type { ResourceSummary } from '../../diagnosis/summary.ts';
+import { formatDuration } from '../../diagnosis/duration.ts';
 import { renderResourceRow } from '../pages/components.ts';
 import { setUpDiagrams, storeScreenSize } from './diagram.ts';
 import { morphElement, getSelectedBlocks } from './morph.ts';

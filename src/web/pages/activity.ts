@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleResources, type WebContext } from '../context.ts';
-import { buildActivityTimeline, type TimelineEntry } from '../history/activity.ts';
-import { html, type Html } from '../html.ts';
+import { buildActivityTimeline, type TimelineEntry } from '../../diagnosis/history/activity.ts';
+import { html, type Html } from '../../markup/html.ts';
 import {
   renderEmptyState,
   renderHealthBadge,

@@ -1,5 +1,5 @@
 import type { Request } from 'express';
-import { html, type Html } from '../html.ts';
+import { html, type Html } from '../../markup/html.ts';
 import { renderIcon } from './components.ts';
 import type { IconName } from './icon-shapes.ts';
 

@@ -1,8 +1,8 @@
-import { healthIconPaths } from '../diagram/icons.ts';
-import { html, unescapedHtml, type Html } from '../html.ts';
-import type { ResourceSummary } from '../summary.ts';
-import { formatDuration } from '../duration.ts';
-import { healthLabels, type ResourceHealth } from '../health.ts';
+import { healthIconPaths } from '../../diagram/icons.ts';
+import { html, unescapedHtml, type Html } from '../../markup/html.ts';
+import type { ResourceSummary } from '../../diagnosis/summary.ts';
+import { formatDuration } from '../../diagnosis/duration.ts';
+import { healthLabels, type ResourceHealth } from '../../diagnosis/health.ts';
 import { iconShapes, type IconName } from './icon-shapes.ts';
 
 export function renderHealthIcon(health: ResourceHealth): Html {

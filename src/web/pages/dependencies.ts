@@ -1,9 +1,9 @@
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
 import { buildDependencyGraph, type DependencyGraph } from '../dependencies.ts';
-import { html, type Html } from '../html.ts';
-import type { ResourceSummary } from '../summary.ts';
-import { parseResourceKey } from '../keys.ts';
+import { html, type Html } from '../../markup/html.ts';
+import type { ResourceSummary } from '../../diagnosis/summary.ts';
+import { parseResourceKey } from '../../diagnosis/keys.ts';
 import type { WebPage } from './page.ts';
 import { renderCanvas, renderZoomControls } from './canvas.ts';
 import { renderEmptyState, renderHtmlTable, renderPageHeader, withQuery } from './components.ts';

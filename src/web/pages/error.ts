@@ -1,5 +1,5 @@
 import type { HttpProblemError } from '../api/problem.ts';
-import { html } from '../html.ts';
+import { html } from '../../markup/html.ts';
 import { renderIcon } from './components.ts';
 import type { WebPage } from './page.ts';
 import type { IconName } from './icon-shapes.ts';

@@ -1,5 +1,5 @@
-import { html } from '../html.ts';
-import { healthValues } from '../health.ts';
+import { html } from '../../markup/html.ts';
+import { healthValues } from '../../diagnosis/health.ts';
 import type { WebPage } from './page.ts';
 import {
   renderCard,

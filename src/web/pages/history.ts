@@ -2,12 +2,12 @@ import type { Outage, ReconcileTrigger } from '../../machines/engine/status/stor
 import type { KubeObject } from '../../kube/object.ts';
 import type { Authorizer } from '../access/access.ts';
 import type { WebContext } from '../context.ts';
-import type { DiagramLayout } from '../diagram/geometry.ts';
-import { listResourceOutages, getRecordedOutages, findRootOutage } from '../history/outages.ts';
-import { html, type Html } from '../html.ts';
-import { listReplayFrames } from '../history/replay.ts';
-import { findEdge } from '../overlay.ts';
-import { getResourceIdentity } from '../keys.ts';
+import type { DiagramLayout } from '../../diagram/geometry.ts';
+import { listResourceOutages, getRecordedOutages, findRootOutage } from '../../diagnosis/history/outages.ts';
+import { html, type Html } from '../../markup/html.ts';
+import { listReplayFrames } from '../../diagnosis/history/replay.ts';
+import { findEdge } from '../../diagram/overlay.ts';
+import { getResourceIdentity } from '../../diagnosis/keys.ts';
 import { findVisibleResource } from '../diagnosis.ts';
 import { linkifyResourceNames } from './linkify.ts';
 import { renderHtmlTable, renderTimestamp, resourcePagePath, withQuery } from './components.ts';

@@ -2,10 +2,10 @@ import { readStoredStatus } from '../../machines/engine/status/stored-status.ts'
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import type { Authorizer } from '../access/access.ts';
 import { findVisibleResource, suggestActionForResource } from '../diagnosis.ts';
-import { html, type Html } from '../html.ts';
-import { getStatusMessage, type ResourceSummary } from '../summary.ts';
-import { formatResourceKey } from '../keys.ts';
-import type { Incident } from '../incidents.ts';
+import { html, type Html } from '../../markup/html.ts';
+import { getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
+import { formatResourceKey } from '../../diagnosis/keys.ts';
+import type { Incident } from '../../diagnosis/incidents.ts';
 import {
   getStatusLabel,
   isDown,

@@ -2,10 +2,10 @@ import * as z from 'zod';
 import type { Authorizer } from '../access/access.ts';
 import { HttpProblemError } from '../api/problem.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
-import { healthValues, healthLabels } from '../health.ts';
-import { html, type Html } from '../html.ts';
-import { healthBySeverity } from '../incidents.ts';
-import { ResourceFilter, type ResourceSummary } from '../summary.ts';
+import { healthValues, healthLabels } from '../../diagnosis/health.ts';
+import { html, type Html } from '../../markup/html.ts';
+import { healthBySeverity } from '../../diagnosis/incidents.ts';
+import { ResourceFilter, type ResourceSummary } from '../../diagnosis/summary.ts';
 import {
   capitalize,
   renderEmptyState,

@@ -1,9 +1,9 @@
 import type { Authorizer } from '../access/access.ts';
 import { requireStateMachine, listVisibleSummaries, type WebContext } from '../context.ts';
-import { renderSvg } from '../diagram/svg.ts';
-import { html, unescapedHtml } from '../html.ts';
-import { paginateSummaries } from '../summary.ts';
-import { buildStateCountOverlay, buildCoverageOverlay } from '../overlay.ts';
+import { renderSvg } from '../../diagram/svg.ts';
+import { html, unescapedHtml } from '../../markup/html.ts';
+import { paginateSummaries } from '../../diagnosis/summary.ts';
+import { buildStateCountOverlay, buildCoverageOverlay } from '../../diagram/overlay.ts';
 import type { WebPage } from './page.ts';
 import { renderCanvas, renderLegend, renderZoomControls } from './canvas.ts';
 import {

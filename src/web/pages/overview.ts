@@ -3,14 +3,14 @@ import { readStoredStatus } from '../../machines/engine/status/stored-status.ts'
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
 import { findVisibleResource } from '../diagnosis.ts';
-import { healthLabels, type ResourceHealth } from '../health.ts';
-import { buildAvailabilitySpans } from '../history/availability.ts';
-import { html, type Html } from '../html.ts';
-import { groupIntoIncidents, healthBySeverity, type Incident } from '../incidents.ts';
-import { formatResourceKey, getResourceIdentity } from '../keys.ts';
-import { getOwnedCustomKinds } from '../owned.ts';
-import { countReadyResources, getStatusMessage, type ResourceSummary } from '../summary.ts';
-import { collectUniqueWarnings } from '../warnings.ts';
+import { healthLabels, type ResourceHealth } from '../../diagnosis/health.ts';
+import { buildAvailabilitySpans } from '../../diagnosis/history/availability.ts';
+import { html, type Html } from '../../markup/html.ts';
+import { groupIntoIncidents, healthBySeverity, type Incident } from '../../diagnosis/incidents.ts';
+import { formatResourceKey, getResourceIdentity } from '../../diagnosis/keys.ts';
+import { getOwnedCustomKinds } from '../../diagnosis/owned.ts';
+import { countReadyResources, getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
+import { collectUniqueWarnings } from '../../diagnosis/warnings.ts';
 import { isWithinHours, listActivity, renderActivityTable } from './activity.ts';
 import {
   isDown,

@@ -1,4 +1,4 @@
-import { html, unescapedHtml, type Html } from '../html.ts';
+import { html, unescapedHtml, type Html } from '../../markup/html.ts';
 import { renderHiddenFields, renderIcon, renderSelect, withQuery } from './components.ts';
 import { logoSvg } from './logo.ts';
 import type { IconName } from './icon-shapes.ts';

@@ -4,11 +4,11 @@ import type { Authorizer } from '../access/access.ts';
 import { HttpProblemError } from '../api/problem.ts';
 import { abortSignalForRequest, listVisibleChildren, requireVisibleResource, type WebContext } from '../context.ts';
 import { diagnoseResource, type ResourceDiagnosis } from '../diagnosis.ts';
-import { isFailure } from '../health.ts';
-import { html, type Html } from '../html.ts';
-import { getOwnedCustomKinds, summarizeOwnedResources } from '../owned.ts';
-import { describeState } from '../summary.ts';
-import { getResourceWarnings } from '../warnings.ts';
+import { isFailure } from '../../diagnosis/health.ts';
+import { html, type Html } from '../../markup/html.ts';
+import { getOwnedCustomKinds, summarizeOwnedResources } from '../../diagnosis/owned.ts';
+import { describeState } from '../../diagnosis/summary.ts';
+import { getResourceWarnings } from '../../diagnosis/warnings.ts';
 import {
   isDown,
   renderElapsedSince,

@@ -1,18 +1,18 @@
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { Authorizer } from '../access/access.ts';
-import type { ResourceRef } from '../root-cause.ts';
+import type { ResourceRef } from '../../diagnosis/root-cause.ts';
 import type { WebContext } from '../context.ts';
-import { html, type Html } from '../html.ts';
-import { getStatusMessage } from '../summary.ts';
+import { html, type Html } from '../../markup/html.ts';
+import { getStatusMessage } from '../../diagnosis/summary.ts';
 import {
   getOwnedCustomKinds,
   groupOwnedResourcesByStep,
   summarizeOwnedResources,
   type OwnedResourceNode,
   type OwnedResourceStage,
-} from '../owned.ts';
-import type { ResourceHealth } from '../health.ts';
+} from '../../diagnosis/owned.ts';
+import type { ResourceHealth } from '../../diagnosis/health.ts';
 import { linkifyResourceNames } from './linkify.ts';
 import { resourcePagePath, renderHealthBadge, isDown, renderResourceBadge } from './components.ts';
 

@@ -1,5 +1,5 @@
-import type { SuggestedAction } from '../advice.ts';
-import { html, type Html } from '../html.ts';
+import type { SuggestedAction } from '../../diagnosis/advice.ts';
+import { html, type Html } from '../../markup/html.ts';
 import { renderCommands } from './components.ts';
 
 /** Renders the description and commands of a suggested action. */

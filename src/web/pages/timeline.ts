@@ -1,9 +1,13 @@
 import type { Outage } from '../../machines/engine/status/stored-status.ts';
 import type { KubeObject } from '../../kube/object.ts';
-import { html, type Html } from '../html.ts';
-import { getResourceIdentity } from '../keys.ts';
-import { formatDuration } from '../duration.ts';
-import { getTimelineStartMs, buildAvailabilitySpans, type AvailabilitySpan } from '../history/availability.ts';
+import { html, type Html } from '../../markup/html.ts';
+import { getResourceIdentity } from '../../diagnosis/keys.ts';
+import { formatDuration } from '../../diagnosis/duration.ts';
+import {
+  getTimelineStartMs,
+  buildAvailabilitySpans,
+  type AvailabilitySpan,
+} from '../../diagnosis/history/availability.ts';
 import { renderLegend } from './canvas.ts';
 import { renderTimestamp, resourcePagePath } from './components.ts';
 

@@ -1,18 +1,18 @@
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { WebContext } from '../context.ts';
-import { canvasWidth, fontSizesPx, truncateText, type BoundingBox } from '../diagram/geometry.ts';
+import { canvasWidth, fontSizesPx, truncateText, type BoundingBox } from '../../diagram/geometry.ts';
 import {
   layoutDependencyColumn,
   layoutDependencyGraph,
   removeTransitiveEdges,
   type RoutedDependencyEdge,
-} from '../diagram/layered-layout.ts';
-import { renderArrowhead, renderSvgIcon, roundedPath } from '../diagram/svg.ts';
-import { isFailure } from '../health.ts';
-import { html, type Html } from '../html.ts';
-import { formatResourceKey, parseResourceKey } from '../keys.ts';
-import { followBlockingChain } from '../root-cause.ts';
-import { getStatusMessage, type ResourceSummary } from '../summary.ts';
+} from '../../diagram/layered-layout.ts';
+import { renderArrowhead, renderSvgIcon, roundedPath } from '../../diagram/svg.ts';
+import { isFailure } from '../../diagnosis/health.ts';
+import { html, type Html } from '../../markup/html.ts';
+import { formatResourceKey, parseResourceKey } from '../../diagnosis/keys.ts';
+import { followBlockingChain } from '../../diagnosis/root-cause.ts';
+import { getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
 import { renderLegend } from './canvas.ts';
 import { capitalize, getStatusLabel, isDown, resourcePagePath } from './components.ts';
 

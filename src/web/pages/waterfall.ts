@@ -1,5 +1,5 @@
-import { estimateTextWidth, fontSizesPx, shortStateName } from '../diagram/geometry.ts';
-import { formatStepDuration } from '../duration.ts';
+import { estimateTextWidth, fontSizesPx, shortStateName } from '../../diagram/geometry.ts';
+import { formatStepDuration } from '../../diagnosis/duration.ts';
 import {
   buildWaterfall,
   durationOf,
@@ -8,9 +8,9 @@ import {
   type Span,
   type TracedResource,
   type Waterfall,
-} from '../history/waterfall.ts';
-import { html, type Html } from '../html.ts';
-import { getResourceIdentity } from '../keys.ts';
+} from '../waterfall.ts';
+import { html, type Html } from '../../markup/html.ts';
+import { getResourceIdentity } from '../../diagnosis/keys.ts';
 import { renderLegend } from './canvas.ts';
 import {
   renderCard,

@@ -1,9 +1,9 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
-import { isFailure, type ResourceHealth } from '../health.ts';
-import { html, type Html } from '../html.ts';
-import { workflowHealth } from '../overlay.ts';
-import type { ResourceSummary } from '../summary.ts';
+import { isFailure, type ResourceHealth } from '../../diagnosis/health.ts';
+import { html, type Html } from '../../markup/html.ts';
+import { workflowHealth } from '../../diagram/overlay.ts';
+import type { ResourceSummary } from '../../diagnosis/summary.ts';
 import { renderIcon, renderResourceLinks } from './components.ts';
 
 const standstillLabels: Partial<Record<ResourceHealth, string>> = { waiting: ', blocked', paused: ', paused' };

@@ -1,9 +1,9 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { FINALIZER, Label, MANAGED_BY } from '../../../machines/engine/annotations.ts';
-import { getStatusMessage } from '../../../web/summary.ts';
-import { healthGlyphs } from '../../../web/health.ts';
-import { isControlledBy } from '../../../web/owned.ts';
+import { getStatusMessage } from '../../../diagnosis/summary.ts';
+import { healthGlyphs } from '../../../diagnosis/health.ts';
+import { isControlledBy } from '../../../diagnosis/owned.ts';
 import { listDependencyRefs } from '../../diagnosis.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 import { getAnnotatedOwner } from '../../retained.ts';

@@ -1,4 +1,4 @@
-import { isControlledBy } from '../../../web/owned.ts';
+import { isControlledBy } from '../../../diagnosis/owned.ts';
 import { listDependencyRefs } from '../../diagnosis.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 

@@ -3,7 +3,7 @@ import { isApiError } from '../../../kube/errors.ts';
 import { refOf } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { sleep } from '../../../kube/clock.ts';
-import { formatResourceKey } from '../../../web/keys.ts';
+import { formatResourceKey } from '../../../diagnosis/keys.ts';
 import { listCustomResources, type ResourceEntry } from '../../resource-entries.ts';
 import { listOwnerlessManagedObjects } from '../../retained.ts';
 import { selectDeletableGroups, groupByRootResource, type TeardownGroup } from './order.ts';

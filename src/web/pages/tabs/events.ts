@@ -1,8 +1,8 @@
 import { isApiError } from '../../../kube/errors.ts';
 import { findForbiddenKinds } from '../../access/access.ts';
 import { abortSignalForRequest } from '../../context.ts';
-import { summarizeEvents, type EventSummary } from '../../events.ts';
-import { html, type Html } from '../../html.ts';
+import { summarizeEvents, type EventSummary } from '../../../diagnosis/events.ts';
+import { html, type Html } from '../../../markup/html.ts';
 import { renderCommands, renderEmptyState, renderHtmlTable, renderIcon, renderTimestamp } from '../components.ts';
 import type { ResourceTabContext } from './tab.ts';
 

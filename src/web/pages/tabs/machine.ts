@@ -1,11 +1,17 @@
 import { HttpProblemError } from '../../api/problem.ts';
-import { shortStateName, type DiagramLayout } from '../../diagram/geometry.ts';
-import { layoutStateMachine } from '../../diagram/layout.ts';
-import { selectVisibleNodes, type VisibleNodes } from '../../diagram/visible-nodes.ts';
-import { renderSvg, type DiagramInteraction } from '../../diagram/svg.ts';
-import { findFrameIndex, listStateVisits, type ReplayFrame } from '../../history/replay.ts';
-import { html, unescapedHtml, type Html } from '../../html.ts';
-import { buildResourceOverlay, currentMoment, findEdge, pastMoment, type MachineMoment } from '../../overlay.ts';
+import { shortStateName, type DiagramLayout } from '../../../diagram/geometry.ts';
+import { layoutStateMachine } from '../../../diagram/layout.ts';
+import { selectVisibleNodes, type VisibleNodes } from '../../../diagram/visible-nodes.ts';
+import { renderSvg, type DiagramInteraction } from '../../../diagram/svg.ts';
+import { findFrameIndex, listStateVisits, type ReplayFrame } from '../../../diagnosis/history/replay.ts';
+import { html, unescapedHtml, type Html } from '../../../markup/html.ts';
+import {
+  buildResourceOverlay,
+  currentMoment,
+  findEdge,
+  pastMoment,
+  type MachineMoment,
+} from '../../../diagram/overlay.ts';
 import { hasNarrowScreen, renderCanvas, renderLegend, renderZoomControls } from '../canvas.ts';
 import { renderDownloadLinks, renderIcon, renderTimestamp, resourcePagePath, withQuery } from '../components.ts';
 import { renderMachineDetails } from './machine-details.ts';

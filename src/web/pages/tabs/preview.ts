@@ -1,8 +1,8 @@
 import { parse as parseYaml, stringify } from 'yaml';
 import type { WithPodTemplate } from '../../../kube/object.ts';
 import { abortSignalForRequest } from '../../context.ts';
-import { stepProgressLabel } from '../../health.ts';
-import { html, type Html } from '../../html.ts';
+import { stepProgressLabel } from '../../../diagnosis/health.ts';
+import { html, type Html } from '../../../markup/html.ts';
 import { InvalidPreviewError, previewChange, type ChangePreview } from '../../preview.ts';
 import { renderCard, renderHtmlTable } from '../components.ts';
 import type { ResourceTabContext } from './tab.ts';

@@ -1,7 +1,7 @@
-import { summarizeChild } from '../../children.ts';
-import { healthLabels, type ResourceHealth } from '../../health.ts';
-import { html, type Html } from '../../html.ts';
-import { summarizeResource } from '../../summary.ts';
+import { summarizeChild } from '../../../diagnosis/children.ts';
+import { healthLabels, type ResourceHealth } from '../../../diagnosis/health.ts';
+import { html, type Html } from '../../../markup/html.ts';
+import { summarizeResource } from '../../../diagnosis/summary.ts';
 import {
   renderEmptyState,
   renderHealthBadge,

@@ -1,9 +1,9 @@
 import type { Condition } from '../../../kube/object.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import { selectBlockingStep } from '../../diagnosis.ts';
-import { stepProgressLabel, type ResourceHealth } from '../../health.ts';
-import { html, type Html } from '../../html.ts';
-import { getResourceWarnings } from '../../warnings.ts';
+import { stepProgressLabel, type ResourceHealth } from '../../../diagnosis/health.ts';
+import { html, type Html } from '../../../markup/html.ts';
+import { getResourceWarnings } from '../../../diagnosis/warnings.ts';
 import {
   renderCard,
   renderCommands,

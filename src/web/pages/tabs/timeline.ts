@@ -1,5 +1,5 @@
-import { html, type Html } from '../../html.ts';
-import { isControlledBy } from '../../owned.ts';
+import { html, type Html } from '../../../markup/html.ts';
+import { isControlledBy } from '../../../diagnosis/owned.ts';
 import { renderCard, resourcePagePath } from '../components.ts';
 import { renderOutagesSection, renderTransitionHistory } from '../history.ts';
 import { renderWaterfallCard } from '../waterfall.ts';

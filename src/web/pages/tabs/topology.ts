@@ -1,8 +1,8 @@
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import { buildDependencyGraph } from '../../dependencies.ts';
-import { html, type Html } from '../../html.ts';
-import { formatResourceKey } from '../../keys.ts';
-import { groupOwnedResourcesByStep, summarizeOwnedResources } from '../../owned.ts';
+import { html, type Html } from '../../../markup/html.ts';
+import { formatResourceKey } from '../../../diagnosis/keys.ts';
+import { groupOwnedResourcesByStep, summarizeOwnedResources } from '../../../diagnosis/owned.ts';
 import { hasNarrowScreen, renderCanvas, renderZoomControls } from '../canvas.ts';
 import { renderEmptyState } from '../components.ts';
 import { renderTopologyLegend, renderTopologySvg, type TopologyNode } from '../topology.ts';

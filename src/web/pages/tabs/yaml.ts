@@ -1,6 +1,6 @@
 import { stringify } from 'yaml';
 import { omitUndefined } from '../../../kube/object.ts';
-import { html, type Html } from '../../html.ts';
+import { html, type Html } from '../../../markup/html.ts';
 import { renderCard, renderCopyButton, withQuery } from '../components.ts';
 import type { ResourceTabContext } from './tab.ts';
 

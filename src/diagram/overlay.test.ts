@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import type { KubeObject } from '../kube/object.ts';
 import { kinds } from '../machines/index.ts';
-import { buildStateMachineGraph } from './diagram/graph.ts';
+import { buildStateMachineGraph } from './graph.ts';
 import { buildResourceOverlay, currentMoment } from './overlay.ts';
-import { summarizeResource } from './summary.ts';
+import { summarizeResource } from '../diagnosis/summary.ts';
 
 function overlayOf(kindName: string, value: object, status: object, history: object[] = []) {
   const kind = kinds.find(({ type }) => type.kind === kindName)!;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Outage } from '../../machines/engine/status/stored-status.ts';
-import { kinds } from '../../machines/index.ts';
-import { findFrameIndex, listReplayFrames } from './replay.ts';
+import type { Outage } from '../machines/engine/status/stored-status.ts';
+import { kinds } from '../machines/index.ts';
+import { findFrameIndex, listReplayFrames } from '../diagnosis/history/replay.ts';
 import { buildWaterfall, listRuns, type TracedResource } from './waterfall.ts';
 
 const at = (seconds: number): string => new Date(seconds * 1000).toISOString();

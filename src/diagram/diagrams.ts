@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import type { DiagramLayout } from './diagram/geometry.ts';
+import type { DiagramLayout } from './geometry.ts';
 
 /**
  * Loads the committed diagram layout of each kind, keyed by kind name.

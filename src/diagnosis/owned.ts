@@ -4,7 +4,6 @@ import { Label } from '../machines/engine/annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { API_GROUP } from '../machines/engine/custom-resource.ts';
 import { managedResourceName } from '../machines/engine/render-context.ts';
-import type { OperatorView } from '../runtime/server/operator-view.ts';
 import type { ResourceRef } from './root-cause.ts';
 import { isBlockedBy, summarizeResource, type ResourceSummary } from './summary.ts';
 
@@ -50,7 +49,7 @@ export function isControlledBy(cr: KubeObject, owner: KubeObject): boolean {
 
 /** Summarizes the custom resources among `children` that `owner` controls. */
 export function summarizeOwnedResources(
-  view: OperatorView,
+  view: { readonly kinds: readonly KindDefinition[]; now(): number },
   owner: KubeObject,
   children: readonly KubeObject[],
 ): ResourceWithSummary[] {

@@ -1,6 +1,6 @@
-import { html, unescapedHtml, type Html } from '../html.ts';
-import type { ResourceHealth } from '../health.ts';
-import { themeCss } from '../theme.ts';
+import { html, unescapedHtml, type Html } from '../markup/html.ts';
+import type { ResourceHealth } from '../diagnosis/health.ts';
+import { themeCss } from '../markup/theme.ts';
 import {
   canvasWidth,
   fontSizesPx,

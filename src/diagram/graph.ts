@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
-import type { KindDefinition } from '../../machines/engine/kind.ts';
-import { getCompiledMachine, getGuards } from '../../machines/engine/machine/next-state.ts';
-import { descendantStates, effectsOf, statePath, transitionsOf } from '../../machines/engine/machine/machine.ts';
-import { stateCategory } from '../../machines/engine/workflow.ts';
-import type { WorkflowStateCategory } from '../../machines/engine/status/workflow-status.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { getCompiledMachine, getGuards } from '../machines/engine/machine/next-state.ts';
+import { descendantStates, effectsOf, statePath, transitionsOf } from '../machines/engine/machine/machine.ts';
+import { stateCategory } from '../machines/engine/workflow.ts';
+import type { WorkflowStateCategory } from '../machines/engine/status/workflow-status.ts';
 
 /**
  * The states and transitions of a state machine, prepared for drawing. A transition that many states share, such as

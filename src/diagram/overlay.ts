@@ -2,16 +2,15 @@ import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 import type { WorkflowStatus } from '../machines/engine/status/workflow-status.ts';
-import type { OperatorView } from '../runtime/server/operator-view.ts';
-import { shortStateName, type DiagramLayout } from './diagram/geometry.ts';
-import { liveFrameId, type GraphEdge, type StateMachineGraph } from './diagram/graph.ts';
-import type { DiagramOverlay, EdgeAnnotation, StateAnnotation } from './diagram/svg.ts';
+import { shortStateName, type DiagramLayout } from './geometry.ts';
+import { liveFrameId, type GraphEdge, type StateMachineGraph } from './graph.ts';
+import type { DiagramOverlay, EdgeAnnotation, StateAnnotation } from './svg.ts';
 import type { TransitionCoverage } from './diagrams.ts';
-import { formatStepDuration } from './duration.ts';
-import { healthLabels, isFailure, type ResourceHealth } from './health.ts';
-import { listReplayFrames, listStateVisits, stateAtFrame, type ReplayFrame } from './history/replay.ts';
-import { findBlockingStep, getBlockingObject } from './root-cause.ts';
-import { summarizeResource, type ResourceSummary } from './summary.ts';
+import { formatStepDuration } from '../diagnosis/duration.ts';
+import { healthLabels, isFailure, type ResourceHealth } from '../diagnosis/health.ts';
+import { listReplayFrames, listStateVisits, stateAtFrame, type ReplayFrame } from '../diagnosis/history/replay.ts';
+import { findBlockingStep, getBlockingObject } from '../diagnosis/root-cause.ts';
+import { summarizeResource, type ResourceSummary } from '../diagnosis/summary.ts';
 
 /** The state of a resource at one point in time, either now or after a recorded transition. */
 export interface MachineMoment {
@@ -278,15 +277,10 @@ export function buildCoverageOverlay(
 }
 
 /** Returns the number of resources in each state of the machine, including states with no resources. */
-export function countResourcesByState(
-  view: OperatorView,
-  kind: KindDefinition,
-  geometry: DiagramLayout,
-  isShown: (cr: KubeObject) => boolean,
-) {
+export function countResourcesByState(kind: KindDefinition, geometry: DiagramLayout, resources: readonly KubeObject[]) {
   const states = geometry.nodes.filter(({ type }) => type === 'state').map(({ id }) => id);
   const counts: Record<string, number> = Object.fromEntries(states.map((state) => [state, 0]));
-  for (const cr of view.all(kind).filter(isShown)) {
+  for (const cr of resources) {
     const { state: provisioning, workflowStates = [] } = summarizeResource(kind, cr);
     for (const state of [provisioning, ...workflowStates]) counts[state] = (counts[state] ?? 0) + 1;
   }

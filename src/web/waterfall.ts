@@ -1,8 +1,8 @@
-import type { KubeObject } from '../../kube/object.ts';
-import type { KindDefinition } from '../../machines/engine/kind.ts';
-import { stateCategory } from '../../machines/engine/workflow.ts';
+import type { KubeObject } from '../kube/object.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { stateCategory } from '../machines/engine/workflow.ts';
 import { shortStateName } from '../diagram/geometry.ts';
-import { getTransitionHistory, listStateVisits, type StateVisit } from './replay.ts';
+import { getTransitionHistory, listStateVisits, type StateVisit } from '../diagnosis/history/replay.ts';
 
 /** A custom resource with the definition of its kind. */
 export interface TracedResource {

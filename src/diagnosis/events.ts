@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { KubeEvent } from '../runtime/controller/list-events.ts';
+import type { KubeEvent } from '../kube/object.ts';
 
 /** The displayed fields of an events.k8s.io/v1 Event. */
 export const EventSummary = z.object({

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { listTransitions } from '../../../test/model/graph.ts';
-import { descendantStates, transitionsOf } from '../../machines/engine/machine/machine.ts';
-import { getCompiledMachine } from '../../machines/engine/machine/next-state.ts';
-import type { Workflow } from '../../machines/engine/workflow.ts';
-import { cloudKinds, kinds } from '../../machines/index.ts';
-import { findDiagramDirectory, loadTransitionCoverage, loadDiagrams } from '../diagrams.ts';
+import { listTransitions } from '../../test/model/graph.ts';
+import { descendantStates, transitionsOf } from '../machines/engine/machine/machine.ts';
+import { getCompiledMachine } from '../machines/engine/machine/next-state.ts';
+import type { Workflow } from '../machines/engine/workflow.ts';
+import { cloudKinds, kinds } from '../machines/index.ts';
+import { findDiagramDirectory, loadTransitionCoverage, loadDiagrams } from './diagrams.ts';
 import {
   type BoundingBox,
   type DiagramLayout,

@@ -1,4 +1,4 @@
-import type { ResourceHealth } from '../health.ts';
+import type { ResourceHealth } from '../diagnosis/health.ts';
 
 /** SVG path data for the 16x16 icon of each health value. Paths are used so that the icons do not depend on a font. */
 export const healthIconPaths: Readonly<Record<ResourceHealth, string>> = {
