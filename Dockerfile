@@ -8,7 +8,6 @@ RUN npm ci
 COPY tsconfig.json ./
 COPY scripts scripts
 COPY src src
-COPY visualizations visualizations
 RUN npm run build
 
 FROM ${NODE_IMAGE}

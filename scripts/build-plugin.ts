@@ -1,9 +1,6 @@
 import { createHash } from 'node:crypto';
 import { chmodSync, readFileSync } from 'node:fs';
-import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
-import { kinds } from '../src/machines/index.ts';
-import { findDiagramDirectory, loadDiagrams } from '../src/diagram/diagrams.ts';
 import { bundleOptions } from './bundle-options.ts';
 
 /**
@@ -16,7 +13,6 @@ const nodeVersionCheck = readFileSync(new URL('require-node.cjs', import.meta.ur
  * Bundles `kubectl-openstack` into one executable file. The file works from any directory and requires only Node.js.
  */
 export async function buildKubectlPlugin(file: string): Promise<void> {
-  const diagrams = JSON.stringify([...loadDiagrams(kinds, findDiagramDirectory())]);
   const { outputFiles } = await build({
     ...bundleOptions,
     entryPoints: ['src/cli/main.ts'],
@@ -25,11 +21,6 @@ export async function buildKubectlPlugin(file: string): Promise<void> {
     minifyIdentifiers: true,
     banner: { js: '(function (require) {' },
     footer: { js: '})' },
-    define: {
-      ...bundleOptions.define,
-      'import.meta.dirname': '""',
-      BUNDLED_DIAGRAMS: JSON.stringify(gzipSync(diagrams).toString('base64')),
-    },
     write: false,
   });
   const bundle = outputFiles.map(({ text }) => text).join('');

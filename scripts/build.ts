@@ -7,6 +7,6 @@ rmSync('dist', { recursive: true, force: true });
 const metafile = await buildOperator('dist');
 await buildKubectlPlugin('dist/kubectl-openstack');
 // The web UI serves these files at run time.
-cpSync('visualizations', 'dist/visualizations', { recursive: true });
+for (const name of ['client.css', 'client.js']) cpSync(`src/web/generated/${name}`, `dist/generated/${name}`);
 for (const [path, { bytes }] of Object.entries(metafile.outputs))
   console.log(`${path}  ${(bytes / 1024).toFixed(0)} KiB`);

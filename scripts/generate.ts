@@ -19,12 +19,11 @@ import { renderCrdReference } from '../src/codegen/crd-reference.ts';
 import { defaultOperatorConfig } from '../src/machines/engine/operator-config.ts';
 import { API_GROUP } from '../src/machines/engine/custom-resource.ts';
 import { renderConditionReasonsPage } from '../src/codegen/condition-reasons.ts';
-import { getCompiledMachine } from '../src/machines/engine/machine/next-state.ts';
 import { kinds } from '../src/machines/index.ts';
 import { renderMetricsReference } from '../src/runtime/server/metrics-reference.ts';
 import { systemClock } from '../src/runtime/system.ts';
 import { buildStateMachineGraph } from '../src/diagram/graph.ts';
-import { layoutStateMachine } from '../src/diagram/layout.ts';
+import { getDiagram } from '../src/diagram/layout.ts';
 import { renderMermaid } from '../src/diagram/mermaid.ts';
 import { renderSvg } from '../src/diagram/svg.ts';
 import { renderHelmValues } from './helm-values.ts';
@@ -135,20 +134,12 @@ files.set('docs/reference/metrics.md', renderMetricsReference(systemClock));
 files.set('docs/reference/annotations.md', renderAnnotationReference(kinds));
 files.set('docs/troubleshooting/condition-reasons.md', renderConditionReasonsPage(readPageTitle));
 for (const kind of kinds) {
-  const graph = buildStateMachineGraph(kind);
   const path = `visualizations/${kind.declaration.kind.toLowerCase()}`;
-  // Write the kind's state diagram in each output format. The JSON file also contains the hash of the state machine.
-  const geometry = layoutStateMachine(graph);
-  files.set(`${path}.json`, `${JSON.stringify(geometry, undefined, 1)}\n`);
-  files.set(`${path}.svg`, renderSvg(geometry, { isStandalone: true }));
-  files.set(`${path}.mmd`, renderMermaid(graph));
-  files.set(`${path}.xstate.json`, `${JSON.stringify(getCompiledMachine(kind).config, undefined, 1)}\n`);
+  files.set(`${path}.svg`, renderSvg(getDiagram(kind), { isStandalone: true }));
+  files.set(`${path}.mmd`, renderMermaid(buildStateMachineGraph(kind)));
 }
 
-files.set(
-  'examples/guestbook.svg',
-  renderSvg(layoutStateMachine(buildStateMachineGraph(guestbook)), { isStandalone: true }),
-);
+files.set('examples/guestbook.svg', renderSvg(getDiagram(guestbook), { isStandalone: true }));
 
 for (const [path, text] of await buildWebAssets()) files.set(path, text);
 
@@ -163,7 +154,7 @@ for (const [path, text] of files) {
 }
 for (const folder of ['crds', 'visualizations']) {
   for (const file of readdirSync(folder)) {
-    if (files.has(`${folder}/${file}`) || file === 'coverage.json') continue;
+    if (files.has(`${folder}/${file}`)) continue;
     stalePaths.push(`${folder}/${file}`);
     if (!isCheckMode) rmSync(`${folder}/${file}`);
   }

@@ -42,7 +42,7 @@ export async function buildWebAssets(): Promise<Map<string, string>> {
       { in: 'src/web/client/main.ts', out: 'client' },
       { in: 'src/web/styles/index.css', out: 'client' },
     ],
-    outdir: 'visualizations',
+    outdir: 'src/web/generated',
     bundle: true,
     minify: true,
     format: 'esm',

@@ -19,7 +19,6 @@ import { DEMO_DELAYS } from './sandbox/nodes/delays.ts';
 import { createPlayground } from './playground/playground.ts';
 import { startSimulatedCluster, type SimulatedCluster } from './sandbox/cluster.ts';
 import { createDryRunPatch, loopbackAuthenticator } from './web/access/access.ts';
-import { findDiagramDirectory } from './diagram/diagrams.ts';
 import { mountWebUiAndApi } from './web/web.ts';
 
 const namespace = 'openstack';
@@ -98,7 +97,6 @@ async function runInSandbox(options: SandboxFlags): Promise<number> {
               authenticate: loopbackAuthenticator,
               dryRunFor: () => createDryRunPatch(client),
               epoch: createEpoch(clock),
-              folder: findDiagramDirectory(),
               extension: createPlayground(world),
             }),
         },

@@ -2,13 +2,10 @@ import type { Writable } from 'node:stream';
 import type { KubeClient } from '../kube/client.ts';
 import type { Clock } from '../kube/clock.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import type { DiagramLayout } from '../diagram/geometry.ts';
 
 /** The external dependencies of the kubectl plugin: cluster access, kubectl, the terminal and the clock. */
 export interface CliEnvironment {
   readonly kinds: readonly KindDefinition[];
-  /** Returns the state machine diagram of each kind, keyed by kind name. */
-  readonly loadDiagrams: () => ReadonlyMap<string, DiagramLayout>;
   readonly connect: (options: {
     kubeconfig?: string | undefined;
     context?: string | undefined;

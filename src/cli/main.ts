@@ -1,21 +1,12 @@
 import { execFile } from 'node:child_process';
 import { createInterface } from 'node:readline/promises';
-import { gunzipSync } from 'node:zlib';
 import { kinds } from '../machines/index.ts';
 import { HttpKubeClient } from '../runtime/client/client.ts';
 import { loadKubeConfig } from '../runtime/client/kubeconfig.ts';
 import { disableWasmOptimizer, systemClock } from '../runtime/system.ts';
-import type { DiagramLayout } from '../diagram/geometry.ts';
-import { findDiagramDirectory, loadDiagrams } from '../diagram/diagrams.ts';
 import { ExitCode } from './command.ts';
 import { runAttached, streamCommandOutput } from './download.ts';
 import { runCli } from './run.ts';
-
-/**
- * The diagrams of all state machines, inlined by the plugin build. Undefined when the plugin runs from source. The
- * value is gzipped JSON in Base64. It is decoded on demand, so commands that need no diagram start faster.
- */
-declare const BUNDLED_DIAGRAMS: string | undefined;
 
 // A reader such as `head` may close the pipe early. Exit silently, with the code that SIGPIPE would cause.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
@@ -27,12 +18,6 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 let client: HttpKubeClient | undefined;
 void runCli(process.argv.slice(2), {
   kinds,
-  loadDiagrams: () =>
-    typeof BUNDLED_DIAGRAMS === 'undefined'
-      ? loadDiagrams(kinds, findDiagramDirectory())
-      : new Map(
-          JSON.parse(gunzipSync(Buffer.from(BUNDLED_DIAGRAMS, 'base64')).toString()) as [string, DiagramLayout][],
-        ),
   connect: async ({ kubeconfig, context }) => {
     const access = await loadKubeConfig({ clock: systemClock, kubeconfig, context });
     disableWasmOptimizer();

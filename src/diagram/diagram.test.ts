@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
@@ -7,8 +5,8 @@ import { listTransitions } from '../../test/model/graph.ts';
 import { descendantStates, transitionsOf } from '../machines/engine/machine/machine.ts';
 import { getCompiledMachine } from '../machines/engine/machine/next-state.ts';
 import type { Workflow } from '../machines/engine/workflow.ts';
-import { cloudKinds, kinds } from '../machines/index.ts';
-import { findDiagramDirectory, loadTransitionCoverage, loadDiagrams } from './diagrams.ts';
+import { cloudKinds, kinds, openStackControlPlane } from '../machines/index.ts';
+import { findTransitionCoverage } from '../web/coverage.ts';
 import {
   type BoundingBox,
   type DiagramLayout,
@@ -19,116 +17,104 @@ import {
   estimateTextWidth,
 } from './geometry.ts';
 import { buildStateMachineGraph } from './graph.ts';
-import { layoutStateMachine } from './layout.ts';
+import { getDiagram, layoutStateMachine } from './layout.ts';
 import { renderMermaid } from './mermaid.ts';
 import { renderSvg } from './svg.ts';
 import { selectVisibleNodes } from './visible-nodes.ts';
 
-const folder = findDiagramDirectory();
-const diagrams = loadDiagrams(kinds, folder);
+describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the diagram of $name', ({ kind }) => {
+  const graph = buildStateMachineGraph(kind);
+  const geometry = getDiagram(kind);
+  const states = geometry.nodes.filter(({ type }) => type === 'state');
+  const frames = geometry.nodes.filter(({ type }) => type !== 'state');
 
-describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
-  'the diagram of $name',
-  ({ name, kind }) => {
-    const graph = buildStateMachineGraph(kind);
-    const geometry = diagrams.get(name) as DiagramLayout;
-    const states = geometry.nodes.filter(({ type }) => type === 'state');
-    const frames = geometry.nodes.filter(({ type }) => type !== 'state');
+  it('is computed only once', () => expect(getDiagram(kind)).toBe(geometry));
 
-    it('matches the current state machine', () => expect(geometry.hash).toBe(graph.hash));
-
-    // The backup kinds have no model tests.
-    it.runIf(cloudKinds.includes(kind))(
-      'has current model test coverage (update with: npx node test/model/run.ts --transitions --write)',
-      () => {
-        const { transitions, byClusterChange, byStatusRestore } = loadTransitionCoverage(diagrams, folder).get(
-          name,
-        ) ?? {
-          transitions: 0,
-          byClusterChange: [],
-          byStatusRestore: [],
-        };
-        const drawn = listTransitions(getCompiledMachine(kind)).map(({ from, to }) => `${from}>${to}`);
-        expect(drawn).toHaveLength(transitions);
-        expect([...byClusterChange, ...byStatusRestore].filter((transition) => !drawn.includes(transition))).toEqual(
-          [],
-        );
-        expect(byClusterChange.length).toBeGreaterThan(transitions / 2);
-      },
-    );
-
-    it('contains each transition of the state machine exactly once', () => {
-      interface Node {
-        path: readonly string[];
-        states: Record<string, Node>;
-        always?: readonly { target?: readonly { path: readonly string[] }[] }[];
-      }
-      const actual: string[] = [];
-      const walk = (node: Node): void => {
-        for (const transition of node.always ?? [])
-          actual.push(
-            `${node.path.join('.')}>${transition.target?.[0]?.path.join('.')}`.replaceAll('Provisioning.', ''),
-          );
-        Object.values(node.states).forEach(walk);
+  // The backup kinds have no model tests.
+  it.runIf(cloudKinds.includes(kind))(
+    'has current model test coverage (update with: npx node test/model/run.ts --transitions --write)',
+    () => {
+      const { transitions, byClusterChange, byStatusRestore } = findTransitionCoverage(geometry) ?? {
+        transitions: 0,
+        byClusterChange: [],
+        byStatusRestore: [],
       };
-      walk(getCompiledMachine(kind).root as unknown as Node);
-      const drawn = graph.edges.flatMap(({ transitions }) => transitions.map(({ from, to }) => `${from}>${to}`));
-      expect(drawn.sort()).toEqual(actual.sort());
-      expect(new Set(drawn).size).toBe(drawn.length);
-    });
+      const drawn = listTransitions(getCompiledMachine(kind)).map(({ from, to }) => `${from}>${to}`);
+      expect(drawn).toHaveLength(transitions);
+      expect([...byClusterChange, ...byStatusRestore].filter((transition) => !drawn.includes(transition))).toEqual([]);
+      expect(byClusterChange.length).toBeGreaterThan(transitions / 2);
+    },
+  );
 
-    it('is exported as a complete XState configuration that createMachine accepts', () => {
-      const config = JSON.parse(readFileSync(join(folder, `${name.toLowerCase()}.xstate.json`), 'utf8')) as object;
-      const machine = getCompiledMachine(kind);
-      expect(config).toEqual(machine.config);
-      expect(descendantStates(createMachine(config).root).flatMap(transitionsOf)).toEqual(
-        descendantStates(machine.root).flatMap(transitionsOf),
-      );
-    });
+  it('contains each transition of the state machine exactly once', () => {
+    interface Node {
+      path: readonly string[];
+      states: Record<string, Node>;
+      always?: readonly { target?: readonly { path: readonly string[] }[] }[];
+    }
+    const actual: string[] = [];
+    const walk = (node: Node): void => {
+      for (const transition of node.always ?? [])
+        actual.push(`${node.path.join('.')}>${transition.target?.[0]?.path.join('.')}`.replaceAll('Provisioning.', ''));
+      Object.values(node.states).forEach(walk);
+    };
+    walk(getCompiledMachine(kind).root as unknown as Node);
+    const drawn = graph.edges.flatMap(({ transitions }) => transitions.map(({ from, to }) => `${from}>${to}`));
+    expect(drawn.sort()).toEqual(actual.sort());
+    expect(new Set(drawn).size).toBe(drawn.length);
+  });
 
-    it('has a readable layout', () => expect(findLayoutProblems(geometry)).toEqual([]));
+  it('is exported as a complete XState configuration that createMachine accepts', () => {
+    const machine = getCompiledMachine(kind);
+    const config = JSON.parse(JSON.stringify(machine.config)) as object;
+    expect(config).toEqual(machine.config);
+    expect(descendantStates(createMachine(config).root).flatMap(transitionsOf)).toEqual(
+      descendantStates(machine.root).flatMap(transitionsOf),
+    );
+  });
 
-    it.each(['wide', 'narrow'])('has a readable %s layout of the visible states in every state', (screen) => {
-      for (const { id } of states) {
-        const layout = layoutStateMachine(graph, selectVisibleNodes(graph, [id], id, []), screen === 'narrow');
-        expect(layout.nodes.map((node) => node.id)).toContain(id);
-        expect(findLayoutProblems(layout), id).toEqual([]);
-      }
-    });
+  it('has a readable layout', () => expect(findLayoutProblems(geometry)).toEqual([]));
 
-    it('renders SVG without inline styles or scripts, as a strict CSP requires', () => {
-      const svg = renderSvg(geometry);
-      expect(svg).not.toMatch(/style=|<style|<script|on\w+=/);
-      for (const { id } of states) expect(svg.split(`data-state="${id}"`)).toHaveLength(2);
-      for (const { id } of frames) expect(svg).toContain(`data-frame="${id}"`);
-      expect(renderSvg(geometry, { isStandalone: true })).toContain('<style>');
-    });
+  it.each(['wide', 'narrow'])('has a readable %s layout of the visible states in every state', (screen) => {
+    for (const { id } of states) {
+      const layout = layoutStateMachine(graph, selectVisibleNodes(graph, [id], id, []), screen === 'narrow');
+      expect(layout.nodes.map((node) => node.id)).toContain(id);
+      expect(findLayoutProblems(layout), id).toEqual([]);
+    }
+  });
 
-    it('escapes all overlay text', () => {
-      const svg = renderSvg(
-        geometry,
-        {
-          title: '<img src=x>',
-          states: { Ready: { health: 'failed', note: '"><script>' } },
-        },
-        { href: () => '" onclick="x' },
-      );
-      expect(svg).not.toMatch(/<img|<script|" onclick/);
-    });
+  it('renders SVG without inline styles or scripts, as a strict CSP requires', () => {
+    const svg = renderSvg(geometry);
+    expect(svg).not.toMatch(/style=|<style|<script|on\w+=/);
+    for (const { id } of states) expect(svg.split(`data-state="${id}"`)).toHaveLength(2);
+    for (const { id } of frames) expect(svg).toContain(`data-frame="${id}"`);
+    expect(renderSvg(geometry, { isStandalone: true })).toContain('<style>');
+  });
 
-    it('renders a Mermaid diagram with every state and edge', () => {
-      const lines = renderMermaid(graph, ['Ready']).split('\n');
-      expect(lines[0]).toBe('stateDiagram-v2');
-      expect(lines.filter((line) => line.includes(' --> ') && !line.includes('[*]'))).toHaveLength(graph.edges.length);
-      for (const { id } of states)
-        expect(
-          lines.some((line) => line.includes(`as ${id.replaceAll('.', '_')}`)),
-          id,
-        ).toBe(true);
-      expect(lines).toContain('  class Ready here');
-    });
-  },
-);
+  it('escapes all overlay text', () => {
+    const svg = renderSvg(
+      geometry,
+      {
+        title: '<img src=x>',
+        states: { Ready: { health: 'failed', note: '"><script>' } },
+      },
+      { href: () => '" onclick="x' },
+    );
+    expect(svg).not.toMatch(/<img|<script|" onclick/);
+  });
+
+  it('renders a Mermaid diagram with every state and edge', () => {
+    const lines = renderMermaid(graph, ['Ready']).split('\n');
+    expect(lines[0]).toBe('stateDiagram-v2');
+    expect(lines.filter((line) => line.includes(' --> ') && !line.includes('[*]'))).toHaveLength(graph.edges.length);
+    for (const { id } of states)
+      expect(
+        lines.some((line) => line.includes(`as ${id.replaceAll('.', '_')}`)),
+        id,
+      ).toBe(true);
+    expect(lines).toContain('  class Ready here');
+  });
+});
 
 it('lays out any workflow readably', () => {
   const [kind] = kinds;
@@ -165,7 +151,7 @@ it('lays out any workflow readably', () => {
 it('shows only the current branch of an active workflow, above the provisioning lane', () => {
   const current = ['Ready', 'Upgrade.UpgradingGlance', 'HARollout.Idle'];
   const visibleIds = (expanded: string[]) =>
-    selectVisibleNodes(diagrams.get('OpenStackControlPlane')!, current, 'Ready', expanded).nodes.map(({ id }) => id);
+    selectVisibleNodes(getDiagram(openStackControlPlane), current, 'Ready', expanded).nodes.map(({ id }) => id);
   expect(visibleIds([]).filter((id) => ['Upgrade', 'live', 'HARollout', 'Deleting'].includes(id))).toEqual([
     'Upgrade',
     'live',

@@ -1,3 +1,4 @@
+import type { KindDefinition } from '../machines/engine/kind.ts';
 import {
   canvasWidth,
   type BoundingBox,
@@ -5,13 +6,22 @@ import {
   type PositionedEdge,
   type PositionedNode,
 } from './geometry.ts';
-import type { GraphEdge, GraphNode, StateMachineGraph } from './graph.ts';
+import { buildStateMachineGraph, type GraphEdge, type GraphNode, type StateMachineGraph } from './graph.ts';
 import { centerLabel, layoutLane, measureLabel, minLaneWidth, stateHeight } from './lane.ts';
 
 const margin = 2;
 const laneGap = 12;
 /** The length of the edges above and below the `Paused` state. */
 const lifecycleEdgeLength = 46;
+
+const diagrams = new WeakMap<KindDefinition, DiagramLayout>();
+
+/** Returns the diagram of a kind with all of its states. It is computed on first use and then cached. */
+export function getDiagram(kind: KindDefinition): DiagramLayout {
+  const diagram = diagrams.get(kind) ?? layoutStateMachine(buildStateMachineGraph(kind));
+  diagrams.set(kind, diagram);
+  return diagram;
+}
 
 /**
  * Computes the coordinates of a state diagram. Each region of the state machine is drawn as a horizontal box, called a

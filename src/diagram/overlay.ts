@@ -5,7 +5,6 @@ import type { WorkflowStatus } from '../machines/engine/status/workflow-status.t
 import { shortStateName, type DiagramLayout } from './geometry.ts';
 import { liveFrameId, type GraphEdge, type StateMachineGraph } from './graph.ts';
 import type { DiagramOverlay, EdgeAnnotation, StateAnnotation } from './svg.ts';
-import type { TransitionCoverage } from './diagrams.ts';
 import { formatStepDuration } from '../diagnosis/duration.ts';
 import { healthLabels, isFailure, type ResourceHealth } from '../diagnosis/health.ts';
 import { listReplayFrames, listStateVisits, stateAtFrame, type ReplayFrame } from '../diagnosis/history/replay.ts';
@@ -251,29 +250,6 @@ export function buildStateCountOverlay(
     return [[id, { note, health: category === undefined ? worst : workflowHealth(category, worst) }]];
   });
   return { states: Object.fromEntries(states) };
-}
-
-/**
- * Builds an overlay that marks the edges covered by the model-based tests. An edge that bundles several transitions is
- * covered only if all of them are.
- */
-export function buildCoverageOverlay(
-  { edges }: DiagramLayout,
-  { byClusterChange, byStatusRestore }: TransitionCoverage,
-): DiagramOverlay {
-  const covered = new Set([...byClusterChange, ...byStatusRestore]);
-  // Mark only provisioning and deletion edges, because the model-based tests cover only those. Workflows (operations
-  // that run in parallel with provisioning) are tested separately.
-  const isProvisioning = (state: string): boolean => !state.includes('.') || state.startsWith('Deleting.');
-  const marks = edges
-    .filter(({ to }) => isProvisioning(to))
-    .map(({ id, transitions }): [string, EdgeAnnotation] => [
-      id,
-      transitions.every(({ from, to }) => covered.has(`${from}>${to}`))
-        ? { mark: 'taken' }
-        : { mark: 'blocked', health: 'waiting' },
-    ]);
-  return { edges: Object.fromEntries(marks) };
 }
 
 /** Returns the number of resources in each state of the machine, including states with no resources. */

@@ -14,9 +14,10 @@ interface WebAsset {
   readonly text: string;
 }
 
-/** Returns every static file that a page loads. `folder` holds the generated script and style sheet. */
-export function loadWebAssets(folder: string): Record<keyof AssetPaths, WebAsset> {
-  const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
+/** Returns every static file that a page loads. */
+export function loadWebAssets(): Record<keyof AssetPaths, WebAsset> {
+  // In the built operator, `import.meta.dirname` is the directory of the bundle.
+  const read = (name: string): string => readFileSync(join(import.meta.dirname, 'generated', name), 'utf8');
   return {
     style: { name: 'style.css', type: 'text/css', text: themeCss + diagramCss + read('client.css') },
     script: { name: 'client.js', type: 'text/javascript', text: read('client.js') },
@@ -25,7 +26,7 @@ export function loadWebAssets(folder: string): Record<keyof AssetPaths, WebAsset
 }
 
 /** Serves the static files under content-hashed paths, so that browsers can cache them indefinitely. */
-export function mountAssets(app: Express, folder: string): AssetPaths {
+export function mountAssets(app: Express): AssetPaths {
   const serve = ({ name, type, text }: WebAsset): string => {
     const path = `/assets/${createHash('sha256').update(text).digest('hex').slice(0, 12)}/${name}`;
     app.get(path, (request: Request, response: Response) => {
@@ -34,6 +35,6 @@ export function mountAssets(app: Express, folder: string): AssetPaths {
     });
     return path;
   };
-  const { style, script, logo } = loadWebAssets(folder);
+  const { style, script, logo } = loadWebAssets();
   return { style: serve(style), script: serve(script), logo: serve(logo) };
 }

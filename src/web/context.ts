@@ -7,7 +7,7 @@ import { findForbiddenKinds, type RequestAuthenticator, type DryRunPatch, type A
 import type { ConcurrencyLimiter } from './access/concurrency-limiter.ts';
 import { HttpProblemError } from './api/problem.ts';
 import type { DiagramLayout } from '../diagram/geometry.ts';
-import type { TransitionCoverage } from '../diagram/diagrams.ts';
+import { getDiagram } from '../diagram/layout.ts';
 import {
   matchesFilter,
   sortSummaries,
@@ -20,8 +20,6 @@ import type { ResourceChangeStream } from './stream.ts';
 /** Dependencies shared by all page and API handlers. */
 export interface WebContext {
   readonly view: OperatorView;
-  readonly diagrams: ReadonlyMap<string, DiagramLayout>;
-  readonly coverage: ReadonlyMap<string, TransitionCoverage>;
   readonly stream: ResourceChangeStream;
   readonly authenticate: RequestAuthenticator;
   readonly limiter: ConcurrencyLimiter;
@@ -37,17 +35,16 @@ export interface KindWithDiagram {
  * Returns a resource kind and its state diagram. `name` is the kind's name or plural, in any letter case.
  * @throws A 404 `HttpProblemError` if the kind is unknown.
  */
-export function requireStateMachine({ view, diagrams }: WebContext, name: string): KindWithDiagram {
+export function requireStateMachine({ view }: WebContext, name: string): KindWithDiagram {
   const lowercaseName = name.toLowerCase();
   const kind = view.kinds.find(({ declaration }) =>
     [declaration.kind.toLowerCase(), declaration.plural].includes(lowercaseName),
   );
-  const geometry = kind && diagrams.get(kind.declaration.kind);
-  if (kind === undefined || geometry === undefined) {
+  if (kind === undefined) {
     const known = view.kinds.map(({ declaration }) => declaration.kind).join(', ');
     throw new HttpProblemError(404, 'State machine not found', `Unknown kind '${name}'. Valid kinds: ${known}.`);
   }
-  return { kind, geometry };
+  return { kind, geometry: getDiagram(kind) };
 }
 
 /**

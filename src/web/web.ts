@@ -8,7 +8,6 @@ import { HttpProblemError } from './api/problem.ts';
 import { toHttpProblem, mountHttpApi } from './api/routes.ts';
 import { mountAssets } from './assets.ts';
 import { listVisibleNamespaces, type WebContext } from './context.ts';
-import { loadTransitionCoverage, loadDiagrams } from '../diagram/diagrams.ts';
 import { renderActivityPage } from './pages/activity.ts';
 import { hasNarrowScreen } from './pages/canvas.ts';
 import { renderDependenciesPage } from './pages/dependencies.ts';
@@ -43,20 +42,16 @@ export interface WebUiOptions {
   readonly requiresSignIn?: boolean;
   /** Unique ID of this process, used in event stream IDs and ETags. */
   readonly epoch: string;
-  /** Directory with the generated diagrams, the browser script and the style sheet. */
-  readonly folder: string;
   readonly extension?: WebUiExtension | undefined;
 }
 
 /** Mounts the web UI and the HTTP API on an Express application. `close` closes all open event streams. */
 export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: () => void } {
-  const { view, clock, authenticate, dryRunFor, epoch, folder, extension } = options;
+  const { view, clock, authenticate, dryRunFor, epoch, extension } = options;
   const stream = new ResourceChangeStream({ view, clock, epoch });
-  const diagrams = loadDiagrams(view.kinds, folder);
-  const coverage = loadTransitionCoverage(diagrams, folder);
   const limiter = new ConcurrencyLimiter();
-  const context: WebContext = { view, authenticate, limiter, dryRunFor, stream, diagrams, coverage };
-  const assets = mountAssets(app, folder);
+  const context: WebContext = { view, authenticate, limiter, dryRunFor, stream };
+  const assets = mountAssets(app);
   const sendPage = (request: Request, response: Response, page: WebPage, namespaces: string[] = []): Promise<void> => {
     const document = renderHtmlDocument(page, {
       assets,

@@ -1,5 +1,4 @@
 import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { kinds } from '../../src/machines/index.ts';
@@ -85,7 +84,6 @@ beforeAll(async () => {
     clock: systemClock,
     port: 0,
     mount: (app) => {
-      const folder = join(import.meta.dirname, '..', '..', 'visualizations');
       const { view } = operator;
       ({ close } = mountWebUiAndApi(app, {
         view,
@@ -94,7 +92,6 @@ beforeAll(async () => {
         dryRunFor: dryRunAsRequestUser(client),
         requiresSignIn: true,
         epoch: 'e',
-        folder,
       }));
     },
   });

@@ -1,5 +1,6 @@
 /**
- * Replays the model tests of some kinds, and updates visualizations/coverage.json. See docs/contributing/model-testing.md.
+ * Replays the model tests of some kinds, and updates src/web/generated/coverage.json.
+ * See docs/contributing/model-testing.md.
  *
  * Usage: npx node test/model/run.ts [KIND...] [--transitions] [--every N] [--members] [--real] [--verbose] [--write]
  */
@@ -7,7 +8,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cloudKinds } from '../../src/machines/index.ts';
 import { buildStateMachineGraph } from '../../src/diagram/graph.ts';
-import { findDiagramDirectory, hashTransitions, type TransitionCoverage } from '../../src/diagram/diagrams.ts';
+import { hashTransitions, type TransitionCoverage } from '../../src/web/coverage.ts';
 import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 import { startRealCluster } from '../support/real-cluster.ts';
 import { parseScriptArgs } from '../support/script-args.ts';
@@ -80,7 +81,7 @@ for (const kind of selected) {
   failed += report.failures.length + report.coverageErrors.length;
 }
 if (values.write && failed === 0) {
-  const file = join(findDiagramDirectory(), 'coverage.json');
+  const file = join(import.meta.dirname, '../../src/web/generated/coverage.json');
   const known = JSON.parse(readFileSync(file, 'utf8')) as Record<string, TransitionCoverage>;
   const all = names.flatMap((name) => {
     const found = coverage[name] ?? known[name];

@@ -1,12 +1,8 @@
-import { join } from 'node:path';
 import type { CliEnvironment } from '../../src/cli/environment.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { Clock } from '../../src/kube/clock.ts';
 import { Builtin } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { loadDiagrams } from '../../src/diagram/diagrams.ts';
-
-const diagrams = loadDiagrams(kinds, join(import.meta.dirname, '..', '..', 'visualizations'));
 
 /**
  * Creates the CLI's dependencies for a test. Prompts are declined, `kubectl` succeeds without output, and both output
@@ -20,7 +16,6 @@ export function createTestCli(
   const { client, clock, namespace = 'default' } = connection;
   return {
     kinds,
-    loadDiagrams: () => diagrams,
     connect: () => Promise.resolve({ client, namespace }),
     kubectl: () => Promise.resolve(0),
     download: () => Promise.resolve({ code: 1, tail: '' }),

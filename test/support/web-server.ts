@@ -1,5 +1,4 @@
 import { get } from 'node:http';
-import { join } from 'node:path';
 import { Registry } from '@prometheus-io/client';
 import { startHealthAndMetricsServer } from '../../src/runtime/server/http.ts';
 import type { OperatorView } from '../../src/runtime/server/operator-view.ts';
@@ -31,7 +30,6 @@ export async function startTestWebServer(
   dryRun = createDryRunPatch(cluster.admin),
   extension?: WebUiExtension,
 ): Promise<TestWebServer> {
-  const folder = join(import.meta.dirname, '..', '..', 'visualizations');
   let mounted = { close: (): void => {} };
   const server = await startHealthAndMetricsServer({
     clock: systemClock,
@@ -46,7 +44,6 @@ export async function startTestWebServer(
         authenticate: access,
         dryRunFor: () => dryRun,
         epoch: 'e',
-        folder,
         extension,
       })),
   });

@@ -9,13 +9,12 @@ import { startWebServer } from '../../src/runtime/server/http.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 import type { OperatorView } from '../../src/runtime/server/operator-view.ts';
 import { loopbackAuthenticator } from '../../src/web/access/access.ts';
-import { findDiagramDirectory, loadDiagrams } from '../../src/diagram/diagrams.ts';
+import { getDiagram } from '../../src/diagram/layout.ts';
 import { renderSvg } from '../../src/diagram/svg.ts';
 import { loadWebAssets } from '../../src/web/assets.ts';
 import { mountWebUiAndApi } from '../../src/web/web.ts';
 import { fakeViewWithMemcacheds, openBrowser, openMonitoredPage, unavailableDryRun, waitUntilLive } from './harness.ts';
 
-const folder = findDiagramDirectory();
 const print = (line: string): void => console.log(line);
 const formatSpread = (values: readonly number[]): string => {
   const sorted = [...values].sort((a, b) => a - b);
@@ -48,7 +47,6 @@ async function withServer<T>(
         authenticate: loopbackAuthenticator,
         dryRunFor: () => unavailableDryRun,
         epoch: 'b',
-        folder,
       })),
   });
   try {
@@ -154,14 +152,14 @@ await withServer(1_000, async (url, notifyChange) => {
   unreadStream.destroy();
 });
 
-const [geometry] = loadDiagrams(kinds, folder).values();
+const [geometry] = kinds.map(getDiagram);
 if (geometry !== undefined) {
   const cpuStart = process.cpuUsage();
   for (let count = 0; count < 1_000; count++) renderSvg(geometry);
   const { user, system } = process.cpuUsage(cpuStart);
   print(`renderSvg: ${((user + system) / 1_000 / 1_000).toFixed(2)} ms of CPU`);
 }
-const assets = Object.values(loadWebAssets(folder)).map(({ name, text }) => ({
+const assets = Object.values(loadWebAssets()).map(({ name, text }) => ({
   name,
   bytes: gzipSync(text, { level: 1 }).byteLength,
 }));

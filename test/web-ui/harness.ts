@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import axeCore from 'axe-core';
 import { chromium, type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { Registry } from '@prometheus-io/client';
@@ -27,7 +26,6 @@ import { createPlayground } from '../../src/playground/playground.ts';
 import { silentLogger } from '../support/test-cluster.ts';
 
 const chromiumPath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
-const folder = join(import.meta.dirname, '..', '..', 'visualizations');
 
 /** The timeout of `waitUntil`. */
 const waitLimitMs = 120_000;
@@ -241,7 +239,6 @@ export async function serveWebUi(
         authenticate: access,
         dryRunFor: () => dryRun,
         epoch,
-        folder,
         requiresSignIn,
         extension,
       })),

@@ -2,7 +2,6 @@ import { gzipSync } from 'node:zlib';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { loadWebAssets } from '../../src/web/assets.ts';
-import { findDiagramDirectory } from '../../src/diagram/diagrams.ts';
 import { getMachineState, openBrowser, openMonitoredPage, waitUntil, waitUntilLive, WebUiHarness } from './harness.ts';
 
 let browser: Browser;
@@ -35,9 +34,7 @@ async function open(path: string, options: Parameters<typeof openMonitoredPage>[
 }
 
 it('serves at most 250 kB of compressed assets', () => {
-  const sizes = Object.values(loadWebAssets(findDiagramDirectory())).map(
-    ({ text }) => gzipSync(text, { level: 1 }).length,
-  );
+  const sizes = Object.values(loadWebAssets()).map(({ text }) => gzipSync(text, { level: 1 }).length);
   expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(250_000);
 });
 

@@ -1,7 +1,8 @@
+import { getDiagram } from '../../diagram/layout.ts';
 import { renderMermaid } from '../../diagram/mermaid.ts';
 import { renderSvg } from '../../diagram/svg.ts';
 import { buildResourceOverlay, currentMoment } from '../../diagram/overlay.ts';
-import { CommandError, ExitCode, outputOption, toJson, type CommandDefinition } from '../command.ts';
+import { ExitCode, outputOption, toJson, type CommandDefinition } from '../command.ts';
 import { loadResource, resourceArgument } from '../resources.ts';
 
 export const graphCommand: CommandDefinition<{ output: 'mermaid' | 'svg' | 'json' }> = {
@@ -14,10 +15,8 @@ export const graphCommand: CommandDefinition<{ output: 'mermaid' | 'svg' | 'json
   options: [outputOption('mermaid', 'svg', 'json')],
   examples: { 'Save the diagram as an image': 'graph -n openstack nova/cloud-nova -o svg > nova.svg' },
   async run(context, { output }) {
-    const { summary, cr } = (await loadResource(context, 'file')).entry;
-    const geometry = context.cli.loadDiagrams().get(summary.kind);
-    if (geometry === undefined)
-      throw new CommandError(`This version of kubectl openstack cannot draw a diagram for ${summary.kind} resources.`);
+    const { kind, summary, cr } = (await loadResource(context, 'file')).entry;
+    const geometry = getDiagram(kind);
     const overlay = { ...buildResourceOverlay(geometry, currentMoment(cr, summary)), isStandalone: true };
     const renderers = {
       mermaid: () => renderMermaid(geometry, [summary.state]),

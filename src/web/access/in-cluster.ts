@@ -3,7 +3,6 @@ import type { Express, Request } from 'express';
 import type { HttpKubeClient } from '../../runtime/client/client.ts';
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import { systemClock } from '../../runtime/system.ts';
-import { findDiagramDirectory } from '../../diagram/diagrams.ts';
 import { mountWebUiAndApi } from '../web.ts';
 import { createDryRunPatch, getBearerToken, type DryRunPatch } from './access.ts';
 import { createClusterAuthenticator } from './cluster-access.ts';
@@ -36,6 +35,5 @@ export function mountInClusterWebUi(app: Express, view: OperatorView, client: Ht
     dryRunFor: dryRunAsRequestUser(client),
     requiresSignIn: true,
     epoch: randomBytes(6).toString('hex'),
-    folder: findDiagramDirectory(),
   });
 }

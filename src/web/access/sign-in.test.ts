@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { kinds } from '../../machines/index.ts';
@@ -29,12 +28,10 @@ beforeEach(async () => {
     clock: systemClock,
     port: 0,
     mount: (app) => {
-      const folder = join(import.meta.dirname, '..', '..', '..', 'visualizations');
       ({ close } = mountWebUiAndApi(app, {
         view,
         clock,
         epoch: 'e',
-        folder,
         dryRunFor: () => () => Promise.reject(new Error('unexpected dry run')),
         requiresSignIn: true,
         authenticate: (request) =>

@@ -12,6 +12,7 @@ import {
   listVisibleSummaries,
   type WebContext,
 } from '../context.ts';
+import { buildCoverageOverlay, findTransitionCoverage } from '../coverage.ts';
 import { DependencyGraph, buildDependencyGraph } from '../dependencies.ts';
 import { renderMermaid } from '../../diagram/mermaid.ts';
 import { renderSvg, type DiagramOverlay } from '../../diagram/svg.ts';
@@ -20,7 +21,6 @@ import { ResourceFilter, paginateSummaries } from '../../diagnosis/summary.ts';
 import {
   countResourcesByState,
   buildStateCountOverlay,
-  buildCoverageOverlay,
   currentMoment,
   buildResourceOverlay,
 } from '../../diagram/overlay.ts';
@@ -100,7 +100,7 @@ export const apiRoutes: readonly ApiRoute[] = [
     handle: ({ context, authorizer, params, query, response }) => {
       const { geometry } = requireStateMachine(context, params['kind'] ?? '');
       const { overlay: overlayName } = query as z.infer<typeof OverlayQuery>;
-      const testCoverage = context.coverage.get(geometry.id);
+      const testCoverage = findTransitionCoverage(geometry);
       const covered = testCoverage === undefined ? {} : buildCoverageOverlay(geometry, testCoverage);
       const counts = () =>
         buildStateCountOverlay(geometry, listVisibleSummaries(context, authorizer, { kind: geometry.id }));
@@ -255,7 +255,7 @@ function describeStateMachine(
   const { kind, geometry } = requireStateMachine(context, name);
   const visible = context.view.all(kind).filter((cr) => authorizer.canView(cr.kind, cr.metadata.namespace ?? ''));
   const counts = countResourcesByState(kind, geometry, visible);
-  const testCoverage = context.coverage.get(geometry.id);
+  const testCoverage = findTransitionCoverage(geometry);
   const coverage = testCoverage && {
     transitions: testCoverage.transitions,
     byClusterChange: testCoverage.byClusterChange.length,

@@ -1,9 +1,11 @@
 import type { Authorizer } from '../access/access.ts';
 import { requireStateMachine, listVisibleSummaries, type WebContext } from '../context.ts';
+import { buildCoverageOverlay, findTransitionCoverage } from '../coverage.ts';
+import { getDiagram } from '../../diagram/layout.ts';
 import { renderSvg } from '../../diagram/svg.ts';
 import { html, unescapedHtml } from '../../markup/html.ts';
 import { paginateSummaries } from '../../diagnosis/summary.ts';
-import { buildStateCountOverlay, buildCoverageOverlay } from '../../diagram/overlay.ts';
+import { buildStateCountOverlay } from '../../diagram/overlay.ts';
 import type { WebPage } from './page.ts';
 import { renderCanvas, renderLegend, renderZoomControls } from './canvas.ts';
 import {
@@ -16,11 +18,13 @@ import {
   withQuery,
 } from './components.ts';
 
-export function renderStateMachineListPage({ view, diagrams }: WebContext): WebPage {
+export function renderStateMachineListPage({ view }: WebContext): WebPage {
   const body = html`${renderPageHeader('State machines', 'The operator reconciles each kind with a state machine. The diagrams are generated from the definitions that the operator runs.')}
     <div class="cards">
-      ${view.kinds.map(({ declaration: { kind, description }, plan: { workflows = [] } }) => {
-        const { nodes = [], edges = [] } = diagrams.get(kind) ?? {};
+      ${view.kinds.map((definition) => {
+        const { kind, description } = definition.declaration;
+        const { workflows = [] } = definition.plan;
+        const { nodes, edges } = getDiagram(definition);
         return html`<div class="card action-card">
           <header>
             <span class="avatar">${renderIcon('workflow')}</span>
@@ -49,7 +53,7 @@ export function renderStateMachinePage(
 ): WebPage {
   const { kind, geometry } = requireStateMachine(context, name);
   const summaries = listVisibleSummaries(context, authorizer, { kind: geometry.id });
-  const coverage = context.coverage.get(geometry.id);
+  const coverage = findTransitionCoverage(geometry);
   const states = geometry.nodes.filter(({ type }) => type === 'state');
   const link = (state: string): string => withQuery('/resources', { kind: geometry.id, state });
   const { items, remaining } = paginateSummaries(context.view.kinds, summaries, 50, undefined);
