@@ -31,14 +31,16 @@ describe('the operator bundle', () => {
     expect(bundled.filter((folder) => packages[folder]?.dev === true)).toEqual([]);
   });
 
-  it('loads @kubernetes/client-node only for a kubeconfig', () => {
-    const importers = Object.entries(metafile.inputs).filter(([, { imports }]) =>
-      imports.some(({ path }) => path.startsWith('node_modules/@kubernetes/client-node/')),
+  it('contains only KubeConfig of @kubernetes/client-node', () => {
+    const library = 'node_modules/@kubernetes/client-node/';
+    const importers = Object.entries(metafile.inputs).filter(
+      ([file, { imports }]) => !file.startsWith(library) && imports.some(({ path }) => path.startsWith(library)),
     );
-    expect(importers.map(([path]) => path)).toEqual(['src/runtime/client/kubeconfig-file.ts']);
+    expect(importers.map(([path]) => path)).toEqual(['src/runtime/client/kubeconfig.ts']);
+    expect(readFileSync(join(outdir, 'bundle.js'), 'utf8').includes('listNamespacedPod')).toBe(false);
   });
 
-  it.each(['@kubernetes/client-node', '@peculiar/x509', 'express', 'yaml'])('does not load %s at startup', (name) => {
+  it.each(['@peculiar/x509', 'express', 'yaml'])('does not load %s at startup', (name) => {
     const loaded = new Set(['src/main.ts']);
     for (const file of loaded)
       for (const { path, kind } of metafile.inputs[file]?.imports ?? [])

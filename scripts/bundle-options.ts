@@ -1,38 +1,20 @@
 import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { build, type BuildOptions, type Plugin } from 'esbuild';
+import { join } from 'node:path';
+import type { BuildOptions, Plugin } from 'esbuild';
 import { inlineAssets } from './inline-assets.ts';
 
 /**
- * Reduces @kubernetes/client-node to `KubeConfig`, without the generated API classes. This needs a separate build,
- * because esbuild removes no unused modules from a package that is imported lazily.
+ * Reduces @kubernetes/client-node to `KubeConfig`, without the generated API classes. It has the same effect as
+ * `sideEffects: false` in the package.json of the library. It works only if the library is imported statically.
  */
 const keepOnlyKubeConfig: Plugin = {
   name: 'keep-only-kubeconfig',
   setup(hooks) {
-    hooks.onLoad({ filter: /\/@kubernetes\/client-node\/dist\/index\.js$/ }, async ({ path }) => {
-      const { outputFiles } = await build({
-        stdin: { contents: "export { KubeConfig } from './index.js';", resolveDir: dirname(path) },
-        bundle: true,
-        packages: 'external',
-        platform: 'node',
-        format: 'esm',
-        plugins: [assumeNoSideEffects],
-        write: false,
-      });
-      return { contents: outputFiles.map(({ text }) => text).join('') };
-    });
-  },
-};
-
-/** Has the same effect as `sideEffects: false` in the package.json of a package. */
-const assumeNoSideEffects: Plugin = {
-  name: 'assume-no-side-effects',
-  setup(hooks) {
-    hooks.onResolve({ filter: /^\./ }, ({ path, resolveDir }) => ({
-      path: join(resolveDir, path),
-      sideEffects: false,
-    }));
+    hooks.onResolve({ filter: /^\./ }, ({ path, resolveDir }) =>
+      resolveDir.includes('/@kubernetes/client-node/dist')
+        ? { path: join(resolveDir, path), sideEffects: false }
+        : undefined,
+    );
   },
 };
 

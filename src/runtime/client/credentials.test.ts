@@ -1,7 +1,8 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { stubServiceAccount } from '../../../test/support/service-account.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import type { KubeCredentials } from './credentials.ts';
 import { loadKubeConfig } from './kubeconfig.ts';
@@ -13,7 +14,10 @@ beforeEach(async () => {
   dir = await mkdtemp(join(tmpdir(), 'credentials-'));
   clock = new VirtualClock();
 });
-afterEach(() => rm(dir, { recursive: true }));
+afterEach(async () => {
+  vi.unstubAllEnvs();
+  await rm(dir, { recursive: true });
+});
 
 const server = 'https://server';
 const file = (name: string) => join(dir, name);
@@ -35,11 +39,10 @@ async function fromKubeconfig(cluster: object, user?: object): Promise<KubeCrede
   return (await loadKubeConfig({ clock, kubeconfig: file('config') })).credentials;
 }
 
-/** Returns the credentials of a Pod whose ServiceAccount files are in the test directory. */
-async function fromServiceAccount(): Promise<KubeCredentials> {
-  for (const name of ['namespace', 'ca.crt']) await writeFile(file(name), 'one');
-  return (await loadKubeConfig({ clock, env: { KUBERNETES_SERVICE_HOST: 'server' }, serviceAccountDir: dir }))
-    .credentials;
+/** Returns the credentials of a Pod, and the path of its token file. The token is `one`. */
+async function fromServiceAccount(): Promise<{ credentials: KubeCredentials; tokenFile: string }> {
+  const tokenFile = join(await stubServiceAccount(dir), 'token');
+  return { credentials: (await loadKubeConfig({ clock, podRootDir: dir })).credentials, tokenFile };
 }
 
 describe('KubeCredentials', () => {
@@ -87,10 +90,9 @@ describe('KubeCredentials', () => {
   });
 
   it('reads a token file again after a minute', async () => {
-    await writeFile(file('token'), 'one');
-    const credentials = await fromServiceAccount();
+    const { credentials, tokenFile } = await fromServiceAccount();
     expect(await authorization(credentials)).toBe('Bearer one');
-    await writeFile(file('token'), 'two');
+    await writeFile(tokenFile, 'two');
     await clock.advance(59_999);
     expect(await authorization(credentials)).toBe('Bearer one');
     await clock.advance(1);
@@ -98,25 +100,24 @@ describe('KubeCredentials', () => {
   });
 
   it('rereads the token immediately after it is expired', async () => {
-    await writeFile(file('token'), 'one');
-    const credentials = await fromServiceAccount();
+    const { credentials, tokenFile } = await fromServiceAccount();
     await credentials.get();
-    await writeFile(file('token'), 'two');
+    await writeFile(tokenFile, 'two');
     credentials.expire();
     expect(await authorization(credentials)).toBe('Bearer two');
   });
 
   it('keeps the last token while the file is unreadable, but fails if it never read one', async () => {
-    await writeFile(file('token'), 'one');
-    const credentials = await fromServiceAccount();
+    const { credentials, tokenFile } = await fromServiceAccount();
     await credentials.get();
-    await rm(file('token'));
+    await rm(tokenFile);
     await clock.advance(60_000);
     expect(await authorization(credentials)).toBe('Bearer one');
-    await writeFile(file('token'), 'two');
+    await writeFile(tokenFile, 'two');
     expect(await authorization(credentials)).toBe('Bearer two');
-    await rm(file('token'));
-    await expect((await fromServiceAccount()).get()).rejects.toThrow('ENOENT');
+    const unread = await fromServiceAccount();
+    await rm(tokenFile);
+    await expect(unread.credentials.get()).rejects.toThrow('ENOENT');
   });
 
   it('returns the same tls object until a certificate changes', async () => {

@@ -1,8 +1,9 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { mentions } from '../../../test/support/messages.ts';
+import { stubServiceAccount } from '../../../test/support/service-account.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { loadKubeConfig } from './kubeconfig.ts';
 
@@ -12,7 +13,10 @@ const clock = new VirtualClock();
 beforeEach(async () => {
   dir = await mkdtemp(join(tmpdir(), 'kubeconfig-'));
 });
-afterEach(() => rm(dir, { recursive: true }));
+afterEach(async () => {
+  vi.unstubAllEnvs();
+  await rm(dir, { recursive: true });
+});
 
 async function write(name: string, content: string): Promise<string> {
   await writeFile(join(dir, name), content);
@@ -34,7 +38,7 @@ users:
 describe('loadKubeConfig', () => {
   it('reads the current context, with paths relative to the file', async () => {
     await write('ca.pem', 'CA');
-    const access = await loadKubeConfig({ clock, kubeconfig: await write('config', kubeconfig), env: {} });
+    const access = await loadKubeConfig({ clock, kubeconfig: await write('config', kubeconfig) });
     expect(access).toMatchObject({ server: 'https://one:6443', namespace: 'openstack', proxy: 'http://proxy:3128' });
     expect(await access.credentials.get()).toEqual({
       headers: { Authorization: 'Bearer t1' },
@@ -47,7 +51,6 @@ describe('loadKubeConfig', () => {
       clock,
       kubeconfig: await write('config', kubeconfig),
       context: 'other',
-      env: {},
     });
     expect([access.server, access.namespace, access.proxy]).toEqual(['http://other', undefined, undefined]);
   });
@@ -55,7 +58,8 @@ describe('loadKubeConfig', () => {
   it('merges the files of KUBECONFIG, with precedence for the first definition of a name', async () => {
     const first = await write('first', `current-context: other\nusers: [{name: u, user: {token: mine}}]`);
     const files = [first, await write('second', kubeconfig)].join(delimiter);
-    const access = await loadKubeConfig({ clock, env: { KUBECONFIG: files } });
+    vi.stubEnv('KUBECONFIG', files);
+    const access = await loadKubeConfig({ clock });
     expect(access.server).toBe('http://other');
     expect((await access.credentials.get()).headers).toEqual({ Authorization: 'Bearer mine' });
   });
@@ -63,25 +67,36 @@ describe('loadKubeConfig', () => {
   it('prefers the kubeconfig option, then KUBECONFIG, then the ServiceAccount, then the home directory', async () => {
     await write('config', kubeconfig.replaceAll('https://one:6443/', 'http://given'));
     await write('env', kubeconfig.replaceAll('https://one:6443/', 'http://env'));
-    for (const [name, text] of Object.entries({ 'ca.crt': 'CA', token: 'T', namespace: 'ns\n' }))
-      await write(name, text);
-    const pod = { KUBERNETES_SERVICE_HOST: '10.0.0.1', KUBERNETES_SERVICE_PORT: '443' };
-    const options = { clock, kubeconfig: join(dir, 'config'), serviceAccountDir: dir };
-    const env = { ...pod, KUBECONFIG: join(dir, 'env') };
+    await stubServiceAccount(dir);
+    vi.stubEnv('KUBECONFIG', join(dir, 'env'));
+    vi.stubEnv('HOME', dir);
+    const options = { clock, podRootDir: dir };
 
-    expect((await loadKubeConfig({ ...options, env })).server).toBe('http://given');
-    expect((await loadKubeConfig({ clock, serviceAccountDir: dir, env })).server).toBe('http://env');
-    expect((await loadKubeConfig({ clock, serviceAccountDir: dir, env: pod })).server).toBe('https://10.0.0.1:443');
-    await expect(loadKubeConfig({ clock, env: { HOME: dir } })).rejects.toThrow(join(dir, '.kube', 'config'));
+    expect((await loadKubeConfig({ ...options, kubeconfig: join(dir, 'config') })).server).toBe('http://given');
+    expect((await loadKubeConfig(options)).server).toBe('http://env');
+    vi.stubEnv('KUBECONFIG', undefined);
+    expect((await loadKubeConfig(options)).server).toBe('https://10.0.0.1:443');
+    vi.stubEnv('KUBERNETES_SERVICE_HOST', undefined);
+    await expect(loadKubeConfig(options)).rejects.toThrow(join(dir, '.kube', 'config'));
   });
 
-  it('uses the ServiceAccount of the Pod, also over IPv6', async () => {
-    for (const [name, text] of Object.entries({ 'ca.crt': 'CA', token: 'T\n', namespace: 'ns\n' }))
-      await write(name, text);
-    const env = { KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '6443' };
-    const access = await loadKubeConfig({ clock, env, serviceAccountDir: dir });
-    expect(access).toMatchObject({ server: 'https://[fd00::1]:6443', namespace: 'ns' });
-    expect(await access.credentials.get()).toEqual({ headers: { Authorization: 'Bearer T' }, tls: { ca: 'CA' } });
+  it.each([
+    { host: 'fd00::1', port: '6443', server: 'https://[fd00::1]:6443' },
+    { host: '10.0.0.1', port: '8080', server: 'https://10.0.0.1:8080' },
+  ])('uses the ServiceAccount of the Pod to connect to $server', async ({ host, port, server }) => {
+    await stubServiceAccount(dir, host, port);
+    const access = await loadKubeConfig({ clock, podRootDir: dir });
+    expect(access).toMatchObject({ server, namespace: 'ns' });
+    expect(await access.credentials.get()).toEqual({
+      headers: { Authorization: 'Bearer one' },
+      tls: { ca: Buffer.from('CA') },
+    });
+  });
+
+  it('names the missing file if the ServiceAccount is not mounted', async () => {
+    const serviceAccountDir = await stubServiceAccount(dir);
+    await rm(serviceAccountDir, { recursive: true });
+    await expect(loadKubeConfig({ clock, podRootDir: dir })).rejects.toThrow(join(serviceAccountDir, 'namespace'));
   });
 
   it.each([
@@ -90,7 +105,7 @@ describe('loadKubeConfig', () => {
     { name: 'an empty file', content: '', problem: 'current-context' },
   ])('reports $name without quoting the content', async ({ content, problem }) => {
     if (content !== undefined) await write('config', content);
-    const loading = loadKubeConfig({ clock, kubeconfig: join(dir, 'config'), env: {} });
+    const loading = loadKubeConfig({ clock, kubeconfig: join(dir, 'config') });
     await expect(loading).rejects.toThrow(join(dir, 'config'));
     await expect(loading).rejects.toThrow(problem);
   });
@@ -107,6 +122,6 @@ describe('loadKubeConfig', () => {
     { description: 'any context', from: 'current-context: one', to: '', facts: ['current-context'] },
   ])('names the file and the missing entry: $description', async ({ from, to, facts }) => {
     const file = await write('config', kubeconfig.replace(from, to));
-    await expect(loadKubeConfig({ clock, kubeconfig: file, env: {} })).rejects.toThrow(mentions(file, ...facts));
+    await expect(loadKubeConfig({ clock, kubeconfig: file })).rejects.toThrow(mentions(file, ...facts));
   });
 });

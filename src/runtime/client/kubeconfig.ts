@@ -1,9 +1,11 @@
-import { readFile } from 'node:fs/promises';
-import { isIPv6 } from 'node:net';
+/** Adapts `KubeConfig` of @kubernetes/client-node (ADR 36). */
+import { readFileSync } from 'node:fs';
+import type { RequestOptions } from 'node:https';
 import { homedir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join, resolve } from 'node:path';
+import { KubeConfig, type User } from '@kubernetes/client-node';
 import type { Clock } from '../../kube/clock.ts';
-import { KubeCredentials } from './credentials.ts';
+import { KubeCredentials, type RequestCredentials } from './credentials.ts';
 
 /**
  * Loads the API server's address and credentials. The sources are tried in this order: the `kubeconfig` option,
@@ -11,11 +13,10 @@ import { KubeCredentials } from './credentials.ts';
  * @throws An error that names the file if it is missing or invalid.
  */
 export async function loadKubeConfig(options: KubeConfigOptions): Promise<KubeConnectionConfig> {
-  const env = options.env ?? process.env;
-  const files = (options.kubeconfig ?? env['KUBECONFIG'] ?? '').split(delimiter).filter((file) => file !== '');
-  if (files.length === 0 && env['KUBERNETES_SERVICE_HOST'] !== undefined) return fromServiceAccount(env, options);
-  const { loadKubeConfigFiles } = await import('./kubeconfig-file.ts');
-  return loadKubeConfigFiles(files.length > 0 ? files : [join(env['HOME'] ?? homedir(), '.kube', 'config')], options);
+  const { KUBECONFIG, KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT } = process.env;
+  const files = (options.kubeconfig ?? KUBECONFIG ?? '').split(delimiter).filter((file) => file !== '');
+  if (files.length === 0 && KUBERNETES_SERVICE_HOST && KUBERNETES_SERVICE_PORT) return loadServiceAccount(options);
+  return loadKubeConfigFiles(files.length > 0 ? files : [join(homedir(), '.kube', 'config')], options);
 }
 
 export interface KubeConfigOptions {
@@ -24,8 +25,8 @@ export interface KubeConfigOptions {
   readonly kubeconfig?: string | undefined;
   /** Overrides the kubeconfig's current context. */
   readonly context?: string | undefined;
-  readonly env?: Readonly<Record<string, string | undefined>>;
-  readonly serviceAccountDir?: string;
+  /** The directory that contains the `var/run/secrets` of the Pod. Defaults to the root directory. */
+  readonly podRootDir?: string;
 }
 
 /** The address and credentials for connecting to an API server. */
@@ -39,17 +40,105 @@ export interface KubeConnectionConfig {
   readonly credentials: KubeCredentials;
 }
 
-async function fromServiceAccount(
-  env: Readonly<Record<string, string | undefined>>,
+function loadServiceAccount({ clock, podRootDir }: KubeConfigOptions): KubeConnectionConfig {
+  const config = new KubeConfig();
+  config.loadFromCluster(podRootDir);
+  // The library selects plain HTTP for some ports, such as 8080. As in client-go, always use TLS.
+  config.clusters = config.clusters.map((cluster) => ({
+    ...cluster,
+    server: cluster.server.replace(/^http:/, 'https:'),
+  }));
+  // The library caches the token for a minute, even after the API server has rejected it. Read the file directly.
+  const { tokenFile } = config.users[0]!.authProvider.config as { tokenFile: string };
+  const { namespace } = config.contexts[0]!;
+  if (namespace === undefined)
+    throw new Error(`cannot read the Pod's ServiceAccount: ${join(dirname(tokenFile), 'namespace')} does not exist`);
+  return {
+    server: config.clusters[0]!.server,
+    namespace: namespace.trim() || undefined,
+    proxy: undefined,
+    credentials: new KubeCredentials(() => readCredentials(config, tokenFile), clock),
+  };
+}
+
+/**
+ * Loads the selected context from kubeconfig files.
+ * @throws An error that names the files if one is unreadable, or if the context, its cluster or its user is missing.
+ */
+async function loadKubeConfigFiles(
+  files: readonly string[],
   options: KubeConfigOptions,
 ): Promise<KubeConnectionConfig> {
-  const dir = options.serviceAccountDir ?? '/var/run/secrets/kubernetes.io/serviceaccount';
-  const host = env['KUBERNETES_SERVICE_HOST']!;
-  const server = `https://${isIPv6(host) ? `[${host}]` : host}:${env['KUBERNETES_SERVICE_PORT'] ?? '443'}`;
-  const read = async (file: string): Promise<string> => (await readFile(join(dir, file), 'utf8')).trim();
-  const credentials = new KubeCredentials(
-    async () => ({ headers: { Authorization: `Bearer ${await read('token')}` }, tls: { ca: await read('ca.crt') } }),
-    options.clock,
+  const configs = await Promise.all(files.map(readKubeConfigFile));
+  const fail = (problem: string): never => {
+    throw new Error(`kubeconfig ${files.join(delimiter)}: ${problem}`);
+  };
+  // Look up an entry in each file in turn. As in kubectl, the first definition of a name takes precedence.
+  // `KubeConfig.mergeConfig` is not used, because it rejects duplicate names.
+  const find = <T>(contextClusterOrUser: string, name: string, get: (config: KubeConfig) => T | null): T =>
+    configs.map(get).find(Boolean) ??
+    fail(`the ${contextClusterOrUser} entry named ${name} is missing from the kubeconfig or is incomplete`);
+  const current =
+    options.context ?? configs.map((each) => each.currentContext).find(Boolean) ?? fail('current-context is not set');
+  const context = find('context', current, (each) => each.getContextObject(current));
+  const cluster = find('cluster', context.cluster, (each) => each.getCluster(context.cluster));
+  const user: KubeConfigUser = context.user
+    ? find('user', context.user, (each) => each.getUser(context.user))
+    : { name: 'anonymous' };
+  const config = new KubeConfig();
+  // The library accepts a plain HTTP server, such as `kubectl proxy`, only with `skipTLSVerify`.
+  const skipTLSVerify = cluster.skipTLSVerify || cluster.server.startsWith('http:');
+  config.loadFromClusterAndUser({ ...cluster, skipTLSVerify }, user);
+  return {
+    server: cluster.server,
+    namespace: context.namespace,
+    proxy: cluster.proxyUrl || undefined,
+    credentials: new KubeCredentials(() => readCredentials(config, user.tokenFile), options.clock),
+  };
+}
+
+async function readKubeConfigFile(file: string): Promise<KubeConfig> {
+  // The operator does not load this package in a Pod.
+  const { parse } = await import('yaml');
+  const config = new KubeConfig();
+  try {
+    const document = parse(readFileSync(file, 'utf8'), { logLevel: 'error' }) as KubeConfigDocument | null;
+    if (document === null) return config;
+    config.loadFromFile(file, { onInvalidEntry: 'filter' });
+    // @kubernetes/client-node drops `tokenFile`, and sends a missing password as the text "undefined".
+    config.users = config.users.map((user): KubeConfigUser => {
+      const tokenFile = document.users?.find(({ name }) => name === user.name)?.user?.tokenFile;
+      return { ...user, password: user.password ?? '', tokenFile: tokenFile && resolve(dirname(file), tokenFile) };
+    });
+    return config;
+  } catch (cause) {
+    // Omit the YAML parser's message from the error. It quotes the kubeconfig and could reveal credentials.
+    throw new Error(`cannot read kubeconfig ${file}: ${(cause as NodeJS.ErrnoException).code ?? 'invalid YAML'}`, {
+      cause,
+    });
+  }
+}
+
+type KubeConfigUser = User & { readonly tokenFile?: string | undefined };
+
+interface KubeConfigDocument {
+  readonly users?: readonly { readonly name: string; readonly user?: { readonly tokenFile?: string } }[];
+}
+
+/**
+ * Reads the certificate files, and runs the exec plugin or auth provider if the user has one. As in kubectl, a token
+ * file takes precedence over a static token.
+ */
+async function readCredentials(config: KubeConfig, tokenFile: string | undefined): Promise<RequestCredentials> {
+  const headers: Record<string, string> = {};
+  const request: RequestOptions = { headers };
+  await config.applyToHTTPSOptions(request);
+  const { auth, ca, cert, key, servername, rejectUnauthorized } = request;
+  if (auth) headers['Authorization'] ??= `Basic ${Buffer.from(auth).toString('base64')}`;
+  // A token file usually ends with a newline, which is invalid in a header.
+  if (tokenFile) headers['Authorization'] = `Bearer ${readFileSync(tokenFile, 'utf8').trim()}`;
+  const tls = Object.entries({ ca, cert, key, servername, rejectUnauthorized }).filter(
+    ([, value]) => value !== undefined,
   );
-  return { server, namespace: (await read('namespace')) || undefined, proxy: undefined, credentials };
+  return { headers, tls: Object.fromEntries(tls) };
 }
