@@ -11,6 +11,7 @@ import { systemClock as clock } from '../src/runtime/system.ts';
 import { OperatorProcess } from '../test/api-server/operator.ts';
 import { readCpuSeconds } from './cpu.ts';
 import { startRealCluster, type RealCluster } from '../test/support/real-cluster.ts';
+import { MANAGED_BY } from '../src/machines/openstack/operator.ts';
 
 const memoryLimitMiB = 384;
 const timeoutMs = 180_000;
@@ -96,7 +97,7 @@ export async function withBenchCluster(
   process.env['TEST_OPERATOR_KUBECONFIG'] = cluster.operatorKubeconfig;
   process.env['TEST_AUDIT_LOG'] = cluster.auditLog;
   const access = await loadKubeConfig({ clock, kubeconfig: cluster.kubeconfig });
-  const client = new HttpKubeClient(access, { clock, connections: 8 });
+  const client = new HttpKubeClient(access, { fieldManager: MANAGED_BY, clock, connections: 8 });
   try {
     await run({ cluster, client });
   } finally {

@@ -1,7 +1,7 @@
 import { Builtin, type KubeObject, type ResourceType } from '../src/kube/object.ts';
-import { Label, MANAGED_BY } from '../src/machines/engine/annotations.ts';
-import { API_GROUP } from '../src/machines/engine/custom-resource.ts';
+import { Label } from '../src/machines/engine/annotations.ts';
 import { kinds } from '../src/machines/index.ts';
+import { MANAGED_BY, API_GROUP } from '../src/machines/openstack/operator.ts';
 
 /** A load scenario for the benchmarks. It consists of large or numerous objects in one namespace. */
 export interface LoadProfile {

@@ -11,10 +11,11 @@ import { HttpKubeClient } from '../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../src/runtime/client/kubeconfig.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
 import { loadProfiles, toUnwatchedObject } from './load-profiles.ts';
+import { MANAGED_BY } from '../src/machines/openstack/operator.ts';
 
 const [kubeconfig = '', name = '', namespace = '', mode = ''] = process.argv.slice(2);
 const { count, objectsPerSecond, build } = loadProfiles[name]!;
-const client = new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig }), { clock });
+const client = new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig }), { fieldManager: MANAGED_BY, clock });
 const startedAt = clock.monotonic();
 const limit = mode === 'all' ? count : Number.POSITIVE_INFINITY;
 let next = 0;

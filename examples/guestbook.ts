@@ -8,7 +8,15 @@ import { restrictedPodSpec } from '../src/machines/resources/pods/pod-spec.ts';
 import { listComponentPods } from '../src/machines/resources/pods/pods.ts';
 import { generatedSecret, passwordGenerator } from '../src/machines/resources/data/secret.ts';
 import { deploymentResource } from '../src/machines/resources/workloads/workload.ts';
+import { defineOperator } from '../src/machines/engine/operator-definition.ts';
 
+const operator = defineOperator({
+  name: 'guestbook-operator',
+  application: 'Guestbook',
+  group: 'guestbook.example.com',
+  version: 'v1',
+  settings: { imagePrefix: 'registry.example.com' },
+});
 const spec = z.strictObject({
   version: z.int().min(1).max(99).default(1).describe('Version of the application.'),
   deletionPolicy: z.enum(['Retain', 'Delete']).default('Retain').describe('Whether deletion keeps the password.'),
@@ -47,7 +55,13 @@ const server = optionalResource(deploymentResource<Spec>({ id: 'server', replica
   scope.workflowState(upgrade) === 'Idle' ? undefined : wait,
 );
 export const guestbook = defineKind(
-  { kind: 'Guestbook', plural: 'guestbooks', description: 'A web application with a database schema.', spec },
+  {
+    operator,
+    kind: 'Guestbook',
+    plural: 'guestbooks',
+    description: 'A web application with a database schema.',
+    spec,
+  },
   {
     version: 1,
     checkpointSecret: 'password',

@@ -9,15 +9,13 @@ import { guestbook } from '../examples/guestbook.ts';
 import { renderCliReference } from '../src/cli/run.ts';
 import { renderFlagReference } from '../src/flags.ts';
 import { sandboxFlagGroups } from '../src/sandbox-flags.ts';
-import { renderAnnotationReference } from '../src/codegen/annotation-reference.ts';
+import { renderAnnotationReference } from './annotation-reference.ts';
 import { buildCrd } from '../src/codegen/crd.ts';
 import { buildImageAdmissionPolicy } from '../src/codegen/image-policy.ts';
 import { leaderElectionRules, operatorNamespaceRules, buildRbacRules, type PolicyRule } from '../src/codegen/rbac.ts';
 import { renderPortReference } from '../src/codegen/port-reference.ts';
 import { updateApiImageList, updateApiImageTable } from './service-images.ts';
 import { renderCrdReference } from '../src/codegen/crd-reference.ts';
-import { defaultOperatorConfig } from '../src/machines/engine/operator-config.ts';
-import { API_GROUP } from '../src/machines/engine/custom-resource.ts';
 import { renderConditionReasonsPage } from '../src/codegen/condition-reasons.ts';
 import { kinds } from '../src/machines/index.ts';
 import { renderMetricsReference } from '../src/runtime/server/metrics-reference.ts';
@@ -30,6 +28,7 @@ import { renderHelmValues } from './helm-values.ts';
 import { buildRuleFile, renderAlertRunbooks } from './monitoring/alerts.ts';
 import { renderDashboard } from './monitoring/dashboard.ts';
 import { buildWebAssets } from './web-assets.ts';
+import { API_GROUP, defaultOperatorConfig, openStackOperator } from '../src/machines/openstack/operator.ts';
 
 const files = new Map<string, string>();
 const toYaml = (...documents: object[]): string =>
@@ -66,12 +65,12 @@ files.set(
   'config/rbac/generated.yaml',
   toYaml(
     ...roleWithBinding('ClusterRole', [...namespaced, ...clusterScoped]),
-    ...roleWithBinding('Role', operatorNamespaceRules, name),
+    ...roleWithBinding('Role', operatorNamespaceRules(openStackOperator), name),
   ),
 );
 files.set(
   'config/namespaced/generated.yaml',
-  toYaml(...roleWithBinding('Role', [...namespaced, ...leaderElectionRules], name)),
+  toYaml(...roleWithBinding('Role', [...namespaced, ...leaderElectionRules(openStackOperator)], name)),
 );
 // This label adds the viewer ClusterRole to the built-in view, edit and admin roles. Users with one of those roles in a
 // namespace can then read its custom resources and sign in to the web UI.
@@ -130,9 +129,12 @@ for (const [path, update] of [
 ] as const)
   files.set(path, update(readFileSync(path, 'utf8'), kinds));
 files.set('docs/reference/operator-flags.md', renderFlagReference(sandboxFlagGroups));
-files.set('docs/reference/metrics.md', renderMetricsReference(systemClock));
+files.set('docs/reference/metrics.md', renderMetricsReference(openStackOperator, systemClock));
 files.set('docs/reference/annotations.md', renderAnnotationReference(kinds));
-files.set('docs/troubleshooting/condition-reasons.md', renderConditionReasonsPage(readPageTitle));
+files.set(
+  'docs/troubleshooting/condition-reasons.md',
+  renderConditionReasonsPage(openStackOperator.runbook, readPageTitle),
+);
 for (const kind of kinds) {
   const path = `visualizations/${kind.declaration.kind.toLowerCase()}`;
   files.set(`${path}.svg`, renderSvg(getDiagram(kind), { isStandalone: true }));

@@ -1,10 +1,10 @@
 /** The operator's command line. The parser, `--help` and the reference page all use this definition. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
-import { defaultOperatorConfig } from './machines/engine/operator-config.ts';
-import type { OperatorConfig } from './machines/engine/render-context.ts';
 import { supportedReleases, defaultRelease } from './machines/openstack/upgrade/releases.ts';
 import { UsageError } from './usage-error.ts';
 import { version } from './version.ts';
+import type { OperatorConfig } from './machines/engine/operator-definition.ts';
+import { defaultOperatorConfig } from './machines/openstack/operator.ts';
 
 /** The parsed command-line flags of the operator. `operatorFlagGroups` describes each flag. */
 export interface OperatorFlags {

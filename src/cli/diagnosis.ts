@@ -74,7 +74,7 @@ export function diagnoseResource(
   const cause = findRootCause(summary, find);
   const rootEntry = findRootCauseEntry(entry, entries);
   const blocker = summary.ready === 'True' ? undefined : summary.cause;
-  const advice = buildSuggestedAction(withPodCause(rootEntry.summary, pod), {
+  const advice = buildSuggestedAction(kind.operator, withPodCause(rootEntry.summary, pod), {
     container: pod?.container,
     operator: getOperatorNamespace(cr),
   });
@@ -190,10 +190,10 @@ function findReadyEndTime({ cr, summary }: ResourceEntry): string | undefined {
  * a spec change is attributed to the last writer of the parent's spec.
  */
 function findRecentChange(
-  { cr, summary }: ResourceEntry,
+  { kind, cr, summary }: ResourceEntry,
   entries: readonly ResourceEntry[],
 ): ResourceDiagnosis['changed'] {
-  const [spec, rotation] = [findLastSpecWrite(cr), findLastRotationRequest(cr)];
+  const [spec, rotation] = [findLastSpecWrite(cr), findLastRotationRequest(kind.operator, cr)];
   const isRotation = rotation !== undefined && (spec === undefined || spec.at < rotation.at);
   const change = isRotation ? { ...rotation, type: 'rotation' as const } : spec && { ...spec, type: 'spec' as const };
   // Ignore a change made before the resource last became Ready, or in the same second. API server timestamps have a

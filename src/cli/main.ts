@@ -7,6 +7,7 @@ import { disableWasmOptimizer, systemClock } from '../runtime/system.ts';
 import { ExitCode } from './command.ts';
 import { runAttached, streamCommandOutput } from './download.ts';
 import { runCli } from './run.ts';
+import { MANAGED_BY } from '../machines/openstack/operator.ts';
 
 // A reader such as `head` may close the pipe early. Exit silently, with the code that SIGPIPE would cause.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
@@ -23,7 +24,12 @@ void runCli(process.argv.slice(2), {
     disableWasmOptimizer();
     // Limit the pool to 4 connections. A command lists about 20 kinds at once, and each new connection costs a TLS
     // handshake.
-    client = new HttpKubeClient(access, { clock: systemClock, userAgent: 'kubectl-openstack', connections: 4 });
+    client = new HttpKubeClient(access, {
+      fieldManager: MANAGED_BY,
+      clock: systemClock,
+      userAgent: 'kubectl-openstack',
+      connections: 4,
+    });
     return { client, namespace: access.namespace ?? 'default' };
   },
   kubectl: (args) => runAttached('kubectl', args),

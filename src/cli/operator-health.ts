@@ -2,8 +2,8 @@ import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject, type Lease } from '../kube/object.ts';
 import { sleep, type Clock } from '../kube/clock.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
 import type { SuggestedAction } from '../diagnosis/advice.ts';
+import { Annotation } from '../machines/openstack/operator.ts';
 
 /** The name of the operator's Deployment and its Lease. */
 export const operatorName = 'openstack-operator';

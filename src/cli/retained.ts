@@ -1,7 +1,8 @@
 import type { KubeClient, ListOptions } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
-import { Annotation, Label, MANAGED_BY } from '../machines/engine/annotations.ts';
+import { Label } from '../machines/engine/annotations.ts';
+import { Annotation, MANAGED_BY } from '../machines/openstack/operator.ts';
 
 /** The CLI searches these built-in types to find a custom resource's objects. */
 export const managedObjectTypes = [

@@ -14,11 +14,11 @@ import {
   expectOutputSnapshot,
 } from '../../test/support/terminal.ts';
 import { ApiError } from '../kube/errors.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
 import type { NotReadyCause } from '../machines/engine/status/stored-status.ts';
 import { kinds } from '../machines/index.ts';
 import type { ResourceDiagnosis } from './diagnosis.ts';
 import { runCli } from './run.ts';
+import { Annotation } from '../machines/openstack/operator.ts';
 
 beforeEach(() => resetCliFixture());
 

@@ -5,6 +5,7 @@ import { kinds } from '../machines/index.ts';
 import { defineKind, type CrdDefinition } from '../machines/engine/kind.ts';
 import { buildCrd } from './crd.ts';
 import { cachedCrdFor } from '../../test/support/test-cluster.ts';
+import { openStackOperator } from '../machines/openstack/operator.ts';
 
 interface Schema {
   type?: string;
@@ -219,7 +220,14 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
 describe('buildCrd', () => {
   const kindWith = (shape: z.ZodRawShape, overrides: Partial<CrdDefinition<z.ZodObject>> = {}) =>
     defineKind(
-      { kind: 'Test', plural: 'tests', description: 'For tests.', spec: z.strictObject(shape), ...overrides },
+      {
+        operator: openStackOperator,
+        kind: 'Test',
+        plural: 'tests',
+        description: 'For tests.',
+        spec: z.strictObject(shape),
+        ...overrides,
+      },
       { version: 1, steps: {} },
     );
 

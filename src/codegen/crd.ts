@@ -2,7 +2,6 @@ import * as z from 'zod';
 import type { V1JSONSchemaProps } from '@kubernetes/client-node';
 import { type KubeObject, Builtin, ofType, type Wire } from '../kube/object.ts';
 import type { PrinterColumn, KindDefinition, CelValidationRule } from '../machines/engine/kind.ts';
-import { API_GROUP, API_VERSION } from '../machines/engine/custom-resource.ts';
 import { buildStatusSchema } from './status-schema.ts';
 
 type Schema = Record<string, unknown>;
@@ -14,7 +13,7 @@ type Schema = Record<string, unknown>;
  * programming errors.
  */
 export function buildCrd(kind: KindDefinition): KubeObject {
-  const { declaration, type } = kind;
+  const { operator, declaration, type } = kind;
   const { kind: name, plural } = declaration;
   const spec = toStructuralSchema(toSchema(declaration.spec), `${name}.spec`, true);
   const kindStatusFields =
@@ -26,30 +25,32 @@ export function buildCrd(kind: KindDefinition): KubeObject {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
     metadata: {
-      name: `${plural}.${API_GROUP}`,
+      name: `${plural}.${operator.group}`,
       annotations: {
-        // kube-apiserver rejects a CRD in a `k8s.io` group that lacks this annotation.
-        'api-approved.kubernetes.io': 'unapproved, an operator outside the Kubernetes project',
+        // kube-apiserver rejects a CRD in a reserved group that lacks this annotation.
+        ...(/(^|\.)(k8s|kubernetes)\.io$/.test(operator.group) && {
+          'api-approved.kubernetes.io': 'unapproved, an operator outside the Kubernetes project',
+        }),
         // Make Argo CD use server-side apply. A client-side apply would copy the whole CRD into an annotation, and
         // annotations are limited to 256 KiB.
         'argocd.argoproj.io/sync-options': 'ServerSideApply=true',
       },
-      labels: { 'app.kubernetes.io/part-of': 'openstack-operator' },
+      labels: { 'app.kubernetes.io/part-of': operator.name },
     },
     spec: {
-      group: API_GROUP,
+      group: operator.group,
       scope: 'Namespaced',
       names: {
         kind: name,
         listKind: `${name}List`,
         plural,
         singular: name.toLowerCase(),
-        categories: ['openstack'],
+        categories: [operator.application.toLowerCase()],
         ...(declaration.shortNames === undefined ? {} : { shortNames: declaration.shortNames }),
       },
       versions: [
         {
-          name: API_VERSION,
+          name: operator.version,
           served: true,
           storage: true,
           subresources: { status: {}, ...(kind.plan.scaleTarget === undefined ? {} : { scale: scaleSubresource }) },
@@ -72,7 +73,7 @@ export function buildCrd(kind: KindDefinition): KubeObject {
                   description: `Desired state of the ${type.kind} resource.`,
                   ...validations(rules),
                 },
-                status: buildStatusSchema({
+                status: buildStatusSchema(operator.application, {
                   ...kindStatusFields,
                   ...(kind.plan.scaleTarget === undefined ? {} : scaleStatus),
                 }),

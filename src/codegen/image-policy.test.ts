@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../test/support/messages.ts';
 import { kinds } from '../machines/index.ts';
 import { isImageAllowed } from '../machines/engine/images.ts';
-import { defaultOperatorConfig } from '../machines/engine/operator-config.ts';
 import { buildImageAdmissionPolicy } from './image-policy.ts';
+import { defaultOperatorConfig } from '../machines/openstack/operator.ts';
 
 interface Policy {
   readonly spec: {

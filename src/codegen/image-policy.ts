@@ -1,10 +1,8 @@
 import type { V1JSONSchemaProps } from '@kubernetes/client-node';
 import type { Wire } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import { API_GROUP } from '../machines/engine/custom-resource.ts';
 import { buildCrdSchema } from './crd.ts';
-
-const name = `allowed-images.${API_GROUP}`;
+import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 
 /**
  * Builds a ValidatingAdmissionPolicy and its binding. Together they reject images outside the operator's allow list.
@@ -13,6 +11,8 @@ const name = `allowed-images.${API_GROUP}`;
  * last binding with such a parameter is deleted (kubernetes/kubernetes#130887).
  */
 export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], images: string): readonly object[] {
+  const { group } = getOperatorOf(kinds);
+  const name = `allowed-images.${group}`;
   const fields = [
     ...new Set(kinds.flatMap((kind) => imageFields(buildCrdSchema(kind).properties?.['spec'] ?? {}, 'spec'))),
   ].sort();
@@ -26,7 +26,7 @@ export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], imag
         matchConstraints: {
           resourceRules: [
             {
-              apiGroups: [API_GROUP],
+              apiGroups: [group],
               apiVersions: ['*'],
               operations: ['CREATE', 'UPDATE'],
               resources: kinds.map(({ type }) => type.plural).sort(),

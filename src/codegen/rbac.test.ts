@@ -5,10 +5,11 @@ import { ApiError } from '../kube/errors.ts';
 import { Builtin, type ResourceType } from '../kube/object.ts';
 import { kinds } from '../machines/index.ts';
 import { leaderElectionRules, operatorNamespaceRules, buildRbacRules, type PolicyRule } from './rbac.ts';
+import { openStackOperator } from '../machines/openstack/operator.ts';
 
 const { namespaced, clusterScoped } = buildRbacRules(kinds);
 const rules = [...namespaced, ...clusterScoped];
-const all = [...rules, ...operatorNamespaceRules];
+const all = [...rules, ...operatorNamespaceRules(openStackOperator)];
 
 describe('the RBAC rules', () => {
   it('contain no wildcards, empty lists or duplicates', () => {
@@ -61,7 +62,7 @@ describe('the RBAC rules', () => {
   });
 
   it("restrict every verb except create to named objects in the operator's namespace", () => {
-    for (const rule of operatorNamespaceRules) {
+    for (const rule of operatorNamespaceRules(openStackOperator)) {
       if (!rule.verbs.includes('create')) expect(rule.resourceNames?.length).toBeGreaterThan(0);
     }
   });
@@ -157,7 +158,7 @@ describe('the RBAC rules are sufficient', () => {
     { with: 'cluster-wide permissions', rules: all, options: {}, denied: [] },
     {
       with: 'only a Role in one namespace',
-      rules: [...namespaced, ...leaderElectionRules],
+      rules: [...namespaced, ...leaderElectionRules(openStackOperator)],
       onlyNamespace: namespace,
       options: { namespace, ownNamespace: namespace },
       // The requests that this installation is expected to deny. The operator must keep working without them.

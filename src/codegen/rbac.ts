@@ -8,7 +8,7 @@ import {
 } from '../kube/object.ts';
 import type { ManagedResource } from '../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import { API_GROUP } from '../machines/engine/custom-resource.ts';
+import { getOperatorOf, type OperatorDefinition } from '../machines/engine/operator-definition.ts';
 
 /** rbac.authorization.k8s.io/v1 PolicyRule. */
 export interface PolicyRule {
@@ -65,6 +65,7 @@ export interface RbacRules {
 
 /** Derives the minimal RBAC rules from the definitions of the kinds. The rules are the same for every namespace. */
 export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
+  const { group } = getOperatorOf(kinds);
   const verbs = new Map<string, { type: ResourceType; verbs: Set<string> }>();
   const grant = (type: ResourceType, ...list: readonly string[]): void => {
     const name = qualifiedResourceName(type);
@@ -74,7 +75,7 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
   };
   const nestedPlurals = new Set<string>();
   for (const managed of kinds.flatMap((kind) => [...kind.managedResources, ...(kind.plan.cleanUp ?? [])])) {
-    if (managed.type.group === API_GROUP) {
+    if (managed.type.group === group) {
       if (managed.isForeign !== true) nestedPlurals.add(managed.type.plural);
       continue;
     }
@@ -105,11 +106,11 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
       { resources: [...nestedPlurals].sort(), verbs: ['get', 'list', 'watch', 'create', 'patch', 'delete'] },
     ]
       .filter(({ resources }) => resources.length > 0)
-      .map((rule) => ({ apiGroups: [API_GROUP], ...rule })),
-    { apiGroups: [API_GROUP], resources: plurals.map((plural) => `${plural}/status`), verbs: ['update'] },
+      .map((rule) => ({ apiGroups: [group], ...rule })),
+    { apiGroups: [group], resources: plurals.map((plural) => `${plural}/status`), verbs: ['update'] },
     // Grant `update` on finalizers. Some clusters require this permission to set `blockOwnerDeletion` in an owner
     // reference.
-    { apiGroups: [API_GROUP], resources: plurals.map((plural) => `${plural}/finalizers`), verbs: ['update'] },
+    { apiGroups: [group], resources: plurals.map((plural) => `${plural}/finalizers`), verbs: ['update'] },
     ...builtinRules(true),
   ];
   const clusterScoped = [
@@ -129,12 +130,12 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
 }
 
 /** The rules for the leader election Lease in the operator's namespace. */
-export const leaderElectionRules: readonly PolicyRule[] = [
+export const leaderElectionRules = (operator: OperatorDefinition): readonly PolicyRule[] => [
   { apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['create'] },
   {
     apiGroups: ['coordination.k8s.io'],
     resources: ['leases'],
-    resourceNames: ['openstack-operator'],
+    resourceNames: [operator.name],
     verbs: ['get', 'update'],
   },
 ];
@@ -143,13 +144,13 @@ export const leaderElectionRules: readonly PolicyRule[] = [
  * The RBAC rules for the operator's own namespace, if it has no control plane. They cover the leader Lease and the
  * Secret with the operator's signing and digest key.
  */
-export const operatorNamespaceRules: readonly PolicyRule[] = [
-  ...leaderElectionRules,
+export const operatorNamespaceRules = (operator: OperatorDefinition): readonly PolicyRule[] => [
+  ...leaderElectionRules(operator),
   { apiGroups: [''], resources: ['secrets'], verbs: ['create'] },
   {
     apiGroups: [''],
     resources: ['secrets'],
-    resourceNames: ['openstack-operator-digest-key'],
+    resourceNames: [operator.digestKeySecret],
     verbs: ['get', 'list', 'watch'],
   },
 ];

@@ -91,45 +91,49 @@ const attempt = object({
   failures: integer('Internal. Number of times that the Job has failed since its image or configuration last changed.'),
 });
 
-const checkpoint = object({
-  owner: internal(string(MAX_NAME_LENGTH), 'UID of the custom resource that this record of completed work belongs to.'),
-  provisioned: internal(
-    string(MAX_NAME_LENGTH),
-    'UID of this custom resource, once its first deployment has finished.',
-  ),
-  dataID: internal(
-    string(MAX_NAME_LENGTH),
-    'Identifier of the volume or database that stores the data of this custom resource. The operator uses the identifier to detect that the volume or database was replaced.',
-  ),
-  release: internal(
-    string(MAX_NAME_LENGTH),
-    'OpenStack release that this custom resource uses. The operator keeps using this release if spec.release is omitted.',
-  ),
-  jobs: internal(
-    map(map(string(MAX_JOB_INPUT_LENGTH))),
-    'Record of the inputs, such as the image, of the last successful run of each Job. The operator runs a Job again if its inputs differ from this record.',
-  ),
-  completed: internal(
-    map(string(MAX_NAME_LENGTH)),
-    'Workloads (such as Deployments) and child custom resources that the operator has finished rolling out. The entry for a workload includes its container image.',
-  ),
-  digests: internal(
-    map(string(MAX_NAME_LENGTH)),
-    'Hashes of the passwords and keys that the operator generated, and of the workloads that it has rolled out. The operator uses the hashes to detect changes.',
-  ),
-  volumes: internal(
-    map(string(MAX_NAME_LENGTH)),
-    'UID of each PersistentVolumeClaim. The operator uses the UIDs to detect that a volume was replaced.',
-  ),
-  jobOutputs: internal(
-    map(string(MAX_MESSAGE_LENGTH)),
-    'Saved output of the completed Jobs. This field also records which software versions have written to each persistent volume.',
-  ),
-  handledRequests: internal(
-    map(string(MAX_MESSAGE_LENGTH)),
-    'Record of the actions, such as password rotations, that you requested with annotations. The operator stores the last value that it processed for each annotation, so that each request runs only once.',
-  ),
-});
+const checkpoint = (application: string) =>
+  object({
+    owner: internal(
+      string(MAX_NAME_LENGTH),
+      'UID of the custom resource that this record of completed work belongs to.',
+    ),
+    provisioned: internal(
+      string(MAX_NAME_LENGTH),
+      'UID of this custom resource, once its first deployment has finished.',
+    ),
+    dataID: internal(
+      string(MAX_NAME_LENGTH),
+      'Identifier of the volume or database that stores the data of this custom resource. The operator uses the identifier to detect that the volume or database was replaced.',
+    ),
+    release: internal(
+      string(MAX_NAME_LENGTH),
+      `${application} release that this custom resource uses. The operator keeps using this release if spec.release is omitted.`,
+    ),
+    jobs: internal(
+      map(map(string(MAX_JOB_INPUT_LENGTH))),
+      'Record of the inputs, such as the image, of the last successful run of each Job. The operator runs a Job again if its inputs differ from this record.',
+    ),
+    completed: internal(
+      map(string(MAX_NAME_LENGTH)),
+      'Workloads (such as Deployments) and child custom resources that the operator has finished rolling out. The entry for a workload includes its container image.',
+    ),
+    digests: internal(
+      map(string(MAX_NAME_LENGTH)),
+      'Hashes of the passwords and keys that the operator generated, and of the workloads that it has rolled out. The operator uses the hashes to detect changes.',
+    ),
+    volumes: internal(
+      map(string(MAX_NAME_LENGTH)),
+      'UID of each PersistentVolumeClaim. The operator uses the UIDs to detect that a volume was replaced.',
+    ),
+    jobOutputs: internal(
+      map(string(MAX_MESSAGE_LENGTH)),
+      'Saved output of the completed Jobs. This field also records which software versions have written to each persistent volume.',
+    ),
+    handledRequests: internal(
+      map(string(MAX_MESSAGE_LENGTH)),
+      'Record of the actions, such as password rotations, that you requested with annotations. The operator stores the last value that it processed for each annotation, so that each request runs only once.',
+    ),
+  });
 
 const transition = object({
   at: internal(string(MAX_NAME_LENGTH), 'Time of the state transition.'),
@@ -160,46 +164,47 @@ const regionState = {
   maxItems: 0,
 };
 
-const machine = object({
-  version: integer(
-    'Internal. Version of the reconciliation logic (the state machine) with which the operator wrote this status.',
-  ),
-  value: internal(
-    { ...map(regionState), maxProperties: 32 },
-    'XState state value, with the current state of the provisioning region and of each workflow. Each entry is the name of a state, or an object for a nested state.',
-  ),
-  since: internal(
-    string(MAX_NAME_LENGTH),
-    'Time at which this custom resource entered its current reconciliation state.',
-  ),
-  servingSince: internal(
-    string(MAX_NAME_LENGTH),
-    'Time since which the service has been available without interruption.',
-  ),
-  retryAt: internal(
-    string(MAX_NAME_LENGTH),
-    'Time at which the operator next retries a failed operation, such as a Job.',
-  ),
-  attempts: internal(
-    map(attempt),
-    'Record of how often each Job has failed. The operator uses the record to calculate the delay before the next retry.',
-  ),
-  checkpoint: internal(
-    checkpoint,
-    'Record of the work that the operator has completed for this custom resource. The operator reads the record to avoid repeating Jobs, such as database migrations.',
-  ),
-  signature: internal(
-    string(MAX_NAME_LENGTH),
-    'Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.',
-  ),
-  history: internal(
-    { type: 'array', maxItems: 200, items: transition },
-    'Most recent state changes, at most 20 for provisioning and for each workflow.',
-  ),
-});
+const machine = (application: string) =>
+  object({
+    version: integer(
+      'Internal. Version of the reconciliation logic (the state machine) with which the operator wrote this status.',
+    ),
+    value: internal(
+      { ...map(regionState), maxProperties: 32 },
+      'XState state value, with the current state of the provisioning region and of each workflow. Each entry is the name of a state, or an object for a nested state.',
+    ),
+    since: internal(
+      string(MAX_NAME_LENGTH),
+      'Time at which this custom resource entered its current reconciliation state.',
+    ),
+    servingSince: internal(
+      string(MAX_NAME_LENGTH),
+      'Time since which the service has been available without interruption.',
+    ),
+    retryAt: internal(
+      string(MAX_NAME_LENGTH),
+      'Time at which the operator next retries a failed operation, such as a Job.',
+    ),
+    attempts: internal(
+      map(attempt),
+      'Record of how often each Job has failed. The operator uses the record to calculate the delay before the next retry.',
+    ),
+    checkpoint: internal(
+      checkpoint(application),
+      'Record of the work that the operator has completed for this custom resource. The operator reads the record to avoid repeating Jobs, such as database migrations.',
+    ),
+    signature: internal(
+      string(MAX_NAME_LENGTH),
+      'Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.',
+    ),
+    history: internal(
+      { type: 'array', maxItems: 200, items: transition },
+      'Most recent state changes, at most 20 for provisioning and for each workflow.',
+    ),
+  });
 
 /** Returns the status schema of a CRD: the fields that all kinds share, and the fields of one kind. */
-export function buildStatusSchema(kindFields: Properties): Schema {
+export function buildStatusSchema(application: string, kindFields: Properties): Schema {
   return {
     type: 'object',
     description: 'Observed state of the custom resource. Only the operator updates the status.',
@@ -250,7 +255,7 @@ export function buildStatusSchema(kindFields: Properties): Schema {
       },
       ...kindFields,
       machine: internal(
-        machine,
+        machine(application),
         'Reconciliation progress that the operator saves for this custom resource. If this field is removed, the operator reconstructs it.',
       ),
     },

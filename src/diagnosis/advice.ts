@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { runbookByReason } from '../machines/engine/status/runbook.ts';
 import type { ResourceRef } from './root-cause.ts';
 import type { ResourceSummary } from './summary.ts';
+import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
 
 /** The runbook's advice for a problem. Its commands already refer to the affected resource. */
 export const SuggestedAction = z.object({
@@ -15,10 +15,11 @@ export type SuggestedAction = z.infer<typeof SuggestedAction>;
  * the runbook has no entry. `container` names the failing container, and `operator` is the operator's namespace.
  */
 export function buildSuggestedAction(
+  definition: OperatorDefinition,
   { kind, namespace, name, cause, owner }: Pick<ResourceSummary, 'kind' | 'namespace' | 'name' | 'cause' | 'owner'>,
-  { container, operator = 'openstack-operator' }: { container?: string | undefined; operator?: string } = {},
+  { container, operator = definition.name }: { container?: string | undefined; operator?: string } = {},
 ): SuggestedAction | undefined {
-  const runbookEntry = cause === undefined ? undefined : runbookByReason[cause.reason];
+  const runbookEntry = cause === undefined ? undefined : definition.runbook[cause.reason];
   if (cause === undefined || runbookEntry === undefined) return undefined;
   const placeholders: Readonly<Record<string, string>> = {
     $NS: namespace,

@@ -2,7 +2,6 @@ import type { StoredResource } from '../machines/engine/status/stored-status.ts'
 import type { KubeObject } from '../kube/object.ts';
 import { Label } from '../machines/engine/annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import { API_GROUP } from '../machines/engine/custom-resource.ts';
 import { managedResourceName } from '../machines/engine/render-context.ts';
 import type { ResourceRef } from './root-cause.ts';
 import { isBlockedBy, summarizeResource, type ResourceSummary } from './summary.ts';
@@ -37,7 +36,7 @@ export interface ResourceWithSummary {
 
 /** Returns the names of the custom resource kinds that this kind creates. The list is empty for most kinds. */
 export function getOwnedCustomKinds(kind: KindDefinition): readonly string[] {
-  return kind.managedResources.flatMap(({ type }) => (type.group === API_GROUP ? [type.kind] : []));
+  return kind.managedResources.flatMap(({ type }) => (type.group === kind.operator.group ? [type.kind] : []));
 }
 
 /** Returns true if `cr` has a controller owner reference to `owner`. */
@@ -75,7 +74,7 @@ export function groupOwnedResourcesByStep(
   const expected = getExpectedServices(cr);
   return Object.entries(kind.plan.steps).flatMap(([step, { resources }]) => {
     const members = resources.flatMap(({ id, type }): OwnedResourceNode[] => {
-      if (type.group !== API_GROUP || !isKindVisible(type.kind)) return [];
+      if (type.group !== kind.operator.group || !isKindVisible(type.kind)) return [];
       const found = owned.find(
         (candidate) => candidate.cr.kind === type.kind && candidate.cr.metadata.labels?.[Label.component] === id,
       );

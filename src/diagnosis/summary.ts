@@ -1,6 +1,5 @@
 import * as z from 'zod';
 import { type KubeObject, type Condition, omitUndefined } from '../kube/object.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { workflowStates } from '../machines/engine/machine/state-value.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
@@ -91,7 +90,7 @@ export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?
   const { state, machine, cause, waitingFor, observedGeneration = 0 }: Partial<CustomResourceStatus> = status ?? {};
   const { attempts = {}, retryAt }: Partial<CustomResourceStatus['machine']> = machine ?? {};
   const failures = Math.max(0, ...Object.values(attempts).map(({ failures }) => failures));
-  const paused = metadata.annotations?.[Annotation.paused] === 'true';
+  const paused = metadata.annotations?.[kind.operator.annotations.paused] === 'true';
   const reconciledGeneration = Math.max(observedGeneration, readyGeneration);
   const isReconcileOverdue =
     now !== undefined && now - unreconciledSince(cr, reconciledGeneration, now) > reconcileGracePeriodMs;

@@ -14,7 +14,7 @@ const keyFileSchema = z.record(z.string(), z.record(z.string(), z.string()));
  * Decrypts the key file of a backup, and returns the entries of one Secret from it. ADR 49 describes the file format.
  *
  * @param encrypted The key file, in base64.
- * @param secret The name of the Secret without the control plane's name as a prefix, such as `barbican-kek`.
+ * @param secret The name of the Secret in the key file.
  * @throws TerminalError if the private key does not decrypt the file, or if the file lacks the Secret.
  */
 export function decryptBackupKeys(encrypted: string, privateKeyPem: string, secret: string): Record<string, string> {

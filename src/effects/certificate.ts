@@ -149,8 +149,8 @@ function usageExtensions(x509: X509, { usage }: CertificateRequest, publicKey: K
   const flags = digitalSignature | (publicKey.asymmetricKeyType === 'rsa' ? keyEncipherment : 0);
   return [
     new x509.BasicConstraintsExtension(false, undefined, true),
-    // Mark the key usage as critical, except for libvirt and QEMU. Their older versions reject a critical key usage
-    // that lacks keyEncipherment (crypto/tlscredsx509.c), and only RSA keys have that usage.
+    // Mark the key usage as critical, except for hypervisors. Their older versions reject a critical key usage that
+    // lacks keyEncipherment (QEMU's crypto/tlscredsx509.c), and only RSA keys have that usage.
     new x509.KeyUsagesExtension(flags, usage !== 'hypervisor'),
     new x509.ExtendedKeyUsageExtension(usage === 'server' ? [serverAuth] : [serverAuth, clientAuth]),
   ];

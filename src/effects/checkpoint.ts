@@ -1,5 +1,4 @@
 import { refOf, Builtin, type KubeObject } from '../kube/object.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
 import type { EffectContext } from './context.ts';
 
 /**
@@ -11,9 +10,11 @@ import type { EffectContext } from './context.ts';
 export async function writeCheckpointToSecret(
   checkpointSecret: KubeObject,
   signedCheckpoint: string,
-  { client, updateCache, signal }: Pick<EffectContext, 'client' | 'updateCache' | 'signal'>,
+  { operator, client, updateCache, signal }: Pick<EffectContext, 'operator' | 'client' | 'updateCache' | 'signal'>,
 ): Promise<void> {
   const { uid, resourceVersion } = checkpointSecret.metadata;
-  const patch = { metadata: { uid, resourceVersion, annotations: { [Annotation.record]: signedCheckpoint } } };
+  const patch = {
+    metadata: { uid, resourceVersion, annotations: { [operator.annotations.record]: signedCheckpoint } },
+  };
   updateCache(Builtin.Secret, await client.mergePatch(Builtin.Secret, refOf(checkpointSecret), patch, { signal }));
 }

@@ -2,9 +2,11 @@ import type { KubeClient } from '../kube/client.ts';
 import type { KubeObject, ResourceType } from '../kube/object.ts';
 import type { Random } from '../kube/clock.ts';
 import type { KeyedDigestFn } from '../machines/engine/digest.ts';
+import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
 
 /** Dependencies passed to every effect: API client, cache and random source. */
 export interface EffectContext {
+  readonly operator: OperatorDefinition;
   readonly client: KubeClient;
   readonly random: Random;
   /**

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/effect-context.ts';
 import { mentioning, mentions } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
 import { buildObject, buildSecret, buildPodTemplate } from '../sandbox/test-fixtures.ts';
 import { createObject } from './create.ts';
+import { Annotation } from '../machines/openstack/operator.ts';
 
 const service = (port: number, rest: object = {}): KubeObject =>
   ownedObject(Builtin.Service, 'x', {

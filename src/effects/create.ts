@@ -1,6 +1,5 @@
 import { isApiError, NameConflictError } from '../kube/errors.ts';
 import { refOf, type KubeObject } from '../kube/object.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
 import type { Action } from '../machines/engine/managed-resource.ts';
 import { getControllerRef, isOwned, unownedObjectMessage } from '../machines/engine/ownership.ts';
 import type { EffectResult, EffectContext } from './context.ts';
@@ -32,12 +31,13 @@ export async function createObject(
   } catch (error) {
     if (!isApiError(error, 'Conflict', 'AlreadyExists')) throw error;
     const live = await client.get(action.type, refOf(object), { signal });
-    if (!isOwned(live, object)) throw new NameConflictError(unownedObjectMessage(live, object), live, { cause: error });
+    if (!isOwned(ctx.operator, live, object))
+      throw new NameConflictError(unownedObjectMessage(ctx.operator, live, object), live, { cause: error });
     if (live.metadata.deletionTimestamp !== undefined) throw error;
     // For an existing Job, restore only the ownership metadata. Its spec is immutable, so the annotation that records
     // the Job's inputs must not change either.
     if (action.type.kind === 'Job') {
-      await patchOwnershipMetadata(action.type, live, withOnlyOwnershipAnnotations(object), ctx);
+      await patchOwnershipMetadata(action.type, live, withOnlyOwnershipAnnotations(object, ctx), ctx);
       return 'skipped';
     }
     // Confirm that the cached custom resource is current before restoring a missing owner reference. A user may have
@@ -55,10 +55,10 @@ export async function createObject(
 }
 
 /** Returns a copy of the object that keeps only two annotations: the owner and the ownership signature. */
-function withOnlyOwnershipAnnotations({ metadata, ...object }: KubeObject): KubeObject {
+function withOnlyOwnershipAnnotations({ metadata, ...object }: KubeObject, { operator }: EffectContext): KubeObject {
   const annotations = Object.fromEntries(
     Object.entries(metadata.annotations ?? {}).filter(
-      ([name]) => name === Annotation.owner || name === Annotation.signature,
+      ([name]) => name === operator.annotations.owner || name === operator.annotations.signature,
     ),
   );
   return { ...object, metadata: { ...metadata, annotations } };

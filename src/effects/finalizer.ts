@@ -1,6 +1,7 @@
 import { type KubeObject, refOf, type ResourceType } from '../kube/object.ts';
-import { Annotation, FINALIZER, OMITTED_FINALIZERS_MARKER } from '../machines/engine/annotations.ts';
+import { OMITTED_FINALIZERS_MARKER } from '../machines/engine/annotations.ts';
 import type { EffectContext } from './context.ts';
+import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
 
 /**
  * Adds the operator's finalizer to a custom resource, unless the resource is terminating. Also adds an annotation that
@@ -12,24 +13,35 @@ export async function addFinalizer(
   type: ResourceType,
   cr: KubeObject,
   operatorNamespace: string,
-  { client, updateCache, signal }: EffectContext,
+  { operator, client, updateCache, signal }: EffectContext,
 ): Promise<void> {
-  if (canSkipAddingFinalizer(cr, operatorNamespace)) return;
+  if (canSkipAddingFinalizer(operator, cr, operatorNamespace)) return;
   const { resourceVersion, uid } = cr.metadata;
   const finalizers = await getAllFinalizers(type, cr, client, signal);
-  const finalizerPatch = finalizers.includes(FINALIZER) ? {} : { finalizers: [...finalizers, FINALIZER] };
+  const finalizerPatch = finalizers.includes(operator.finalizer)
+    ? {}
+    : { finalizers: [...finalizers, operator.finalizer] };
   const patch = {
-    metadata: { uid, resourceVersion, annotations: { [Annotation.operator]: operatorNamespace }, ...finalizerPatch },
+    metadata: {
+      uid,
+      resourceVersion,
+      annotations: { [operator.annotations.operator]: operatorNamespace },
+      ...finalizerPatch,
+    },
   };
   updateCache(type, await client.mergePatch(type, refOf(cr), patch, { signal }));
 }
 
 /** Returns true if the resource is terminating, or already has the finalizer and this operator's annotation. */
-export function canSkipAddingFinalizer({ metadata }: KubeObject, operatorNamespace: string): boolean {
-  const isManagedByThisOperator = metadata.annotations?.[Annotation.operator] === operatorNamespace;
+export function canSkipAddingFinalizer(
+  operator: OperatorDefinition,
+  { metadata }: KubeObject,
+  operatorNamespace: string,
+): boolean {
+  const isManagedByThisOperator = metadata.annotations?.[operator.annotations.operator] === operatorNamespace;
   return (
     metadata.deletionTimestamp !== undefined ||
-    (isManagedByThisOperator && metadata.finalizers?.includes(FINALIZER) === true)
+    (isManagedByThisOperator && metadata.finalizers?.includes(operator.finalizer) === true)
   );
 }
 
@@ -37,12 +49,14 @@ export function canSkipAddingFinalizer({ metadata }: KubeObject, operatorNamespa
 export async function removeFinalizer(
   type: ResourceType,
   cr: KubeObject,
-  { client, signal }: EffectContext,
+  { operator, client, signal }: EffectContext,
 ): Promise<void> {
   const { resourceVersion, uid } = cr.metadata;
-  if (cr.metadata.finalizers?.includes(FINALIZER) !== true) return;
+  if (cr.metadata.finalizers?.includes(operator.finalizer) !== true) return;
   const finalizers = await getAllFinalizers(type, cr, client, signal);
-  const patch = { metadata: { uid, resourceVersion, finalizers: finalizers.filter((name) => name !== FINALIZER) } };
+  const patch = {
+    metadata: { uid, resourceVersion, finalizers: finalizers.filter((name) => name !== operator.finalizer) },
+  };
   await client.mergePatch(type, refOf(cr), patch, { signal });
 }
 

@@ -24,7 +24,8 @@ export async function readoptObject(type: ResourceType, desired: KubeObject, ctx
   const { client, signal } = ctx;
   try {
     const live = await client.get(type, refOf(desired), { signal });
-    if (!isOwned(live, desired)) throw new NameConflictError(unownedObjectMessage(live, desired), live);
+    if (!isOwned(ctx.operator, live, desired))
+      throw new NameConflictError(unownedObjectMessage(ctx.operator, live, desired), live);
     if (live.metadata.deletionTimestamp !== undefined) return false;
     await patchOwnershipMetadata(type, live, desired, ctx);
     return true;

@@ -1,6 +1,5 @@
 import { ApiError, isApiError, TerminalError } from '../kube/errors.ts';
 import { Builtin, type KubeObject, type Secret } from '../kube/object.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
 import type { FileTemplates, SecretValueDigests } from '../machines/engine/managed-resource.ts';
 import { namespacedDigest } from '../machines/engine/digest.ts';
 import { renderTemplate, listSecretRefs, type SecretValueRef } from '../machines/engine/secret-template.ts';
@@ -26,13 +25,17 @@ export async function renderObjectFiles(
   const data: Record<string, string> = {};
   const digests: Record<string, string> = {};
   for (const [name, template] of Object.entries(files)) {
-    const content = renderTemplate(template, (ref) => values.get(`${ref.secret}/${ref.key}`) ?? '');
+    const content = renderTemplate(
+      template,
+      (ref) => values.get(`${ref.secret}/${ref.key}`) ?? '',
+      ctx.operator.secretEncodings,
+    );
     data[name] = Buffer.from(content).toString('base64');
     digests[name] = digest(data[name]);
   }
   const annotations = {
     ...object.metadata.annotations,
-    [Annotation.content]: secretContentDigest({ digest }, { digests }),
+    [ctx.operator.annotations.content]: secretContentDigest({ digest }, { digests }),
   };
   return { ...object, metadata: { ...object.metadata, annotations }, data };
 }

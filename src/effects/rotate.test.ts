@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/effect-context.ts';
 import { Builtin } from '../kube/object.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
 import { createGeneratedSecret } from './generate.ts';
 import { rotateSecret } from './rotate.ts';
+import { Annotation } from '../machines/openstack/operator.ts';
 
 const keys = { '0': { generate: 'fernet', keep: 3 } } as const;
 const at = '2026-01-02T00:00:00.000Z';

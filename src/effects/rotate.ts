@@ -1,6 +1,5 @@
 import { ApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
 import type { Action } from '../machines/engine/managed-resource.ts';
 import { readSourceSecrets } from './generate.ts';
 import { buildSecretRotationPatch } from './secret-generators.ts';
@@ -24,15 +23,15 @@ export async function rotateSecret(
   }
   // Skip the rotation if the Secret's rotation time has changed since the action was planned. Compare the times only
   // for equality, because the stored time may come from a fast clock.
-  if (live.metadata.annotations?.[Annotation.rotatedAt] !== action.previous) {
+  if (live.metadata.annotations?.[ctx.operator.annotations.rotatedAt] !== action.previous) {
     updateCache(Builtin.Secret, live);
     return 'skipped';
   }
-  const nonce = action.nonce === undefined ? {} : { [Annotation.rotatedFor]: action.nonce };
+  const nonce = action.nonce === undefined ? {} : { [ctx.operator.annotations.rotatedFor]: action.nonce };
   const { uid, resourceVersion } = live.metadata;
   const sources = await readSourceSecrets(action.keys, action.ref.namespace, ctx);
   const patch = {
-    metadata: { uid, resourceVersion, annotations: { [Annotation.rotatedAt]: action.at, ...nonce } },
+    metadata: { uid, resourceVersion, annotations: { [ctx.operator.annotations.rotatedAt]: action.at, ...nonce } },
     data: await buildSecretRotationPatch(action.keys, live.data ?? {}, random, sources),
   };
   updateCache(Builtin.Secret, await client.mergePatch(Builtin.Secret, action.ref, patch, { signal }));

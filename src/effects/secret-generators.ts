@@ -37,7 +37,7 @@ export async function generateSecretData(
   const data: Record<string, string> = {};
   for (const [name, generator] of Object.entries(keys)) {
     if (generator.generate === 'fernet') {
-      // Create the same initial Fernet keys as `keystone-manage fernet_setup`: key 0 is staged and key 1 is primary.
+      // In a new Fernet key repository, key 0 is staged and key 1 is primary.
       data['0'] = encodeBase64(generateKey(fernetKeyBytes, random));
       data['1'] = encodeBase64(generateKey(fernetKeyBytes, random));
     } else if (generator.generate !== 'none' && generator.generate !== 'backup')
@@ -49,8 +49,8 @@ export async function generateSecretData(
 /**
  * Returns the merge patch for a Secret's `data` that performs one rotation. A null value deletes a key.
  *
- * Fernet keys rotate as in `keystone-manage fernet_rotate`: the staged key becomes primary, a new key is staged, and
- * the oldest keys are deleted. All other values are regenerated.
+ * In a Fernet key repository, the staged key becomes primary, a new key is staged, and the oldest keys are deleted.
+ * All other values are regenerated.
  */
 export async function buildSecretRotationPatch(
   keys: SecretGenerators,

@@ -103,6 +103,3 @@ export type WatchEvent<T extends KubeObject = KubeObject> =
   | { type: 'ADDED' | 'MODIFIED' | 'DELETED'; object: T }
   /** A bookmark event confirms that all events up to `resourceVersion` have been delivered. */
   | { type: 'BOOKMARK'; resourceVersion: string };
-
-/** The name that identifies the operator's writes in `managedFields` and in the audit log. */
-export const FIELD_MANAGER = 'openstack-operator';

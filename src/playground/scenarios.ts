@@ -1,7 +1,7 @@
-import { Annotation } from '../machines/engine/annotations.ts';
 import type { StoredResource } from '../machines/engine/status/stored-status.ts';
 import { allowedUpgradeTargets, defaultRelease } from '../machines/openstack/upgrade/releases.ts';
 import type { IconName } from '../web/pages/icon-shapes.ts';
+import { Annotation } from '../machines/openstack/operator.ts';
 
 /** The fields of an OpenStackControlPlane that the scenarios read. */
 export type ControlPlane = StoredResource<{ tls: { enabled?: boolean } }>;

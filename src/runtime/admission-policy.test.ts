@@ -10,7 +10,7 @@ import {
 } from '../../test/support/test-cluster.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
-import { defaultOperatorConfig } from '../machines/engine/operator-config.ts';
+import { defaultOperatorConfig } from '../machines/openstack/operator.ts';
 
 /** A mutating admission policy that is applied to each written object. */
 type Policy = (object: KubeObject) => KubeObject;

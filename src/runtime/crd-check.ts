@@ -49,6 +49,6 @@ export function logUnavailableCrds(log: Logger, { missing, terminating }: Unavai
   if (terminating.length > 0)
     log.error(
       `These CRDs are being deleted: ${terminating.join(', ')}. Kubernetes also deletes their custom resources. ` +
-        `The OpenStack workloads keep running and keep their data. To let the operator manage the workloads again, run ${installCrdsCommand}, and then reapply your custom resources`,
+        `The workloads keep running and keep their data. To let the operator manage the workloads again, run ${installCrdsCommand}, and then reapply your custom resources`,
     );
 }

@@ -7,6 +7,7 @@ import { isSameInputValue } from '../machines/engine/checkpoint.ts';
 import { createSandboxClient } from '../sandbox/api/client.ts';
 import { buildObject, seededRandom, createTestApi } from '../sandbox/test-fixtures.ts';
 import { createDigestFunction, watchAndRestoreDigestKey, loadDigestFunction } from './digest.ts';
+import { openStackOperator } from '../machines/openstack/operator.ts';
 
 const key = (byte: number) => new Uint8Array(32).fill(byte);
 const { signal } = new AbortController();
@@ -41,10 +42,10 @@ describe('loadDigestFunction', () => {
   it('generates the key once and reuses it', async () => {
     const { api } = createTestApi();
     const client = createSandboxClient(api);
-    const first = await loadDigestFunction(client, 'default', seededRandom(1), signal);
+    const first = await loadDigestFunction(openStackOperator, client, 'default', seededRandom(1), signal);
     const stored = api.get(Builtin.Secret, ref)['data'] as { key: string };
     expect(Buffer.from(stored.key, 'base64')).toHaveLength(32);
-    const second = await loadDigestFunction(client, 'default', seededRandom(2), signal);
+    const second = await loadDigestFunction(openStackOperator, client, 'default', seededRandom(2), signal);
     expect(second('x')).toBe(first('x'));
     expect(api.get(Builtin.Secret, ref)['data']).toEqual(stored);
   });
@@ -52,8 +53,8 @@ describe('loadDigestFunction', () => {
   it('uses the key of the replica that created the Secret first', async () => {
     const { api } = createTestApi();
     const [a, b] = await Promise.all([
-      loadDigestFunction(createSandboxClient(api), 'default', seededRandom(1), signal),
-      loadDigestFunction(createSandboxClient(api), 'default', seededRandom(2), signal),
+      loadDigestFunction(openStackOperator, createSandboxClient(api), 'default', seededRandom(1), signal),
+      loadDigestFunction(openStackOperator, createSandboxClient(api), 'default', seededRandom(2), signal),
     ]);
     expect(a('x')).toBe(b('x'));
   });
@@ -64,7 +65,7 @@ describe('loadDigestFunction', () => {
       const { api } = createTestApi();
       const client = createSandboxClient(api);
       await client.create(Builtin.Secret, buildObject(Builtin.Secret, ref.name, { data }));
-      await expect(loadDigestFunction(client, 'default', seededRandom(1), signal)).rejects.toThrow(
+      await expect(loadDigestFunction(openStackOperator, client, 'default', seededRandom(1), signal)).rejects.toThrow(
         mentions(ref.name, 32),
       );
     },
@@ -72,7 +73,13 @@ describe('loadDigestFunction', () => {
 
   it('rethrows an error from creating the Secret', async () => {
     await expect(
-      loadDigestFunction(createSandboxClient(createTestApi().api), 'nowhere', seededRandom(1), signal),
+      loadDigestFunction(
+        openStackOperator,
+        createSandboxClient(createTestApi().api),
+        'nowhere',
+        seededRandom(1),
+        signal,
+      ),
     ).rejects.toThrow('nowhere');
   });
 
@@ -85,7 +92,14 @@ describe('loadDigestFunction', () => {
       const get: typeof client.get = (type, ref, options) =>
         failuresLeft-- > 0 ? Promise.reject(new ApiError(reason, 'not now')) : client.get(type, ref, options);
       const retry = { clock, onRetry: (error: unknown) => void retriedErrors.push(error) };
-      const loading = loadDigestFunction({ ...client, get }, 'default', seededRandom(1), signal, retry);
+      const loading = loadDigestFunction(
+        openStackOperator,
+        { ...client, get },
+        'default',
+        seededRandom(1),
+        signal,
+        retry,
+      );
       const result: { digest?: unknown; error?: unknown } = {};
       loading.then(
         (digest) => (result.digest = digest),
@@ -118,7 +132,9 @@ describe('loadDigestFunction', () => {
       };
       let loaded: unknown;
       const retry = { clock, onRetry: () => undefined };
-      void loadDigestFunction(flaky, 'default', seededRandom(1), signal, retry).then((digest) => (loaded = digest));
+      void loadDigestFunction(openStackOperator, flaky, 'default', seededRandom(1), signal, retry).then(
+        (digest) => (loaded = digest),
+      );
       await clock.advanceUntil(() => loaded !== undefined, 60_000);
       expect({ gets, creates }).toEqual({ gets: 2, creates: 4 });
     });
@@ -143,8 +159,9 @@ describe('watchAndRestoreDigestKey', () => {
     const client = createSandboxClient(api);
     const warnings: string[] = [];
     const abortController = new AbortController();
-    await loadDigestFunction(client, 'default', seededRandom(1), signal);
+    await loadDigestFunction(openStackOperator, client, 'default', seededRandom(1), signal);
     const synced = watchAndRestoreDigestKey({
+      operator: openStackOperator,
       client,
       clock,
       random: seededRandom(1),

@@ -6,8 +6,7 @@ import { Builtin, type KubeObject } from '../kube/object.ts';
 import { type Clock, type Random, sleep } from '../kube/clock.ts';
 import { Reflector } from './cache/reflector.ts';
 import { Store } from './cache/store.ts';
-
-const digestKeySecretName = 'openstack-operator-digest-key';
+import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
 
 /** Runs a request and may retry it after a transient error. */
 type RequestRunner = <T>(request: () => Promise<T>) => Promise<T>;
@@ -20,6 +19,7 @@ type RequestRunner = <T>(request: () => Promise<T>) => Promise<T>;
  * indefinitely and network errors for one minute.
  */
 export async function loadDigestFunction(
+  operator: OperatorDefinition,
   client: KubeClient,
   namespace: string,
   random: Random,
@@ -27,21 +27,21 @@ export async function loadDigestFunction(
   retry?: { readonly clock: Clock; readonly onRetry: (error: unknown) => void },
 ): Promise<(text: string) => string> {
   const send: RequestRunner = retry === undefined ? (request) => request() : createRetryingRunner({ ...retry, signal });
-  const ref = { namespace, name: digestKeySecretName };
+  const ref = { namespace, name: operator.digestKeySecret };
   for (;;) {
     try {
       const secret = await send(() => client.get(Builtin.Secret, ref, { signal }));
       const key = Buffer.from(secret.data?.['key'] ?? '', 'base64');
       if (key.length < 32)
         throw new Error(
-          `Secret ${namespace}/${digestKeySecretName} does not contain a key of at least 32 bytes. The operator needs this key to recognize the objects that it created. Restore the Secret from a backup, or delete the Secret to generate a new key`,
+          `Secret ${namespace}/${operator.digestKeySecret} does not contain a key of at least 32 bytes. The operator needs this key to recognize the objects that it created. Restore the Secret from a backup, or delete the Secret to generate a new key`,
         );
       return createDigestFunction(key);
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
     }
     const key = Buffer.from(random.bytes(32)).toString('base64');
-    const metadata = { ...ref, labels: { 'app.kubernetes.io/part-of': 'openstack-operator' } };
+    const metadata = { ...ref, labels: { 'app.kubernetes.io/part-of': operator.name } };
     const newSecret = { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data: { key } };
     try {
       await send(() => client.create(Builtin.Secret, newSecret, { signal }));
@@ -89,6 +89,7 @@ function createRetryingRunner(options: {
  * the signal aborts.
  */
 export async function watchAndRestoreDigestKey(options: {
+  readonly operator: OperatorDefinition;
   readonly client: KubeClient;
   readonly clock: Clock;
   readonly random: Random;
@@ -97,12 +98,12 @@ export async function watchAndRestoreDigestKey(options: {
   readonly onWarning: (message: string) => void;
   readonly onError: (error: unknown) => void;
 }): Promise<void> {
-  const { client, namespace, signal, onWarning, onError } = options;
-  const secretLabel = `Secret ${namespace}/${digestKeySecretName}`;
+  const { operator, client, namespace, signal, onWarning, onError } = options;
+  const secretLabel = `Secret ${namespace}/${operator.digestKeySecret}`;
   const store = new Store();
   let original: KubeObject | undefined;
   const restore = async (secret: KubeObject): Promise<void> => {
-    const metadata = { namespace, name: digestKeySecretName, labels: secret.metadata.labels ?? {} };
+    const metadata = { namespace, name: operator.digestKeySecret, labels: secret.metadata.labels ?? {} };
     try {
       await client.create(Builtin.Secret, { ...secret, metadata }, { signal });
       onWarning(
@@ -124,7 +125,7 @@ export async function watchAndRestoreDigestKey(options: {
         `The key in ${secretLabel} has changed. The operator reads this signing key only at startup, so it still uses the previous key. To switch to the new key, restart all operator Pods`,
       );
   });
-  const fieldSelector = `metadata.name=${digestKeySecretName}`;
+  const fieldSelector = `metadata.name=${operator.digestKeySecret}`;
   const reflector = new Reflector({ ...options, type: Builtin.Secret, fieldSelector, store });
   void reflector.start(signal);
   await reflector.synced;

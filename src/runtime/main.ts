@@ -1,7 +1,6 @@
 import type { Express } from 'express';
 import { Builtin } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import type { OperatorConfig } from '../machines/engine/render-context.ts';
 import { HttpKubeClient } from './client/client.ts';
 import { loadKubeConfig } from './client/kubeconfig.ts';
 import { withWriteFence } from './client/fence.ts';
@@ -24,6 +23,7 @@ import { renderResourceMetrics } from './server/resource-metrics.ts';
 import type { OperatorView } from './server/operator-view.ts';
 import { warnIfSvcNamespaceExists } from './svc-namespace.ts';
 import { systemClock, systemRandom } from './system.ts';
+import { type OperatorConfig, getOperatorOf } from '../machines/engine/operator-definition.ts';
 
 /** Options for running the operator as a process against a Kubernetes API server. */
 export interface RunOperatorOptions {
@@ -62,18 +62,19 @@ interface MountedWebUi {
   readonly close: () => void;
 }
 
-const name = 'openstack-operator';
-
 /** Runs the operator until SIGTERM, SIGINT or the loss of leadership. Resolves to the process exit code. */
 export async function runOperatorProcess(options: RunOperatorOptions): Promise<number> {
+  const definition = getOperatorOf(options.kinds);
+  const { name } = definition;
   const clock = systemClock;
   const log = createLogger({ clock, level: options.logLevel, format: options.logFormat });
   const access = await loadKubeConfig({ clock, kubeconfig: options.kubeconfig });
   const ownNamespace =
     options.ownNamespace ?? (process.env['KUBERNETES_SERVICE_HOST'] === undefined ? name : (access.namespace ?? name));
-  const metrics = createMetrics({ clock });
+  const metrics = createMetrics({ operator: definition, clock });
   const client = new HttpKubeClient(access, {
     clock,
+    fieldManager: name,
     userAgent: `${name}/${options.identity}`,
     onRequest: metrics.onRequest,
   });
@@ -120,6 +121,7 @@ export async function runOperatorProcess(options: RunOperatorOptions): Promise<n
     ...(options.onTransition === undefined ? {} : { onTransition: options.onTransition }),
   });
   void watchAndRestoreDigestKey({
+    operator: definition,
     client,
     clock,
     random: systemRandom,
@@ -129,7 +131,7 @@ export async function runOperatorProcess(options: RunOperatorOptions): Promise<n
     onError: (error) =>
       log.warn(
         errorLogFields(error),
-        'Failed to watch or restore Secret/openstack-operator-digest-key, which contains the signing key of the operator',
+        `Failed to watch or restore Secret/${definition.digestKeySecret}, which contains the signing key of the operator`,
       ),
   });
   metrics.watchQueue('operator', operator.queue);

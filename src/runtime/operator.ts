@@ -6,7 +6,6 @@ import type { KubeObject } from '../kube/object.ts';
 import { sleep, type Clock, type Random } from '../kube/clock.ts';
 import { isImageAllowed } from '../machines/engine/images.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import type { OperatorConfig } from '../machines/engine/render-context.ts';
 import type { TransitionRecord } from '../machines/engine/status/stored-status.ts';
 import { Caches } from './cache/caches.ts';
 import { withVersionRegressionCheck, EtcdRestoreDetector } from './cache/etcd-restore.ts';
@@ -23,6 +22,7 @@ import { PodEventDiagnoser } from './controller/pod-event-diagnoser.ts';
 import type { ReconcileResult } from './controller/reconcile-state.ts';
 import { WorkQueue, type WorkQueueHooks } from './queue/work-queue.ts';
 import { createOperatorView, type OperatorView } from './server/operator-view.ts';
+import { type OperatorConfig, getOperatorOf } from '../machines/engine/operator-definition.ts';
 
 export interface OperatorOptions {
   /** The client for reads and for writes that need no leadership. */
@@ -88,10 +88,11 @@ const defaultMachineFor = provideActors(effectActors);
 /** Creates an operator and starts filling its caches. It does not reconcile until `runAsLeader` is called. */
 export async function createOperator(options: OperatorOptions): Promise<Operator> {
   const { client, clock, random, kinds, settings, identity, log, hooks = {} } = options;
+  const operator = getOperatorOf(kinds);
   const writer = options.fencedClient ?? client;
   const watching = new AbortController();
   const working = new AbortController();
-  const digest = await loadDigestFunction(client, options.ownNamespace, random, watching.signal, {
+  const digest = await loadDigestFunction(operator, client, options.ownNamespace, random, watching.signal, {
     clock,
     onRetry: (error) => log.warn(errorLogFields(error), 'A request to the Kubernetes API server failed. Retrying'),
   });
@@ -126,9 +127,9 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     random,
     kinds,
     namespace: options.namespace,
-    transform: cacheTransform(digest),
-    isPossiblyOwned: possiblyOwnedFilter(digest),
-    hasValidSignature: ownershipSignatureVerifier(digest),
+    transform: cacheTransform(operator, digest),
+    isPossiblyOwned: possiblyOwnedFilter(operator, digest),
+    hasValidSignature: ownershipSignatureVerifier(operator, digest),
     onError,
     onVersionRegression: (reason, regression) => restoreDetector.reportRegression(reason, regression),
   });
@@ -139,7 +140,7 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     groupOf: (key) => key.split('/')[1] ?? '',
     ...(hooks.queue === undefined ? {} : { hooks: hooks.queue }),
   });
-  const recorder = new EventRecorder({ client: writer, clock, identity, onError });
+  const recorder = new EventRecorder({ client: writer, clock, controller: operator.name, identity, onError });
   const versionCheckingClient = withVersionRegressionCheck(
     writer,
     (type, ref) => caches.get(type, ref),
@@ -151,7 +152,7 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     config: settings,
     recorder,
     kinds,
-    redactor: new PodLogRedactor(client, clock, (image) => isImageAllowed(image, settings)),
+    redactor: new PodLogRedactor(operator, client, clock, (image) => isImageAllowed(image, settings)),
     podEventDiagnoser: new PodEventDiagnoser(client, clock),
     statusRateLimiter: new StatusRateLimiter(clock),
     transientErrorCounts: new Map(),
@@ -173,6 +174,7 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
       },
     }),
     effectContext: {
+      operator,
       client: versionCheckingClient,
       random,
       digest,

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject, refOf } from '../kube/object.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
 import type { TransitionRecord, Outage } from '../machines/engine/status/stored-status.ts';
 import { kinds } from '../machines/index.ts';
 import type { PodBehavior } from '../sandbox/nodes/behavior.ts';
+import { Annotation } from '../machines/openstack/operator.ts';
 
 let cloud: TestCluster;
 afterEach(() => cloud.world.stop());

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import { namespace } from '../../test/support/test-cluster.ts';
 import { testObjectRef, startKeystoneStack } from '../../test/support/keystone-stack.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
-import { Annotation, pruneProtectionAnnotations } from '../machines/engine/annotations.ts';
+import { pruneProtectionAnnotations } from '../machines/engine/annotations.ts';
+import { Annotation } from '../machines/openstack/operator.ts';
 
 const kinds = [Builtin.Secret, Builtin.PersistentVolumeClaim, Builtin.Service, Builtin.Deployment, Builtin.ConfigMap];
 

@@ -9,10 +9,10 @@ import {
 } from '../../test/support/test-cluster.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { Builtin, refOf, type KubeObject, type ResourceType } from '../kube/object.ts';
-import { Annotation, Label, MANAGED_BY } from '../machines/engine/annotations.ts';
+import { Label } from '../machines/engine/annotations.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
-import { API_GROUP } from '../machines/engine/custom-resource.ts';
 import { kinds } from '../machines/index.ts';
+import { Annotation, MANAGED_BY, API_GROUP } from '../machines/openstack/operator.ts';
 
 const minimal = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 const profiles = [

@@ -2,7 +2,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isReady, namespace, withClientOverrides } from '../../test/support/test-cluster.ts';
 import { testObjectRef, startKeystoneStack } from '../../test/support/keystone-stack.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
-import { Annotation, Label } from '../machines/engine/annotations.ts';
+import { Label } from '../machines/engine/annotations.ts';
+import { Annotation } from '../machines/openstack/operator.ts';
 
 let harness: Awaited<ReturnType<typeof startKeystoneStack>>;
 beforeEach(async () => {

@@ -18,6 +18,7 @@ import {
 } from '../diagnosis/root-cause.ts';
 import { findFailingContainer } from '../diagnosis/children.ts';
 import { getStatusMessage, summarizeResource, isBlockedBy, type ResourceSummary } from '../diagnosis/summary.ts';
+import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 
 /** The result of a state machine guard, with the observed value and the required value. */
 export const GuardDiagnosis = z.object({
@@ -146,7 +147,7 @@ export function suggestActionForResource(
     view
       .managedResources(found.kind, found.cr)
       .find((child) => child.kind === object?.kind && child.metadata.name === object.name);
-  return buildSuggestedAction(summary, { container: pod && findFailingContainer(pod) });
+  return buildSuggestedAction(getOperatorOf(view.kinds), summary, { container: pod && findFailingContainer(pod) });
 }
 
 /**

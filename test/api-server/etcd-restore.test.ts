@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isApiError } from '../../src/kube/errors.ts';
 import { Builtin } from '../../src/kube/object.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
 import { type ScenarioHarness, ScenarioContext } from '../scenarios/harness.ts';
 import { EtcdSnapshot } from '../support/etcd-snapshot.ts';
 import { startRealCluster, type RealCluster } from '../support/real-cluster.ts';
 import { startApiServerHarness } from './harness.ts';
 import { OperatorProcess, readOperatorRequests } from './operator.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
 
 let cluster: RealCluster;
 

@@ -10,6 +10,7 @@ import type { ScenarioSelection } from '../scenarios/selection.ts';
 import { byTier } from '../support/tier.ts';
 import { kubectl } from './kubectl.ts';
 import { isWriteRequest, OperatorProcess, testClusterEnv, readOperatorRequests } from './operator.ts';
+import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
 
 const sleepSeconds = (count: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, count * 1000));
 
@@ -30,6 +31,7 @@ export async function startApiServerHarness(
   operator = new OperatorProcess(),
 ): Promise<ScenarioHarness & { operator: OperatorProcess; end(): Promise<void> }> {
   const client = new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig: testClusterEnv('KUBECONFIG') }), {
+    fieldManager: MANAGED_BY,
     clock,
   });
   await operator.start();

@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
 import { valueAtPath, ScenarioContext } from '../scenarios/harness.ts';
 import { conditionOf } from '../support/test-cluster.ts';
 import { mentioning } from '../support/messages.ts';
@@ -10,6 +9,7 @@ import { nodeOf, pinToNode, computeNodeTaint, templateGeneration } from '../supp
 import { startApiServerHarness } from './harness.ts';
 import { kubectl } from './kubectl.ts';
 import { OperatorProcess } from './operator.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
 
 const nodes = ['compute-1', 'compute-2', 'compute-3', 'compute-4'];
 const [reachable, lost] = [nodes.slice(0, 3), 'compute-4'];

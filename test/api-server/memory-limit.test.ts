@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, it } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
-import { Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
 import { ScenarioContext } from '../scenarios/harness.ts';
 import { startApiServerHarness } from './harness.ts';
 import { OperatorProcess } from './operator.ts';
+import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
 
 let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 

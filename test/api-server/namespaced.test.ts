@@ -2,12 +2,13 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
 import { ScenarioContext } from '../scenarios/harness.ts';
 import { createOperatorKubeconfig } from '../support/real-cluster.ts';
 import { startApiServerHarness } from './harness.ts';
 import { applyAll, kubectl } from './kubectl.ts';
 import { OperatorProcess, testClusterEnv, readOperatorRequests } from './operator.ts';
+import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
 
 const namespace = `alone-${process.pid}`;
 const serviceAccount = `system:serviceaccount:${namespace}:openstack-operator`;

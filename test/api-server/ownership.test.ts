@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, refOf, type KubeObject } from '../../src/kube/object.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
 import { selectorLabels } from '../../src/machines/engine/ownership.ts';
 import { ScenarioContext, resourceTypeOf } from '../scenarios/harness.ts';
 import { conditionOf } from '../support/test-cluster.ts';
 import { startApiServerHarness } from './harness.ts';
 import { isWriteRequest, readOperatorRequests } from './operator.ts';
 import { createUserWithPermission, installSecondOperator } from './rbac.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
 
 let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 

@@ -6,6 +6,7 @@ import type { ScenarioContext } from '../scenarios/harness.ts';
 import { createOperatorKubeconfig, createUserKubeconfig } from '../support/real-cluster.ts';
 import { applyAll, kubectl } from './kubectl.ts';
 import { OperatorProcess, testClusterEnv } from './operator.ts';
+import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
 
 const rbacGroup = 'rbac.authorization.k8s.io';
 
@@ -22,7 +23,7 @@ export async function createUserWithPermission(
   const kubeconfig = createUserKubeconfig(testClusterEnv('CLUSTER'), name);
   // The API server applies a new Role asynchronously.
   await scene.waitFor(`${name} may ${verb} ${resource}`, async () => isAllowed(name, scene, verb, resource));
-  return new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig }), { clock });
+  return new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig }), { fieldManager: MANAGED_BY, clock });
 }
 
 function isAllowed(name: string, { namespace }: ScenarioContext, verb: string, resource: string): boolean {

@@ -1,9 +1,8 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
-import { Annotation, KubernetesLabel } from '../../src/machines/engine/annotations.ts';
+import { KubernetesLabel } from '../../src/machines/engine/annotations.ts';
 import { defineKind, type KindDefinition } from '../../src/machines/engine/kind.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { cloudKinds, kinds } from '../../src/machines/index.ts';
 import { valueAtPath, ScenarioContext } from '../scenarios/harness.ts';
 import { createTestCa } from '../support/certificates.ts';
@@ -20,6 +19,7 @@ import { specsCoveringAllFields } from './field-values.ts';
 import { getKindDefinition } from './validation-cases.ts';
 import { createCephKeySecrets } from '../support/ceph.ts';
 import { createIdentitySecret } from '../support/identity.ts';
+import { Annotation, defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 
 let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 

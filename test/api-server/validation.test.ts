@@ -28,6 +28,7 @@ import {
   type RejectedResourceCase,
 } from './validation-cases.ts';
 import { listFieldConstraints, getCrdSchema } from './validation/schema-constraints.ts';
+import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
 
 const namespace = `refusals-${randomUUID().slice(0, 8)}`;
 let client: HttpKubeClient;
@@ -56,7 +57,10 @@ function ruleOf({ kind, field, expectedError }: RejectedResourceCase): string {
 
 beforeAll(async () => {
   const kubeconfig = testClusterEnv('KUBECONFIG');
-  client = new HttpKubeClient(await loadKubeConfig({ clock: systemClock, kubeconfig }), { clock: systemClock });
+  client = new HttpKubeClient(await loadKubeConfig({ clock: systemClock, kubeconfig }), {
+    fieldManager: MANAGED_BY,
+    clock: systemClock,
+  });
   await client.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
   // Allow the registries that the test cases use. The image allowlist would otherwise interfere with the image format
   // tests.

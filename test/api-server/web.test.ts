@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
@@ -13,6 +12,7 @@ import { mountWebUiAndApi } from '../../src/web/web.ts';
 import { silentLogger } from '../support/test-cluster.ts';
 import { applyAll, kubectl } from './kubectl.ts';
 import { testClusterEnv } from './operator.ts';
+import { defaultOperatorConfig, MANAGED_BY } from '../../src/machines/openstack/operator.ts';
 
 let client: HttpKubeClient;
 let operator: Operator;
@@ -68,7 +68,7 @@ beforeAll(async () => {
   tokens['all'] = kubectl('create', 'token', 'reader', '-n', 'web-two').trim();
   tokens['none'] = kubectl('create', 'token', 'unprivileged', '-n', 'web-one').trim();
   const access = await loadKubeConfig({ clock: systemClock, kubeconfig: testClusterEnv('OPERATOR_KUBECONFIG') });
-  client = new HttpKubeClient(access, { clock: systemClock, userAgent: 'web-test' });
+  client = new HttpKubeClient(access, { fieldManager: MANAGED_BY, clock: systemClock, userAgent: 'web-test' });
   operator = await createOperator({
     client,
     clock: systemClock,

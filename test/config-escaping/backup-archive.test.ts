@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { decryptBackupKeys } from '../../src/effects/backup-keys.ts';
 import { asset } from '../../src/machines/engine/asset.ts';
-import { jobOutputPatterns } from '../../src/machines/engine/job-outputs.ts';
+import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
 import { generateBackupKeyPair } from '../support/backup-keys.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { runSubprocess } from './subprocess.ts';

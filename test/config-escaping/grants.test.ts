@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { renderTemplate } from '../../src/machines/engine/secret-template.ts';
 import { keystone } from '../../src/machines/kinds/keystone/index.ts';
 import {
   getServiceDatabase,
@@ -12,6 +11,7 @@ import { createRenderContext } from '../support/render-context.ts';
 import { runSubprocess } from './subprocess.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { renderJobContainer } from './render.ts';
+import { renderTemplate } from '../support/secret-template.ts';
 
 /**
  * These tests check which databases each service user can access. The services have very similar names and share one

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { afterAll, describe, expect, it } from 'vitest';
 import { generatePrivateKeyPem, issueCertificate, type CertificateAuthority } from '../../src/effects/certificate.ts';
-import { maxCertificateAddresses } from '../../src/machines/engine/certificates.ts';
-import { maxNodeCertificateBytes, parseTlsSecretData } from '../../src/runtime/cache/certificates.ts';
+import { parseTlsSecretData } from '../../src/runtime/cache/certificates.ts';
 import { runSubprocess } from './subprocess.ts';
+import { maxCertificateAddresses, maxNodeCertificateBytes } from '../../src/machines/tls/certificate-secrets.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'migration-'));
 afterAll(() => rmSync(folder, { recursive: true }));

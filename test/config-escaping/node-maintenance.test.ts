@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { jobOutputPatterns } from '../../src/machines/engine/job-outputs.ts';
+import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
 import { nodeMaintenanceScript } from '../../src/machines/kinds/nova/maintenance.ts';
 import { FakeKeystoneServer } from './fake-keystone.ts';
 import { runSubprocess, virtualTime } from './subprocess.ts';

@@ -2,11 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { renderTemplate, iniTemplate, type SecretTemplate } from '../../src/machines/engine/secret-template.ts';
+import type { SecretTemplate } from '../../src/machines/engine/secret-template.ts';
 import { keystone } from '../../src/machines/kinds/keystone/index.ts';
 import { hostileValues, isRejectedByEncoding, randomUnicodeValues } from './hostile-values.ts';
 import { parseWithPython } from './subprocess.ts';
 import { renderConfigFiles } from './render.ts';
+import { iniTemplate } from '../../src/machines/openstack/config/secret-encodings.ts';
+import { renderTemplate } from '../support/secret-template.ts';
 
 /** These tests check that oslo.config reads values from an INI file unchanged. */
 const folder = mkdtempSync(join(tmpdir(), 'values-'));

@@ -5,7 +5,6 @@ import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../
 import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { parseJobInputs, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
 import { secretContentDigest, type RenderContext } from '../../src/machines/engine/render-context.ts';
 import { createTestEffectContext } from '../support/effect-context.ts';
 import {
@@ -16,6 +15,7 @@ import {
   createRenderContext,
 } from '../support/render-context.ts';
 import { launchedCommand } from '../support/launched-command.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
 
 /** A custom resource and the Secrets that it reads. `secrets` maps each Secret name to its keys and values. */
 export interface ResourceFixture {

@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { barbican } from '../../src/machines/kinds/barbican/index.ts';
-import { renderTemplate } from '../../src/machines/engine/secret-template.ts';
 import { glance } from '../../src/machines/kinds/glance/index.ts';
 import { heat } from '../../src/machines/kinds/heat/index.ts';
 import { keystone } from '../../src/machines/kinds/keystone/index.ts';
@@ -14,6 +13,7 @@ import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { prepareSchemaJob } from './schema-job.ts';
+import { renderTemplate } from '../support/secret-template.ts';
 
 /**
  * Some of the operator's scripts depend on OpenStack code. These tests run those scripts with the packages of each

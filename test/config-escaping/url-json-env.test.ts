@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
-import { renderTemplate, type SecretValueRef, type SecretTemplate } from '../../src/machines/engine/secret-template.ts';
+import type { SecretValueRef, SecretTemplate } from '../../src/machines/engine/secret-template.ts';
 import { hostileValues, isRejectedByEncoding, randomUnicodeValues } from './hostile-values.ts';
 import { parseWithPython } from './subprocess.ts';
+import { renderTemplate } from '../support/secret-template.ts';
 
 /** These tests cover values in URLs, JSON strings and environment variables. */
 const encodableValues = (as: SecretValueRef['encoding']): string[] => [

@@ -1,8 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { cloudKinds } from '../../src/machines/index.ts';
 import {
   disableSpecValidation,
@@ -13,6 +11,7 @@ import {
   type TestCluster,
 } from '../support/test-cluster.ts';
 import { createCephKeySecrets } from '../support/ceph.ts';
+import { Annotation, defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 
 /** One stored version of a custom resource, with the lifecycle stage in which it was written. */
 export interface LifecycleSnapshot {

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 import { endpointsWithConsoles } from '../support/console-endpoints.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
 import { isReady, namespace, createTestCluster } from '../support/test-cluster.ts';
+import { MANAGED_BY, defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 
 const types = ['Secret', 'Service', 'PersistentVolumeClaim', 'Deployment', 'StatefulSet', 'DaemonSet', 'Job'] as const;
 

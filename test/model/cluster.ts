@@ -1,12 +1,11 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import type { OperatorConfig } from '../../src/machines/engine/render-context.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { loadDigestFunction } from '../../src/runtime/digest.ts';
 import type { Operator } from '../../src/runtime/operator.ts';
 import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
 import { namespace, createTestCluster } from '../support/test-cluster.ts';
+import { type OperatorConfig, getOperatorOf } from '../../src/machines/engine/operator-definition.ts';
 
 /** A failure mode that a test can inject into Pods. */
 export type PodFault = 'hang' | 'fail' | 'neverReady';
@@ -73,7 +72,7 @@ export async function openSandboxCluster(kinds: readonly KindDefinition[]): Prom
   return {
     kinds,
     namespace,
-    settings: defaultOperatorConfig,
+    settings: getOperatorOf(kinds).settings,
     client: admin,
     transitions,
     now: () => clock.now(),
@@ -93,7 +92,13 @@ export async function openSandboxCluster(kinds: readonly KindDefinition[]): Prom
         onTransition: (kind: string, from: string, to: string) => void transitions.push({ kind, from, to }),
       };
       operator = await advanceUntilSettled(cluster.start({ hooks }));
-      digest ??= await loadDigestFunction(admin, 'operator', random, new AbortController().signal);
+      digest ??= await loadDigestFunction(
+        getOperatorOf(kinds),
+        admin,
+        'operator',
+        random,
+        new AbortController().signal,
+      );
     },
     stopOperator: async () => {
       if (operator !== undefined) await advanceUntilSettled(operator.stop());

@@ -12,6 +12,7 @@ import { openSandboxCluster } from './cluster.ts';
 import { runModelTest } from './report.ts';
 import { unreachableWithoutCleanUp } from './unreachable.ts';
 import { imageFor } from '../../src/machines/openstack/pods/images.ts';
+import { openStackOperator } from '../../src/machines/openstack/operator.ts';
 
 const spec = z.strictObject({ image: imageField, deletionPolicy: deletionPolicyField });
 type Spec = z.output<typeof spec>;
@@ -26,7 +27,7 @@ const container = (scope: RenderContext<Spec>) => ({
 
 /** A made-up kind that has no tests of its own. */
 const kettle = defineKind(
-  { kind: 'Kettle', plural: 'kettles', description: 'Boils water.', spec },
+  { operator: openStackOperator, kind: 'Kettle', plural: 'kettles', description: 'Boils water.', spec },
   {
     version: 1,
     checkpointSecret: 'password',

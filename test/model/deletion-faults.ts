@@ -19,8 +19,8 @@ import {
 } from './faults.ts';
 import { buildCustomResource, hasDeletionPolicy } from './specs.ts';
 
-const isStoppable = (resource: ManagedResource<unknown>): boolean =>
-  [...workloadKinds, Builtin.Job.kind].includes(resource.type.kind) || isCustomResource(resource);
+const isStoppable = (kind: KindDefinition, resource: ManagedResource<unknown>): boolean =>
+  [...workloadKinds, Builtin.Job.kind].includes(resource.type.kind) || isCustomResource(kind, resource);
 
 /**
  * Returns a blocker, which is a fault that keeps the deletion step from completing. Returns undefined if the step
@@ -32,7 +32,7 @@ export function deletionStepBlocker(kind: KindDefinition, step: DeletionStep): S
     case 'Unreferenced':
       return { progress: 'blocked', inject: createReferrer };
     case 'Stopped':
-      return finalizerBlocker(kind.managedResources.filter(isStoppable));
+      return finalizerBlocker(kind.managedResources.filter((resource) => isStoppable(kind, resource)));
     case 'CleanedUp': {
       const resource = findCleanUpJob(kind);
       return resource && { progress: 'working', inject: (target) => injectResourcePodFault(target, resource, 'hang') };
@@ -72,7 +72,7 @@ export function deletionFaults(kind: KindDefinition): InjectableFault[] {
     ),
     deletionFault('Stopped', 'working', 'after', 'a workload is restored from a backup', async (target) => {
       const resource = kind.managedResources.find(
-        (candidate) => isStoppable(candidate) && target.backups.has(candidate.id),
+        (candidate) => isStoppable(kind, candidate) && target.backups.has(candidate.id),
       );
       const backup = target.backups.get(resource?.id ?? '');
       if (resource === undefined || backup === undefined) throw new Error('there is no workload backup to restore');

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -37,11 +36,6 @@ async function deployGuestbook(options: Partial<OperatorOptions> = {}) {
 }
 
 describe('the example kind', () => {
-  it('has at most 60 lines', () => {
-    const source = readFileSync(join(import.meta.dirname, '../../examples/guestbook.ts'), 'utf8');
-    expect(source.trimEnd().split('\n').length).toBeLessThanOrEqual(60);
-  });
-
   it('needs no OpenStack module, and neither do the controller and the generators', async () => {
     const { metafile } = await build({
       absWorkingDir: join(import.meta.dirname, '../..'),

@@ -3,7 +3,6 @@ import type { ManagedResource } from '../../src/machines/engine/managed-resource
 import { applyCheckpointPatches, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
 import type { StepProgress } from '../../src/machines/engine/machine/machine-input.ts';
 import { selectorLabels } from '../../src/machines/engine/ownership.ts';
-import { API_GROUP } from '../../src/machines/engine/custom-resource.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { cephCheckId } from '../../src/machines/openstack/ceph/check.ts';
 import type { PodFault } from './cluster.ts';
@@ -67,18 +66,18 @@ export function findFirstWorkload(kind: KindDefinition): ManagedResource<unknown
 }
 
 /** Returns true if the managed resource is itself a custom resource of this operator. */
-export function isCustomResource(resource: ManagedResource<unknown>): boolean {
-  return resource.type.group === API_GROUP;
+export function isCustomResource(kind: KindDefinition, resource: ManagedResource<unknown>): boolean {
+  return resource.type.group === kind.operator.group;
 }
 
 /**
  * Returns the Pod fault that stalls a managed resource but does not fail it. For example, the fault makes a Job hang.
  * Returns undefined if the resource has no Pods.
  */
-export function stallingFaultFor(resource: ManagedResource<unknown>): PodFault | undefined {
+export function stallingFaultFor(kind: KindDefinition, resource: ManagedResource<unknown>): PodFault | undefined {
   return resource.verb === 'run'
     ? 'hang'
-    : isWorkload(resource) || isCustomResource(resource)
+    : isWorkload(resource) || isCustomResource(kind, resource)
       ? 'neverReady'
       : undefined;
 }

@@ -4,7 +4,6 @@ import { Label } from '../../src/machines/engine/annotations.ts';
 import { buildCrd } from '../../src/codegen/crd.ts';
 import { buildRbacRules } from '../../src/codegen/rbac.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { Reflector } from '../../src/runtime/cache/reflector.ts';
 import { Store } from '../../src/runtime/cache/store.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
@@ -16,6 +15,7 @@ import { silentLogger } from '../support/test-cluster.ts';
 import type { RealCluster } from '../support/real-cluster.ts';
 import { hasLabels, type ModelCluster, type ComponentSelector, type PodFault } from './cluster.ts';
 import { ignoreNotFound } from './tampering.ts';
+import { defaultOperatorConfig, MANAGED_BY, openStackOperator } from '../../src/machines/openstack/operator.ts';
 
 const timeoutMs = 180_000;
 
@@ -30,8 +30,12 @@ const faultAnnotations: Readonly<Record<PodFault, string>> = { hang: 'hang', fai
 export async function realClusterOpener(
   real: RealCluster,
 ): Promise<(kinds: readonly KindDefinition[]) => Promise<ModelCluster>> {
-  const admin = new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig: real.kubeconfig }), { clock });
+  const admin = new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig: real.kubeconfig }), {
+    fieldManager: MANAGED_BY,
+    clock,
+  });
   const operatorClient = new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig: real.operatorKubeconfig }), {
+    fieldManager: MANAGED_BY,
     clock,
   });
   let namespaceCount = 0;
@@ -191,6 +195,7 @@ class NamespacedCluster implements ModelCluster {
 
   async startOperator(): Promise<void> {
     this.#digest ??= await loadDigestFunction(
+      openStackOperator,
       this.#operatorClient,
       'openstack-operator',
       random,

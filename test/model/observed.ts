@@ -1,5 +1,5 @@
 import { Builtin, type KubeObject, type ResourceType, type ObjectRef } from '../../src/kube/object.ts';
-import { Annotation, Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { emptyCheckpoint, readCheckpoint } from '../../src/machines/engine/checkpoint.ts';
 import { observeCustomResource, createRenderContext, type ObservedState } from '../../src/machines/engine/observe.ts';
@@ -10,7 +10,6 @@ import {
   type RenderContext,
   type Cached,
 } from '../../src/machines/engine/render-context.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { readStatusCheckpoint, readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
 import type { ClusterSnapshot } from '../../src/machines/engine/cluster-snapshot.ts';
 import { cacheTransform } from '../../src/runtime/cache/transform.ts';
@@ -52,7 +51,7 @@ export function emptyRenderContext(kind: KindDefinition, cr: KubeObject): Render
       podsOfDependents: () => [],
       pods: () => [],
     },
-    settings: defaultOperatorConfig,
+    settings: kind.operator.settings,
     now: 0,
     digest: (text) => text,
     checkpoint: emptyCheckpoint,
@@ -84,7 +83,7 @@ function snapshotOf(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject)
     now: cluster.now(),
     digest: (text) => cluster.digest(text),
     checkpoint: readCheckpoint(
-      getCheckpointSecret(cluster, kind, cr)?.metadata.annotations?.[Annotation.record],
+      getCheckpointSecret(cluster, kind, cr)?.metadata.annotations?.[kind.operator.annotations.record],
       stored?.checkpoint,
     ),
     statusCheckpoint: stored === undefined ? undefined : readCheckpoint(undefined, stored.checkpoint),
@@ -122,7 +121,7 @@ export function getCheckpointSecret(
  * external objects, such as a user's Secret.
  */
 function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): CacheReader {
-  const transform = cacheTransform((text) => cluster.digest(text));
+  const transform = cacheTransform(kind.operator, (text) => cluster.digest(text));
   const externalRefs = kind.managedResources.flatMap(
     (resource) => resource.watches?.(emptyRenderContext(kind, cr)) ?? [],
   );
@@ -132,7 +131,7 @@ function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObj
       const isWatched = externalRefs.some(
         (other) => other.type === type && 'ref' in other && other.ref.name === ref.name,
       );
-      const isCached = isWatched || found?.metadata.labels?.[Label.managedBy] === MANAGED_BY;
+      const isCached = isWatched || found?.metadata.labels?.[Label.managedBy] === kind.operator.name;
       return found === undefined || !isCached ? undefined : (transform(type)(found) as Cached<T>);
     },
     isExistenceUnknown: () => false,

@@ -1,5 +1,4 @@
 import type { KubeObject } from '../../src/kube/object.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { nextState } from '../../src/machines/engine/machine/next-state.ts';
 import {
@@ -222,7 +221,7 @@ class PathReplayer {
       return;
     }
     const ref = { namespace: cluster.namespace, name };
-    const annotations = { [Annotation.paused]: null };
+    const annotations = { [kind.operator.annotations.paused]: null };
     await cluster.client.mergePatch(kind.type, ref, { metadata: { annotations } });
     const isHealthy = (observedState: ObservedState) =>
       Object.values(observedState.machineInput.steps).every(({ progress, healthy }) => progress === 'done' && healthy);
@@ -256,7 +255,7 @@ class PathReplayer {
           for (const step of deletionSteps) await this.#blockStep(step);
           await cluster.client.delete(kind.type, ref);
         } else {
-          const annotations = { [Annotation.paused]: change.value === 'paused' ? 'true' : null };
+          const annotations = { [kind.operator.annotations.paused]: change.value === 'paused' ? 'true' : null };
           await cluster.client.mergePatch(kind.type, ref, { metadata: { annotations } });
         }
         return true;
@@ -296,7 +295,7 @@ class PathReplayer {
   #takeBackups(): void {
     for (const resource of this.#subject.kind.managedResources) {
       const live = resource.verb === 'require' ? undefined : getLiveObject(this.#target, resource);
-      if (live?.metadata.annotations?.[Annotation.owner] !== undefined)
+      if (live?.metadata.annotations?.[this.#subject.kind.operator.annotations.owner] !== undefined)
         this.#target.backups.set(resource.id, toBackupManifest(live));
     }
   }
@@ -367,7 +366,9 @@ class PathReplayer {
 
 /** Returns a managed resource whose Pods can be made unready. Prefers the main workload, because others are optional. */
 function mainResourceWithPods(kind: KindDefinition) {
-  const candidates = kind.managedResources.filter((candidate) => isWorkload(candidate) || isCustomResource(candidate));
+  const candidates = kind.managedResources.filter(
+    (candidate) => isWorkload(candidate) || isCustomResource(kind, candidate),
+  );
   const resource = candidates.find(({ id }) => id === kind.plan.scaleTarget) ?? candidates[0];
   if (resource === undefined) throw new Error(`${kind.declaration.kind} has no Pods`);
   return resource;

@@ -2,10 +2,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse as parseYaml } from 'yaml';
 import * as z from 'zod';
-import type { KubeObject } from '../../src/kube/object.ts';
+import { type KubeObject, apiVersionOf } from '../../src/kube/object.ts';
 import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
 import { defineKind, type KindDefinition } from '../../src/machines/engine/kind.ts';
-import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
 import { parseCustomResource } from '../../src/runtime/controller/snapshot.ts';
 import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 import { emptyRenderContext } from './observed.ts';
@@ -25,7 +24,7 @@ export function buildCustomResource(
   const minimalSpec = readSampleSpec(kind) ?? kind.declaration.minimalSpec ?? {};
   const base = mergeSpecs(minimalSpec, statefulSpecs[kind.declaration.kind] ?? {});
   return {
-    apiVersion: `${API_GROUP}/${API_VERSION}`,
+    apiVersion: apiVersionOf(kind.type),
     kind: kind.declaration.kind,
     metadata: { namespace, name },
     spec: mergeSpecs(base, spec),
@@ -141,6 +140,7 @@ function nested(path: readonly string[], value: unknown): Spec {
 export function defineReferrerKind(kind: KindDefinition): KindDefinition {
   return defineKind(
     {
+      operator: kind.operator,
       kind: 'Referrer',
       plural: 'referrers',
       description: 'Refers to another resource.',

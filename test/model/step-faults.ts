@@ -61,7 +61,7 @@ export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindD
       step,
       resources,
       outages: dependencies.flatMap((dependency) => outageOf(dependency) ?? []),
-      stallable: resources.find((resource) => stallingFaultFor(resource) !== undefined),
+      stallable: resources.find((resource) => stallingFaultFor(kind, resource) !== undefined),
     };
   });
 }
@@ -207,7 +207,7 @@ export function faultsAfterCompletion({
           ];
         case 'apply':
           return [
-            ...(isWorkload(resource) || isCustomResource(resource)
+            ...(isWorkload(resource) || isCustomResource(kind, resource)
               ? [
                   lostCheckpointFault(
                     defineFault,
@@ -253,7 +253,7 @@ export function faultsAfterCompletion({
  * control plane.
  */
 function isShared(kind: KindDefinition, resource: ManagedResource<unknown>): boolean {
-  if (!isCustomResource(resource)) return false;
+  if (!isCustomResource(kind, resource)) return false;
   const nestedKinds = kind.managedResources.flatMap((other) => kindOfManagedResource(other, allKinds) ?? []);
   return nestedKinds.some(({ plan }) =>
     Object.values(plan.dependencies ?? {}).some((dependency) => dependency.kind === resource.type.kind),
@@ -276,10 +276,10 @@ function faultFactory(step: string, timing: FaultTiming): FaultFactory {
 }
 
 async function stall(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
-  const undo = await injectResourcePodFault(target, resource, stallingFaultFor(resource) ?? 'hang');
+  const undo = await injectResourcePodFault(target, resource, stallingFaultFor(target.kind, resource) ?? 'hang');
   // If the stalled resource is a child custom resource, wait until it is no longer Ready. Its status reflects the Pod
   // fault after a short delay.
-  if (isCustomResource(resource) && target.cluster.get(target.kind.type, target.name) !== undefined)
+  if (isCustomResource(target.kind, resource) && target.cluster.get(target.kind.type, target.name) !== undefined)
     await target.cluster.waitFor(() => !isReady(tampering.getLiveObject(target, resource)));
   return undo;
 }

@@ -8,7 +8,7 @@ import {
   type ResourceType,
 } from '../../src/kube/object.ts';
 import { toMachineValue, type PersistedState } from '../../src/machines/engine/machine/state-value.ts';
-import { Annotation, Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
 import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { serializeCheckpoint, readCheckpoint, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
@@ -64,7 +64,7 @@ export async function createConflictingObject(
 ): Promise<UndoFault> {
   const { cluster } = target;
   const ref = { namespace: cluster.namespace, name: resource.name(scope) };
-  const labels = { ...selectorLabels(scope, resource.id), [Label.managedBy]: MANAGED_BY };
+  const labels = { ...selectorLabels(scope, resource.id), [Label.managedBy]: scope.operator.name };
   const { action } = resource.observe(scope);
   const desired = action !== undefined && 'object' in action ? action.object : {};
   const { apiVersion, kind } = { apiVersion: apiVersionOf(resource.type), kind: resource.type.kind };
@@ -80,21 +80,20 @@ export async function patchTargetSpec({ cluster, kind, name }: FaultTarget, spec
 /** Marks the live object of a managed resource as belonging to another owner. */
 export async function assignForeignOwner(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
   const { client } = target.cluster;
+  const keys = target.kind.operator.annotations;
   const live = requireLiveObject(target, resource);
   const { annotations = {}, ownerReferences = [] } = live.metadata;
   const patch = (metadata: object) => client.mergePatch(resource.type, refOf(live), { metadata });
   // Replace the ownership signature with a wrong one. Removing the signature is not enough: the operator accepts an
   // unsigned object if the status lists it.
   const foreignOwnership = {
-    [Annotation.owner]: 'Other/owner',
-    [Annotation.signature]: target.cluster.digest('an object of another owner'),
+    [keys.owner]: 'Other/owner',
+    [keys.signature]: target.cluster.digest('an object of another owner'),
   };
   await patch({ annotations: foreignOwnership, ownerReferences: [] });
-  const { [Annotation.owner]: owner, [Annotation.signature]: signature } = annotations;
+  const { [keys.owner]: owner, [keys.signature]: signature } = annotations;
   return () =>
-    ignoreNotFound(
-      patch({ annotations: { [Annotation.owner]: owner, [Annotation.signature]: signature }, ownerReferences }),
-    );
+    ignoreNotFound(patch({ annotations: { [keys.owner]: owner, [keys.signature]: signature }, ownerReferences }));
 }
 
 export async function deleteLiveObject(target: FaultTarget, resource: ManagedResource<unknown>): Promise<void> {
@@ -197,12 +196,12 @@ export async function rewriteCheckpoint(
   const { machine } = readStoredStatus(cr) ?? {};
   const checkpointSecret = getCheckpointSecret(cluster, kind, cr);
   const checkpoint = edit(
-    readCheckpoint(checkpointSecret?.metadata.annotations?.[Annotation.record], machine?.checkpoint),
+    readCheckpoint(checkpointSecret?.metadata.annotations?.[kind.operator.annotations.record], machine?.checkpoint),
   );
   const status = { ...(cr['status'] as object), machine: { ...machine, checkpoint } };
   await cluster.client.replace(kind.type, { ...cr, status }, { subresource: 'status' });
   if (checkpointSecret !== undefined) {
-    const annotations = { [Annotation.record]: serializeCheckpoint(checkpoint) };
+    const annotations = { [kind.operator.annotations.record]: serializeCheckpoint(checkpoint) };
     await cluster.client.mergePatch(Builtin.Secret, refOf(checkpointSecret), { metadata: { annotations } });
   }
   const holdsSameLock = (other: ManagedResource<unknown>) =>

@@ -6,14 +6,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
-import { Annotation, Label } from '../../src/machines/engine/annotations.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
 import { createTestCa } from '../support/certificates.ts';
 import { computeNodeTaint, networkNodeLabel, nodeOf } from '../support/compute-cluster.ts';
 import { conditionOf, createTestCluster, isReady, namespace } from '../support/test-cluster.ts';
 import { renderMonitoring } from './chart-objects.ts';
 import { prometheusTool } from './prometheus.ts';
 import { MetricsRecording } from './recording.ts';
+import { Annotation, defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 
 const { job, ruleFile, rules } = renderMonitoring();
 const promtool = prometheusTool('promtool');

@@ -6,6 +6,7 @@ import { createMetrics } from '../../src/runtime/server/metrics.ts';
 import { renderResourceMetrics } from '../../src/runtime/server/resource-metrics.ts';
 import type { TestCluster } from '../support/test-cluster.ts';
 import { kubeletVolumeMetrics } from './prometheus.ts';
+import { openStackOperator } from '../../src/machines/openstack/operator.ts';
 
 /**
  * Runs an operator in a simulated cluster, and records its metrics once per virtual minute. The recording imitates two
@@ -27,9 +28,9 @@ export class MetricsRecording {
   constructor(cluster: TestCluster, job: string) {
     this.#cluster = cluster;
     this.#job = job;
-    this.#leaderMetrics = createMetrics(cluster);
+    this.#leaderMetrics = createMetrics({ operator: openStackOperator, clock: cluster.clock });
     this.#leaderMetrics.watchLeader('openstack-operator', () => true);
-    this.#standbyMetrics = createMetrics(cluster);
+    this.#standbyMetrics = createMetrics({ operator: openStackOperator, clock: cluster.clock });
     this.#standbyMetrics.watchLeader('openstack-operator', () => false);
   }
 

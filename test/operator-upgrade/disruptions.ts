@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { API_GROUP } from '../../src/machines/engine/custom-resource.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { conditionStatusOf, qualifiedNameOf, statusOf } from './objects.ts';
+import { API_GROUP } from '../../src/machines/openstack/operator.ts';
 
 /**
  * Kinds that the disruption checks ignore. Every operator process creates such objects, and they hold no state that an

@@ -1,5 +1,4 @@
 import { expect } from 'vitest';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { UpgradeTestCluster } from './cluster.ts';
 import { findDisruptions, getPersistedStates, withoutRolloutEvents } from './disruptions.ts';
@@ -7,6 +6,7 @@ import { qualifiedNameOf } from './objects.ts';
 import type { VersionedOperatorProcess } from './operator.ts';
 import { loadSampleManifest } from './samples.ts';
 import type { OperatorVersion } from './version.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
 
 export async function withUpgradeTestCluster(test: (cluster: UpgradeTestCluster) => Promise<void>): Promise<void> {
   const cluster = await UpgradeTestCluster.start();

@@ -2,10 +2,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { isApiError } from '../../src/kube/errors.ts';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
 import { valueAtPath, ScenarioContext, resourceTypeOf, type ScenarioHarness } from './harness.ts';
 import { conditionOf } from '../support/test-cluster.ts';
 import { testRegistrarsFor, type ScenarioSelection } from './selection.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
 
 type Fields = Record<string, unknown>;
 

@@ -1,8 +1,9 @@
 import { Builtin, type ResourceType } from '../../src/kube/object.ts';
-import { Annotation, Label } from '../../src/machines/engine/annotations.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
 import { existenceDiffIds, revertCounterDiffIds } from './may-differ.ts';
 import { getPath, isConditionTrue } from './invariant-context.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
 
 /**
  * Test scenarios in which users delete and edit the operator's objects at random times. The edits start during the

@@ -1,8 +1,8 @@
 import { Builtin } from '../../src/kube/object.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
 import { getPath } from './invariant-context.ts';
 import { recreationDiffIds } from './may-differ.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
 
 const services = ['MariaDB', 'Memcached', 'Keystone'];
 const keystone = 'Keystone/keystone';

@@ -1,11 +1,12 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import type { Clock } from '../../src/kube/clock.ts';
-import { Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import type { SandboxApi } from '../../src/sandbox/api/api.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import type { SimulatedRequest } from './faults.ts';
 import { fakeReleaseName } from '../support/fake-release.ts';
+import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
 
 /**
  * Checks one or more invariants. It observes only API requests and stored objects, never the operator's internal state.

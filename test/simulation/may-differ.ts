@@ -1,4 +1,4 @@
-import { Annotation } from '../../src/machines/engine/annotations.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
 
 /**
  * Helpers that build entries for `SimulationWorkload.mayDiffer`. That list names the allowed differences between a run

@@ -3,7 +3,6 @@ import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin } from '../../src/kube/object.ts';
 import type { Clock } from '../../src/kube/clock.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import type { EtcdRestoreDetector } from '../../src/runtime/cache/etcd-restore.ts';
 import { withWriteFence } from '../../src/runtime/client/fence.ts';
 import { LeaderElector } from '../../src/runtime/leader-election.ts';
@@ -14,6 +13,7 @@ import type { SimulatedCluster } from '../../src/sandbox/cluster.ts';
 import { createFaultyClient } from './faulty-client.ts';
 import type { SimulatedNetwork } from './network.ts';
 import { SimulatedProcess } from './process.ts';
+import { defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 
 await loadX509();
 

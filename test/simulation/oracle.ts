@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type KubeObject, type ResourceType, Builtin } from '../../src/kube/object.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
 import type { SandboxApi } from '../../src/sandbox/api/api.ts';
 import { getPath } from './invariant-context.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
 
 /** The normalized final state of a run, with its creation and deletion counts. */
 export interface RunOutcome {

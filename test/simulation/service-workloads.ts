@@ -1,9 +1,9 @@
 import { Builtin } from '../../src/kube/object.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
 import type { CustomResourceStatus } from '../../src/machines/engine/status/stored-status.ts';
 import { fieldDiffIds, jobRunDiffIds } from './may-differ.ts';
 import { isConditionTrue } from './invariant-context.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
 
 export const newerImage = 'quay.io/openstack.kolla/other:2026.1-newer';
 

@@ -1,7 +1,6 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { VirtualClock } from '../../src/kube/virtual-clock.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
-import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
 import { kinds as allKinds } from '../../src/machines/index.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
@@ -18,6 +17,7 @@ import { captureNormalizedState, type RunOutcome } from './oracle.ts';
 import { getPath, isConditionTrue, parseOwnerAnnotation, type InvariantContext } from './invariant-context.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 import { cachedCrdFor } from '../support/test-cluster.ts';
+import { API_GROUP, API_VERSION } from '../../src/machines/openstack/operator.ts';
 
 export interface SimulationOptions {
   readonly seed: number;

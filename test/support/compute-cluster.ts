@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { Annotation, Label } from '../../src/machines/engine/annotations.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
 import { recordAt } from '../../src/sandbox/json.ts';
 import { type DrainTool, startDrain } from './drain.ts';
 import { conditionOf, isReady, namespace, createReadyCluster } from './test-cluster.ts';
+import { Annotation, defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 
 export const computeNodeNames = ['n1', 'n2', 'n3', 'n4'];
 export const networkNodeLabel = 'openstack.k8s.io/network';

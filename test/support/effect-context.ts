@@ -1,12 +1,13 @@
 import type { EffectContext } from '../../src/effects/context.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
-import { Annotation, Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
 import { ownershipSignature } from '../../src/machines/engine/signature.ts';
 import type { SandboxApi } from '../../src/sandbox/api/api.ts';
 import { createSandboxClient } from '../../src/sandbox/api/client.ts';
 import { buildObject, seededRandom, createTestApi } from '../../src/sandbox/test-fixtures.ts';
 import { digest } from './render-context.ts';
+import { Annotation, MANAGED_BY, openStackOperator } from '../../src/machines/openstack/operator.ts';
 
 /**
  * A context for testing the operator's effects (its API writes) against a private simulated API server. `calls` records
@@ -33,6 +34,7 @@ export function createTestEffectContext(): TestEffectContext {
     },
   });
   return {
+    operator: openStackOperator,
     api,
     admin: createSandboxClient(api, { manager: 'kubectl' }),
     client,

@@ -1,7 +1,7 @@
 import { expect, onTestFinished } from 'vitest';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
 import { createReadyCluster, isReady, namespace, type ResourceManifest } from './test-cluster.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
 
 /**
  * Starts an operator on a cluster in which `manifests` are Ready, and returns functions that hold one workflow in a

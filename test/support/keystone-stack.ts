@@ -1,6 +1,5 @@
 import { expect } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import {
   type ResourceManifest,
   isReady,
@@ -9,6 +8,7 @@ import {
   createTestCluster,
   type TestCluster,
 } from './test-cluster.ts';
+import { defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 
 const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
 

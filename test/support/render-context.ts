@@ -2,14 +2,21 @@ import type { FailedJobAttempts } from '../../src/machines/engine/status/stored-
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { nextWorkflowState } from '../../src/machines/engine/machine/next-state.ts';
 import { evaluateWorkflowGuards, type Workflow } from '../../src/machines/engine/workflow.ts';
-import { Annotation, pruneProtectionAnnotations } from '../../src/machines/engine/annotations.ts';
+import { pruneProtectionAnnotations } from '../../src/machines/engine/annotations.ts';
 import type { KeyedDigestFn } from '../../src/machines/engine/digest.ts';
 import { emptyCheckpoint, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
 import { ownershipSignature } from '../../src/machines/engine/signature.ts';
-import { API_GROUP, API_VERSION, type CommonSpec } from '../../src/machines/engine/custom-resource.ts';
-import type { RenderContext, OperatorConfig, Cached } from '../../src/machines/engine/render-context.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
+import type { CommonSpec } from '../../src/machines/engine/custom-resource.ts';
+import type { RenderContext, Cached } from '../../src/machines/engine/render-context.ts';
 import { createDigestFunction } from '../../src/runtime/digest.ts';
+import type { OperatorConfig } from '../../src/machines/engine/operator-definition.ts';
+import {
+  Annotation,
+  API_GROUP,
+  API_VERSION,
+  defaultOperatorConfig,
+  openStackOperator,
+} from '../../src/machines/openstack/operator.ts';
 
 export const digest = createDigestFunction(new Uint8Array(32).fill(1));
 export const digestWithOtherKey = createDigestFunction(new Uint8Array(32).fill(2));
@@ -57,6 +64,7 @@ export function createRenderContext<Spec = object>(
   const listOfType = <T extends KubeObject>(type: ResourceType<T>) =>
     objects.filter(({ kind }) => kind === type.kind) as Cached<T>[];
   const scope: RenderContext<Spec> = {
+    operator: openStackOperator,
     kind,
     name,
     namespace: 'ns',

@@ -5,6 +5,7 @@ import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { HttpKubeClient, type HttpKubeClientOptions, type ApiRequestInfo } from '../../src/runtime/client/client.ts';
 import { KubeCredentials } from '../../src/runtime/client/credentials.ts';
 import { systemClock } from '../../src/runtime/system.ts';
+import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
 
 export const stubObjectRef = { namespace: 'openstack', name: 'keystone' };
 export const stubDeployment: KubeObject = {
@@ -65,6 +66,7 @@ export class StubApiServer {
       credentials: new KubeCredentials(() => Promise.resolve({ headers: headers(), tls: {} }), systemClock),
     };
     const client = new HttpKubeClient(access, {
+      fieldManager: MANAGED_BY,
       clock: systemClock,
       onRequest: (info) => this.requests.push(info),
       ...options,

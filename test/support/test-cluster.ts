@@ -2,15 +2,19 @@ import { pino } from 'pino';
 import type { StoredResource } from '../../src/machines/engine/status/stored-status.ts';
 import { loadX509 } from '../../src/effects/certificate.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
-import { Builtin, type KubeObject, type ResourceType, ofType, type Condition } from '../../src/kube/object.ts';
+import {
+  Builtin,
+  type KubeObject,
+  type ResourceType,
+  ofType,
+  type Condition,
+  apiVersionOf,
+} from '../../src/kube/object.ts';
 import type { Random } from '../../src/kube/clock.ts';
 import { memoizeByIdentity } from '../../src/kube/memoize.ts';
 import { VirtualClock } from '../../src/kube/virtual-clock.ts';
 import { buildCrd } from '../../src/codegen/crd.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
-import type { OperatorConfig } from '../../src/machines/engine/render-context.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { kinds as allKinds } from '../../src/machines/index.ts';
 import { createOperator, type Operator, type OperatorOptions } from '../../src/runtime/operator.ts';
 import { storageKeyFor } from '../../src/sandbox/api/identity.ts';
@@ -21,6 +25,8 @@ import {
   type SimulatedCluster,
   type SimulatedClusterOptions,
 } from '../../src/sandbox/cluster.ts';
+import { type OperatorConfig, getOperatorOf } from '../../src/machines/engine/operator-definition.ts';
+import { defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 
 await loadX509();
 
@@ -152,6 +158,7 @@ function wrapSandbox(
   kinds: readonly KindDefinition[],
 ): TestCluster {
   const admin = world.client({ manager: 'kubectl' });
+  const { name: manager, settings } = getOperatorOf(kinds);
   const typeOf = (name: string): ResourceType => {
     const kind = kinds.find((candidate) => candidate.declaration.kind === name);
     if (kind === undefined) throw new Error(`unknown kind ${name}`);
@@ -164,11 +171,11 @@ function wrapSandbox(
     admin,
     start: async (overrides = {}) => {
       const operator = await createOperator({
-        client: world.client(),
+        client: world.client({ manager }),
         clock,
         random,
         kinds,
-        settings: defaultOperatorConfig,
+        settings,
         identity: 'test',
         ownNamespace: 'operator',
         log: silentLogger,
@@ -179,7 +186,7 @@ function wrapSandbox(
     },
     apply: (kind, name, spec = {}, metadata = {}) =>
       admin.apply(typeOf(kind), {
-        apiVersion: `${API_GROUP}/${API_VERSION}`,
+        apiVersion: apiVersionOf(typeOf(kind)),
         kind,
         metadata: { namespace, name, ...metadata },
         spec,

@@ -7,8 +7,6 @@ import { buildCrd } from '../../src/codegen/crd.ts';
 import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts';
 import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { createOperator, type Operator } from '../../src/runtime/operator.ts';
 import { startHealthAndMetricsServer, type HttpServer } from '../../src/runtime/server/http.ts';
@@ -24,6 +22,7 @@ import {
 import { mountWebUiAndApi, type WebUiExtension } from '../../src/web/web.ts';
 import { createPlayground } from '../../src/playground/playground.ts';
 import { silentLogger } from '../support/test-cluster.ts';
+import { API_GROUP, API_VERSION, defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 
 const chromiumPath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 

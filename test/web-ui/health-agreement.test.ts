@@ -16,6 +16,7 @@ import { createTestCli, renewOperatorLease } from '../support/cli.ts';
 import { visibleText } from '../support/messages.ts';
 import { conditionOf, createReadyCluster, isReady, namespace, type TestCluster } from '../support/test-cluster.ts';
 import { startTestWebServer } from '../support/web-server.ts';
+import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
 
 const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 type ApiFault = Extract<FaultName, `api-${string}` | `watch-${string}`>;
@@ -116,7 +117,7 @@ it.each(Object.entries(apiFaults))('all views agree during the fault %s', async 
       proxy: undefined,
       credentials: new KubeCredentials(() => Promise.resolve({ headers: {}, tls: {} }), clock),
     },
-    { clock, userAgent: 'openstack-operator/test', timeoutMs: 2_000 },
+    { fieldManager: MANAGED_BY, clock, userAgent: 'openstack-operator/test', timeoutMs: 2_000 },
   );
   const operator = await cloud.start({ client, clock });
   const pages = await startTestWebServer(cloud, operator.view, loopbackAuthenticator);

@@ -2,7 +2,6 @@ import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
 import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
-import { Annotation } from '../../machines/engine/annotations.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { CliEnvironment } from '../environment.ts';
 import type { ResourceEntry } from '../resource-entries.ts';
@@ -17,6 +16,7 @@ import {
 import { loadResource, resourceArgument } from '../resources.ts';
 import { managedObjectTypes, listManagedObjects, getAnnotatedOwner } from '../retained.ts';
 import { formatDuration, formatTable } from '../format.ts';
+import { Annotation } from '../../machines/openstack/operator.ts';
 
 export const adoptCommand: CommandDefinition<{ yes: boolean }> = {
   name: 'adopt',

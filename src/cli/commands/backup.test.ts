@@ -5,10 +5,10 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { createTestCli } from '../../../test/support/cli.ts';
 import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../../test/support/test-cluster.ts';
 import { mentions } from '../../../test/support/messages.ts';
-import { Annotation } from '../../machines/engine/annotations.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { streamCommandOutput as runAndCopy } from '../download.ts';
 import { runCli } from '../run.ts';
+import { Annotation } from '../../machines/openstack/operator.ts';
 
 const completeDump = 'UNLOCK TABLES;\n\n-- Dump completed on 2026-01-01  0:00:00\n';
 

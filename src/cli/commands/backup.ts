@@ -5,13 +5,14 @@ import { Argument, Option } from 'commander';
 import { Builtin, refOf } from '../../kube/object.ts';
 import { asset } from '../../machines/engine/asset.ts';
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
-import { Annotation, Label } from '../../machines/engine/annotations.ts';
+import { Label } from '../../machines/engine/annotations.ts';
 import { isPodReady } from '../../machines/resources/pods/pods.ts';
 import { UsageError } from '../../usage-error.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { selectResourceOfKind } from '../resource-entries.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { loadResources } from '../resources.ts';
+import { Annotation } from '../../machines/openstack/operator.ts';
 
 const dumpScript = asset(import.meta.url, 'scripts/dump_databases.sh');
 

@@ -1,6 +1,6 @@
-import { Annotation } from '../../machines/engine/annotations.ts';
 import { ExitCode, type CommandDefinition } from '../command.ts';
 import { annotateResource, resourceDisplayName, loadResource, resourceArgument } from '../resources.ts';
+import { Annotation } from '../../machines/openstack/operator.ts';
 
 export const pauseCommand: CommandDefinition = {
   name: 'pause',

@@ -1,5 +1,4 @@
 import { Argument, Option } from 'commander';
-import { Annotation } from '../../machines/engine/annotations.ts';
 import { listRotationTargets } from '../../machines/engine/request-annotations.ts';
 import { FORCE_ROTATION_SUFFIX, ROTATION_PENDING } from '../../machines/engine/password-rotation.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
@@ -7,6 +6,7 @@ import { UsageError } from '../../usage-error.ts';
 import { selectResourceByArgs, type ResourceEntry } from '../resource-entries.ts';
 import { CommandError, ExitCode, type CommandDefinition } from '../command.ts';
 import { annotateResource, resourceDisplayName, loadResources } from '../resources.ts';
+import { Annotation } from '../../machines/openstack/operator.ts';
 
 export const rotateCommand: CommandDefinition<{ force?: true }> = {
   name: 'rotate',

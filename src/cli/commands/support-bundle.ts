@@ -1,12 +1,13 @@
 import type { CachedPod } from '../../machines/engine/render-context.ts';
 import { Builtin, type KubeObject, type Secret } from '../../kube/object.ts';
-import { Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
+import { Label } from '../../machines/engine/annotations.ts';
 import { redactSecrets } from '../../runtime/controller/redact-secrets.ts';
 import { version } from '../../version.ts';
 import { listCustomResources } from '../resource-entries.ts';
 import { ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { listPaginated } from '../retained.ts';
 import { defaultOperatorNamespace, operatorName, getOperatorNamespace } from '../operator-health.ts';
+import { MANAGED_BY } from '../../machines/openstack/operator.ts';
 
 export const supportBundleCommand: CommandDefinition = {
   name: 'support-bundle',

@@ -2,9 +2,9 @@ import { afterEach, expect, it } from 'vitest';
 import { capturedStdout, cliTestCluster, runCliCommand, startCliFixture } from '../../../test/support/terminal.ts';
 import { conditionOf, isReady, keystoneStack, namespace } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
-import { Annotation } from '../../machines/engine/annotations.ts';
 import type { ResourceDiagnosis } from '../diagnosis.ts';
 import { fetchPodReport } from '../pod-report.ts';
+import { Annotation } from '../../machines/openstack/operator.ts';
 
 afterEach(() => cliTestCluster.world.stop());
 

@@ -1,5 +1,5 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { Annotation } from '../../machines/engine/annotations.ts';
+import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 
 /** A write that the API server recorded in `metadata.managedFields`. */
 export interface FieldManagerWrite {
@@ -22,12 +22,13 @@ export function findLastSpecWrite(cr: KubeObject): FieldManagerWrite | undefined
  * The API server records one time for all fields of a manager, so a later pause, retry or restore also advances it. The
  * time that `kubectl openstack rotate` puts into the request therefore takes precedence.
  */
-export function findLastRotationRequest(cr: KubeObject): FieldManagerWrite | undefined {
+export function findLastRotationRequest(operator: OperatorDefinition, cr: KubeObject): FieldManagerWrite | undefined {
   const write = findLastWrite(
     cr,
-    (fields) => `f:${Annotation.rotate}` in (fields['f:metadata']?.['f:annotations'] ?? {}),
+    (fields) => `f:${operator.annotations.rotate}` in (fields['f:metadata']?.['f:annotations'] ?? {}),
   );
-  const [, time] = /=([\d-]{10}T[\d:]{8})\.\d{3}Z/.exec(cr.metadata.annotations?.[Annotation.rotate] ?? '') ?? [];
+  const [, time] =
+    /=([\d-]{10}T[\d:]{8})\.\d{3}Z/.exec(cr.metadata.annotations?.[operator.annotations.rotate] ?? '') ?? [];
   const at = `${time}Z`;
   return write !== undefined && Date.parse(at) < Date.parse(write.at) ? { ...write, at } : write;
 }

@@ -3,7 +3,7 @@ import { conditionOf, isReady, namespace, createTestCluster } from '../../../tes
 import { startKeystoneStack } from '../../../test/support/keystone-stack.ts';
 import { mentioning } from '../../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import { defaultOperatorConfig } from './operator-config.ts';
+import { defaultOperatorConfig } from '../openstack/operator.ts';
 
 const unlistedImage = 'registry.example/keystone:2026.1';
 const permissiveConfig = { ...defaultOperatorConfig, allowedImages: ['registry.example'] };

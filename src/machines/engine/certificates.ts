@@ -14,7 +14,7 @@ export interface SecretCertificates {
 /** The fields of an X.509 certificate that the operator uses. */
 export interface ParsedCertificate {
   readonly pem: string;
-  /** The distinguished name, such as `O=Example, CN=my cloud`. */
+  /** The distinguished name, such as `O=Example, CN=my CA`. */
   readonly subject: string;
   readonly issuer: string;
   /** The subject and authority key identifiers in hex, if the certificate has them (RFC 5280, 4.2.1.2 and 4.2.1.1). */
@@ -35,29 +35,6 @@ export interface ParsedCertificate {
   readonly isCA: boolean;
 }
 
-/**
- * The cache parses the certificates in the operator-generated Secrets with these IDs. It always parses the certificates
- * in user-provided Secrets.
- */
-export const CertificateSecretID = {
-  authority: 'authority',
-  api: 'internal-tls',
-  server: 'tls',
-  serverCA: 'tls-ca',
-  transport: 'transport',
-  transportCA: 'transport-ca',
-  libvirt: 'libvirt-tls',
-  libvirtCA: 'libvirt-tls-ca',
-  qemu: 'qemu-tls',
-  qemuCA: 'qemu-tls-ca',
-} as const;
-
-/**
- * The maximum number of IP addresses in one certificate. libvirt reads PEM files of up to 64 KiB, and a certificate
- * with this many IPv6 addresses still fits.
- */
-export const maxCertificateAddresses = 2500;
-
 /** Key types for API certificates. Gateways and browsers do not accept Ed25519. */
 export const apiCertificateKeyTypes = ['ECDSA-P256', 'ECDSA-P384', 'RSA-2048', 'RSA-3072', 'RSA-4096'] as const;
 
@@ -75,8 +52,8 @@ export interface CertificateSubject {
 /** The content of a certificate to issue. Times are milliseconds since the epoch. */
 export interface CertificateRequest {
   /**
-   * The purpose of the certificate. `server` allows only server authentication. `peer` and `hypervisor` (for libvirt
-   * and QEMU) allow both server and client authentication.
+   * The purpose of the certificate. `server` allows only server authentication. `peer` and `hypervisor` allow
+   * both server and client authentication.
    */
   readonly usage: 'ca' | 'server' | 'peer' | 'hypervisor';
   readonly subject: CertificateSubject;

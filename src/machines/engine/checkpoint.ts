@@ -29,7 +29,7 @@ export interface Checkpoint {
   readonly digests: Readonly<Record<string, string>>;
   /**
    * Identifies the database contents, so that the operator can detect when they are replaced. It is the UID of the
-   * MariaDB PVC.
+   * database's PVC.
    */
   readonly dataID?: string;
   readonly release?: string;

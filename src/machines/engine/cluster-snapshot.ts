@@ -4,7 +4,8 @@ import type { EventSpec } from './managed-resource.ts';
 import type { KeyedDigestFn } from './digest.ts';
 import type { KindDefinition } from './kind.ts';
 import type { Checkpoint } from './checkpoint.ts';
-import type { CacheReader, OperatorConfig } from './render-context.ts';
+import type { CacheReader } from './render-context.ts';
+import type { OperatorConfig } from './operator-definition.ts';
 
 /** The inputs for observing one custom resource: the cluster state and the operator settings. */
 export interface ClusterSnapshot {

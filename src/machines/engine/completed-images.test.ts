@@ -7,8 +7,8 @@ import {
 } from '../../../test/support/render-context.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { kinds } from '../index.ts';
-import { defaultOperatorConfig } from './operator-config.ts';
 import { trustedCompletedImages, signCompletedImages } from './completed-images.ts';
+import { defaultOperatorConfig } from '../openstack/operator.ts';
 
 const keystone = kinds.find(({ declaration }) => declaration.kind === 'Keystone')!;
 const disallowedImage = 'registry.example/keystone:1';

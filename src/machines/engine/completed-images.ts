@@ -8,7 +8,6 @@ import { podTemplateImages, isImageAllowed } from './images.ts';
 import type { KindDefinition } from './kind.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import { getControllerRef } from './ownership.ts';
-import { API_GROUP } from './custom-resource.ts';
 import { readStatusCheckpoint, readStoredStatus } from './status/stored-status.ts';
 
 type CompletedImages = Checkpoint['completed'];
@@ -47,7 +46,7 @@ export function trustedCompletedImages(kind: KindDefinition, cr: KubeObject, inp
     if (managed === undefined) return false;
     // Trust an allowed image, and trust any entry for a child custom resource. A child's entry holds no image. It only
     // records that the child was Ready.
-    if (managed.type.group === API_GROUP || isImageAllowed(image, settings)) return true;
+    if (managed.type.group === kind.operator.group || isImageAllowed(image, settings)) return true;
     const live = lookup.get(managed.type, { namespace: scope.namespace, name: managed.name(scope) });
     const isControlled = live !== undefined && getControllerRef(live)?.uid === cr.metadata.uid;
     return isControlled && podTemplateImages(live).some((each) => isSameImage(image, each));

@@ -1,8 +1,5 @@
 import type { KubeObject } from '../../kube/object.ts';
 
-export const API_GROUP = 'openstack.k8s.io';
-export const API_VERSION = 'v1alpha1';
-
 /** The spec fields that shared code reads from any kind that has them. */
 export interface CommonSpec {
   readonly deletionPolicy?: string | undefined;

@@ -1,5 +1,4 @@
 import { refOf, type ResourceType } from '../../kube/object.ts';
-import { Annotation } from './annotations.ts';
 import {
   expandInstances,
   type ManagedResource,
@@ -19,7 +18,6 @@ import {
 } from './machine/machine-input.ts';
 import { getControllerRef, isOwnedOrAdoptable, buildManagedMetadata } from './ownership.ts';
 import { transferOwnershipToParent, willBeRecreated } from './recreation.ts';
-import { API_GROUP } from './custom-resource.ts';
 import type { RenderContext } from './render-context.ts';
 import { readStoredStatus, type StoredResource } from './status/stored-status.ts';
 import type { ReferringResource, ClusterSnapshot } from './cluster-snapshot.ts';
@@ -78,7 +76,7 @@ export function planDeletion(
   const data = kind.managedResources
     .filter((managed) => managed.retain && managed.verb !== 'require')
     .flatMap(findOwned);
-  const cleanupStatus = aggregateStep(cleanupObservations, undefined);
+  const cleanupStatus = aggregateStep(cleanupObservations, undefined, kind.operator.runbook);
   const startedJobs = findUnrecordedJobs(kind, scope, findOwned);
   return {
     steps: {
@@ -105,7 +103,7 @@ export function planDeletion(
 
 /**
  * Returns a status that delays deletion while a database migration runs, or undefined if none runs. During the delay,
- * the resource still refers to its MariaDB, so the MariaDB cannot be deleted (ADR 29).
+ * the resource still refers to its database, so the database cannot be deleted (ADR 29).
  */
 function migrationStatus(kind: KindDefinition, scope: RenderContext<unknown>): StepStatus | undefined {
   const [pod] = kind.managedResources.flatMap((managed) => managed.runningMigration?.(scope) ?? []);
@@ -188,7 +186,7 @@ function planOrphanDeletion(scope: RenderContext<unknown>): DeletionPlan {
 }
 
 /**
- * Plans the deletion of a custom resource whose CRD is being deleted, as during an uninstall. The control plane must
+ * Plans the deletion of a custom resource whose CRD is being deleted, as during an uninstall. The workloads must
  * survive, so the plan removes the owner references from the resource's objects. The operator re-adopts the objects
  * when the CRD and the resource are recreated.
  */
@@ -197,7 +195,7 @@ function planCrdDeletion(
   scope: RenderContext<unknown>,
   findOwned: (managed: ManagedResource<unknown>) => OwnedObject[],
 ): DeletionPlan {
-  const name = `${kind.type.plural}.${API_GROUP}`;
+  const name = `${kind.type.plural}.${kind.operator.group}`;
   const explanation = `CustomResourceDefinition/${name} is being deleted`;
   const owned = kind.managedResources.flatMap(findOwned).filter(({ object }) => getControllerRef(object) !== undefined);
   const [first] = owned;
@@ -260,7 +258,7 @@ function findUnrecordedJobs(
     return findOwned(managed).map(({ object: job }) => ({
       id: undoes,
       job,
-      inputs: parseJobInputs(job.metadata.annotations?.[Annotation.key]) ?? {},
+      inputs: parseJobInputs(job.metadata.annotations?.[kind.operator.annotations.key]) ?? {},
     }));
   });
 }
@@ -290,6 +288,7 @@ function withJobInvalidation(
 
 /** A live object that belongs to the custom resource, with its resource type. */
 export interface OwnedObject {
+  readonly isCustomResource: boolean;
   readonly type: ResourceType;
   readonly object: StoredResource;
   /** For a nested custom resource: the `deletionPolicy` that it must have when it is deleted. */
@@ -306,7 +305,7 @@ function lastNestedResources(
 ): readonly OwnedObject[] {
   return (
     Object.values(kind.plan.steps)
-      .map((step) => step.resources.filter(({ type }) => type.group === API_GROUP).flatMap(findOwned))
+      .map((step) => step.resources.filter(({ type }) => type.group === kind.operator.group).flatMap(findOwned))
       .findLast((found) => found.length > 0) ?? []
   );
 }
@@ -324,12 +323,15 @@ function findOwnedObjects(scope: RenderContext<unknown>, managed: ManagedResourc
       isOwnedOrAdoptable(scope, instance, object, desired) ||
       instance.isRecreatedByStatefulSet?.(scope, object) === true;
     const policy = instance.deletionPolicy?.(scope.cr.spec);
-    return belongsToResource ? [{ type: instance.type, object, ...(policy === undefined ? {} : { policy }) }] : [];
+    const isCustomResource = instance.type.group === scope.operator.group;
+    return belongsToResource
+      ? [{ type: instance.type, object, isCustomResource, ...(policy === undefined ? {} : { policy }) }]
+      : [];
   });
 }
 
-function hasStalledDeletion({ type, object }: OwnedObject): boolean {
-  const status = type.group === API_GROUP ? readStoredStatus(object) : undefined;
+function hasStalledDeletion({ isCustomResource, object }: OwnedObject): boolean {
+  const status = isCustomResource ? readStoredStatus(object) : undefined;
   const isStalled =
     status?.conditions.some((condition) => condition.type === 'Stalled' && condition.status === 'True') === true;
   return isStalled && status.state.startsWith('Deleting');
@@ -342,7 +344,7 @@ function removalStatus(remaining: readonly OwnedObject[], stoppedOrRemoved: stri
     return createStepStatus('done', `No more objects of this custom resource need to be ${stoppedOrRemoved}`);
   const involvedObject = { kind: first.object.kind, name: first.object.metadata.name };
   const waitingFor = first.object.status?.waitingFor;
-  const detail = first.type.group === API_GROUP && typeof waitingFor === 'string' ? `: ${waitingFor}` : '';
+  const detail = first.isCustomResource && typeof waitingFor === 'string' ? `: ${waitingFor}` : '';
   const message = `Waiting for ${involvedObject.kind}/${involvedObject.name} to be deleted${detail}`;
   return {
     progress: 'working',
@@ -354,7 +356,7 @@ function removalStatus(remaining: readonly OwnedObject[], stoppedOrRemoved: stri
   };
 }
 
-function removalActions({ type, object, policy }: OwnedObject): Action[] {
+function removalActions({ type, object, policy, isCustomResource }: OwnedObject): Action[] {
   // Copy the parent's deletion policy to the child custom resource before deleting the child. The child's value can be
   // outdated, for example if the policy changed after the deletion started.
   if (policy !== undefined && object.spec?.deletionPolicy !== policy) {
@@ -363,7 +365,6 @@ function removalActions({ type, object, policy }: OwnedObject): Action[] {
     return [{ verb: 'patch', type, ref: refOf(object), patch, why }];
   }
   if (object.metadata.deletionTimestamp !== undefined) return [];
-  const isCustomResource = type.group === API_GROUP;
   return [
     {
       verb: 'delete',

@@ -3,7 +3,8 @@ import { isSameImage } from '../../kube/difference.ts';
 import type { KubeObject, WithPodTemplate } from '../../kube/object.ts';
 import { expandInstances, type ManagedResource, type Observation } from './managed-resource.ts';
 import type { KindDefinition } from './kind.ts';
-import type { RenderContext, OperatorConfig } from './render-context.ts';
+import type { RenderContext } from './render-context.ts';
+import type { OperatorConfig } from './operator-definition.ts';
 
 /**
  * Observes a managed object, and blocks its creation or update if it uses an image outside the allow list.
@@ -72,8 +73,8 @@ function wasImageDeployed(kind: KindDefinition, scope: RenderContext<unknown>, i
 }
 
 /**
- * Returns error message text that tells the user where to change the image. If the image is set on a control plane's
- * child resource, the text names the control plane.
+ * Returns error message text that tells the user where to change the image. If the image is set on a child
+ * resource, the text names its parent.
  */
 function describeImageField(kind: KindDefinition, scope: RenderContext<unknown>, image: string): string {
   const other = dependencyObjects(kind, scope).find((object) => object.spec?.image === image);
@@ -138,8 +139,8 @@ export function isImageAllowed(image: string, { imagePrefix, allowedImages }: Op
 }
 
 /**
- * Expands a short name as container runtimes do: `nginx` → `docker.io/library/nginx`, `kolla/keystone` →
- * `docker.io/kolla/keystone`.
+ * Expands a short name as container runtimes do: `nginx` → `docker.io/library/nginx`, `example/app` →
+ * `docker.io/example/app`.
  */
 function normalizeImageName(image: string): string {
   const [, official] = /^(?:index\.)?docker\.io\/([^/]+)$/.exec(image) ?? [];

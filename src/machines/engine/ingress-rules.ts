@@ -6,10 +6,7 @@ export interface IngressRules {
   readonly publicPorts?: readonly number[];
   /** The ports that the Pods of dependent kinds may connect to. */
   readonly dependents?: readonly number[];
-  /**
-   * Maps other kinds to the ports that they may connect to without a direct dependency. For example, Nova connects to
-   * the OVN southbound database.
-   */
+  /** Maps other kinds to the ports that they may connect to without a direct dependency. */
   readonly otherKinds?: Readonly<Record<string, readonly number[]>>;
   /** The ports that are open to Pods that use the host network. */
   readonly nodes?: readonly number[];
@@ -21,8 +18,8 @@ export interface ResolvedIngressRules extends IngressRules {
 }
 
 /**
- * Returns the TLS port that corresponds to a plaintext API port, using TripleO's convention: Keystone's 5000 becomes
- * 13000. Both ports are open while clients switch over.
+ * Returns the TLS port that corresponds to a plaintext API port. For example, 8443 becomes 13443.
+ * Both ports are open while clients switch over.
  */
 export function tlsPort(port: number): number {
   return 13_000 + (port % 1000);

@@ -4,13 +4,15 @@ import type { ResourceType } from '../../kube/object.ts';
 import type { ManagedResource } from './managed-resource.ts';
 import { tlsPort, type IngressRules, type ResolvedIngressRules } from './ingress-rules.ts';
 import type { CheckpointPatch } from './checkpoint.ts';
-import { API_GROUP, API_VERSION } from './custom-resource.ts';
 import { definePasswordRotation, type PasswordRotation } from './password-rotation.ts';
 import type { PodDefaults, RenderContext } from './render-context.ts';
 import type { Workflow } from './workflow.ts';
+import type { OperatorDefinition } from './operator-definition.ts';
 
 /** The user-facing API of a kind: its names, fields and printer columns. The CRD is generated from it. */
 export interface CrdDefinition<S extends z.ZodObject, Status extends z.ZodObject = z.ZodObject> {
+  /** The operator that the kind belongs to. It provides the API group and version. */
+  readonly operator: OperatorDefinition;
   readonly kind: string;
   readonly plural: string;
   readonly shortNames?: readonly string[];
@@ -163,6 +165,7 @@ export interface ReconcileStep<Spec, DependencyName extends string = string> {
  * A custom resource kind with its CRD definition and reconcile plan. Code outside the kind sees `Spec` as `unknown`.
  */
 export interface KindDefinition<Spec = unknown> {
+  readonly operator: OperatorDefinition;
   readonly declaration: CrdDefinition<z.ZodObject>;
   readonly plan: ReconcilePlan<Spec>;
   readonly type: ResourceType<StoredResource>;
@@ -234,12 +237,14 @@ export function defineKind<
     throw new Error(
       `Invalid kind definition in the operator's source code: in ${declaration.kind}, the name '${duplicateName}' is already used by another state or workflow`,
     );
+  const { operator } = declaration;
   const kind: KindDefinition<z.output<S>> = {
+    operator,
     declaration,
     plan: { ...plan, ...(workflows.length > 0 && { workflows }) } as ReconcilePlan<z.output<S>>,
     type: {
-      group: API_GROUP,
-      version: API_VERSION,
+      group: operator.group,
+      version: operator.version,
       kind: declaration.kind,
       plural: declaration.plural,
       namespaced: true,

@@ -190,7 +190,7 @@ export interface Observation {
    */
   readonly nonBlocking?: boolean;
   /**
-   * True if the object is being added to a running cloud, and nothing depends on it yet. A fault of this object does
+   * True if the object is being added to a running resource, and nothing depends on it yet. A fault of this object does
    * not count as an outage, and the status reports the faults of other objects first.
    */
   readonly isBeingAdded?: boolean;

@@ -1,6 +1,5 @@
 import type { FailedJobAttempts } from './status/stored-status.ts';
 import { type KubeObject, type WithPodTemplate, Builtin } from '../../kube/object.ts';
-import { Annotation } from './annotations.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
 import {
   expandInstances,
@@ -45,6 +44,7 @@ import { createFaultClassifier } from './status/fault-classifier.ts';
 import { computeAvailability } from './status/availability.ts';
 import type { ClusterSnapshot, RenderInputs } from './cluster-snapshot.ts';
 import { collectActions, type ObservedResource } from './action-gates.ts';
+import type { PauseCause } from './operator-definition.ts';
 
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
 export interface ObservedState {
@@ -68,15 +68,15 @@ export interface ObservedState {
    * runs it.
    */
   readonly toleratedImageMessage?: string | undefined;
-  /** The name of the OpenStackRestore that has paused or locked the resource. */
-  readonly restoreName?: string | undefined;
+  /** Set if the operator itself has paused the resource. */
+  readonly pauseCause?: PauseCause | undefined;
   /**
    * True if `checkpoint` (the record of completed work) has new entries that change the state of a workflow. The caller
    * must then repeat the observation with the new checkpoint.
    */
   readonly hasWorkflowProgress?: boolean;
   /**
-   * The IDs of the workflow states that the current spec skips, such as `Upgrade.UpgradingBarbican` without Barbican.
+   * The IDs of the workflow states that the current spec skips, as `<workflow>.<state>`.
    */
   readonly skippedStates?: readonly string[];
 }
@@ -91,7 +91,7 @@ export function observeCustomResource(
   cluster: ClusterSnapshot,
 ): ObservedState {
   const { snapshot, hasMissingDependency } = trackMissingDependencies(cr, cluster);
-  const lifecycle = lifecycleOf(cr);
+  const lifecycle = lifecycleOf(kind, cr);
   const scope = createPatchedRenderContext(kind, cr, snapshot);
   const checkpoint = scope.checkpoint;
   // A terminating namespace rejects new objects and deletes the existing ones, so there is nothing to reconcile.
@@ -145,7 +145,7 @@ export function observeCustomResource(
     kindStatus: { ...kind.plan.status?.({ ...scope, checkpoint: nextCheckpoint }), ...scaleStatus(kind, scope) },
     availability: computeAvailability(kind, scope, observations),
     conditions,
-    restoreName: scope.cr.metadata.annotations?.[Annotation.restore],
+    pauseCause: kind.operator.explainPause?.(cr),
     toleratedImageMessage: describeToleratedImage(kind, scope),
   };
 }
@@ -236,7 +236,10 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
     );
     observedResources.push(...stepResources);
     const observations = stepResources.map(({ observation }) => observation);
-    const stepStatus: StepStatus = withTermination(aggregateStep(observations, dependencyStatus), terminationStatus);
+    const stepStatus: StepStatus = withTermination(
+      aggregateStep(observations, dependencyStatus, kind.operator.runbook),
+      terminationStatus,
+    );
     hasIncompleteStep ||= stepStatus.progress !== 'done';
     steps[name] = stepStatus;
   }
@@ -265,9 +268,9 @@ const noDeletion: DeletionPlan = {
   events: [],
 };
 
-function lifecycleOf(cr: KubeObject): LifecyclePhase {
+function lifecycleOf(kind: KindDefinition, cr: KubeObject): LifecyclePhase {
   if (cr.metadata.deletionTimestamp !== undefined) return 'deleting';
-  return cr.metadata.annotations?.[Annotation.paused] === 'true' ? 'paused' : 'live';
+  return cr.metadata.annotations?.[kind.operator.annotations.paused] === 'true' ? 'paused' : 'live';
 }
 
 /**
@@ -282,6 +285,7 @@ export function createRenderContext(
 ): RenderContext<unknown> {
   const workflowStates = new Map<string, string>();
   const scope: RenderContext<unknown> = {
+    operator: kind.operator,
     kind: kind.declaration.kind,
     cr,
     name: cr.metadata.name,
@@ -297,7 +301,7 @@ export function createRenderContext(
     sign: snapshot.digest,
     namespaceTerminating: snapshot.namespaceTerminating,
     pendingRequest: (name) => {
-      const value = cr.metadata.annotations?.[Annotation[name]];
+      const value = cr.metadata.annotations?.[kind.operator.annotations[name]];
       return value === undefined || checkpoint.handledRequests[name] === value ? undefined : value;
     },
     ingressRules: resolveIngressRules(kind, snapshot.kinds),
@@ -305,7 +309,7 @@ export function createRenderContext(
     getCustomResource: snapshot.getCustomResource,
     dependents: snapshot.dependents,
     findUnhealthyStep: () => {
-      const { [Annotation.rotate]: _, ...annotations } = cr.metadata.annotations ?? {};
+      const { [kind.operator.annotations.rotate]: _, ...annotations } = cr.metadata.annotations ?? {};
       const withoutRequest = { ...cr, metadata: { ...cr.metadata, annotations } };
       const { steps } = observeSteps(kind, createRenderContext(kind, withoutRequest, snapshot, checkpoint), undefined);
       return Object.values(steps).find((step) => step.progress !== 'done' || !step.healthy);

@@ -8,8 +8,9 @@ import {
   createRenderContext,
 } from '../../../test/support/render-context.ts';
 import { Builtin } from '../../kube/object.ts';
-import { Annotation, Label, MANAGED_BY } from './annotations.ts';
+import { Label } from './annotations.ts';
 import { findOwnershipConflict, isOwned, buildManagedMetadata, buildManagedObject } from './ownership.ts';
+import { Annotation, MANAGED_BY, openStackOperator } from '../openstack/operator.ts';
 
 const metadataOf = (retain: boolean) =>
   buildManagedMetadata(
@@ -173,7 +174,9 @@ describe('an existing object with a controller', () => {
   it('is owned without a signature if this custom resource is the controller', () => {
     const service = { id: 's', type: Builtin.Service, retain: false, name: () => 'a-s' } as const;
     const wanted = buildManagedObject(createRenderContext(), service, 's');
-    expect(isOwned(buildLiveObject(Builtin.Service, 'a-s', { metadata: owner('uid-of-a') }), wanted)).toBe(true);
+    expect(
+      isOwned(openStackOperator, buildLiveObject(Builtin.Service, 'a-s', { metadata: owner('uid-of-a') }), wanted),
+    ).toBe(true);
   });
 });
 

@@ -1,10 +1,10 @@
 import { apiVersionOf, type KubeObject, type ObjectMeta } from '../../kube/object.ts';
-import { Annotation, pruneProtectionAnnotations, Label, MANAGED_BY } from './annotations.ts';
+import { pruneProtectionAnnotations, Label } from './annotations.ts';
 import type { ManagedResource, Observation } from './managed-resource.ts';
 import { isRecordedInStatus, isSignedForOtherObject, ownershipSignature } from './signature.ts';
-import { API_GROUP, API_VERSION } from './custom-resource.ts';
 import type { RenderContext, OversizedObject } from './render-context.ts';
 import { readStatusCheckpoint } from './status/stored-status.ts';
+import type { OperatorDefinition } from './operator-definition.ts';
 
 type ResourceIdentity<Spec> = Pick<ManagedResource<Spec>, 'id' | 'type' | 'retain' | 'name'>;
 
@@ -22,7 +22,7 @@ export function buildManagedMetadata<Spec>(
   annotations: Readonly<Record<string, string>> = {},
 ): ObjectMeta {
   const name = managed.name(scope);
-  const labels = { ...selectorLabels(scope, component), [Label.managedBy]: MANAGED_BY };
+  const labels = { ...selectorLabels(scope, component), [Label.managedBy]: scope.operator.name };
   const signature = ownershipSignature(scope, managed.type.kind, name);
   const common = {
     name,
@@ -30,8 +30,8 @@ export function buildManagedMetadata<Spec>(
     labels,
     annotations: {
       ...annotations,
-      [Annotation.owner]: `${scope.kind}/${scope.name}`,
-      [Annotation.signature]: signature,
+      [scope.operator.annotations.owner]: `${scope.kind}/${scope.name}`,
+      [scope.operator.annotations.signature]: signature,
     },
   };
   if (managed.retain) return { ...common, annotations: { ...pruneProtectionAnnotations, ...common.annotations } };
@@ -40,7 +40,7 @@ export function buildManagedMetadata<Spec>(
     labels: { ...labels, [Label.notBackedUp]: 'true' },
     ownerReferences: [
       {
-        apiVersion: `${API_GROUP}/${API_VERSION}`,
+        apiVersion: `${scope.operator.group}/${scope.operator.version}`,
         kind: scope.kind,
         name: scope.name,
         uid: scope.cr.metadata.uid ?? '',
@@ -62,11 +62,11 @@ export function selectorLabels(scope: { kind: string; name: string }, component:
 }
 
 /** Returns true if `live` has the same controller as `desired`, or has no controller and the same signature. */
-export function isOwned(live: KubeObject, desired: KubeObject): boolean {
+export function isOwned(operator: OperatorDefinition, live: KubeObject, desired: KubeObject): boolean {
   const controller = getControllerRef(live);
   if (controller !== undefined) return controller.uid === desired.metadata.ownerReferences?.[0]?.uid;
-  const signature = desired.metadata.annotations?.[Annotation.signature];
-  return signature !== undefined && live.metadata.annotations?.[Annotation.signature] === signature;
+  const signature = desired.metadata.annotations?.[operator.annotations.signature];
+  return signature !== undefined && live.metadata.annotations?.[operator.annotations.signature] === signature;
 }
 
 /** Returns the owner reference that has `controller: true`, if there is one. */
@@ -84,13 +84,13 @@ export function isOwnedOrAdoptable<Spec>(
   live: KubeObject,
   desired: KubeObject,
 ): boolean {
-  if (isOwned(live, desired)) return true;
+  if (isOwned(scope.operator, live, desired)) return true;
   if (getControllerRef(live) !== undefined || findOtherLiveOwner(scope, live) !== undefined) return false;
-  if (isAdoptionAuthorized(scope.cr, live)) return true;
+  if (isAdoptionAuthorized(scope.operator, scope.cr, live)) return true;
   return (
     managed.retain &&
-    !isSignedForOtherObject(live, desired) &&
-    isRecordedInStatus(scope.statusCheckpoint, managed.id, live)
+    !isSignedForOtherObject(scope.operator, live, desired) &&
+    isRecordedInStatus(scope.operator, scope.statusCheckpoint, managed.id, live)
   );
 }
 
@@ -109,17 +109,17 @@ export function isTrustedSecret<Spec>(
     return false;
   const { sign, namespace } = scope;
   const signature = ownershipSignature({ sign, namespace, kind, name: owner }, live.kind, name);
-  if (annotations[Annotation.signature] === signature) return true;
+  if (annotations[scope.operator.annotations.signature] === signature) return true;
   const isOwner = kind === scope.kind && owner === scope.name;
   const cr = isOwner ? scope.cr : scope.getCustomResource(kind, owner);
   if (cr === undefined) return false;
-  if (isAdoptionAuthorized(cr, live)) return true;
+  if (isAdoptionAuthorized(scope.operator, cr, live)) return true;
   const stored = isOwner ? scope.statusCheckpoint : readStatusCheckpoint(cr);
-  const isSignedForOther = isSignedForOtherObject(live, {
+  const isSignedForOther = isSignedForOtherObject(scope.operator, live, {
     ...live,
-    metadata: { name, annotations: { [Annotation.signature]: signature } },
+    metadata: { name, annotations: { [scope.operator.annotations.signature]: signature } },
   });
-  return !isSignedForOther && isRecordedInStatus(stored, name.slice(owner.length + 1), live);
+  return !isSignedForOther && isRecordedInStatus(scope.operator, stored, name.slice(owner.length + 1), live);
 }
 
 /**
@@ -131,12 +131,12 @@ function findOtherLiveOwner<Spec>(
   live: KubeObject,
   excludedOwner = `${scope.kind}/${scope.name}`,
 ): string | undefined {
-  const owner = live.metadata.annotations?.[Annotation.owner] ?? '';
+  const owner = live.metadata.annotations?.[scope.operator.annotations.owner] ?? '';
   const [kind = '', name = ''] = owner.split('/');
   if (owner === excludedOwner || scope.getCustomResource(kind, name) === undefined) return undefined;
   const { sign, namespace } = scope;
   const signature = ownershipSignature({ sign, namespace, kind, name }, live.kind, live.metadata.name);
-  return live.metadata.annotations?.[Annotation.signature] === signature ? owner : undefined;
+  return live.metadata.annotations?.[scope.operator.annotations.signature] === signature ? owner : undefined;
 }
 
 /** Returns true if an object with this name exists and is owned or adoptable. */
@@ -168,7 +168,8 @@ export function findOwnershipConflict<Spec>(
   const belongsToPredecessor =
     controller?.kind === scope.kind &&
     controller.name === scope.name &&
-    live.metadata.annotations?.[Annotation.signature] === desired.metadata.annotations?.[Annotation.signature];
+    live.metadata.annotations?.[scope.operator.annotations.signature] ===
+      desired.metadata.annotations?.[scope.operator.annotations.signature];
   if (belongsToPredecessor) {
     const message = `${involvedObject.kind}/${involvedObject.name} belongs to a deleted ${scope.kind} that was also named ${scope.name}. The operator recreates the object after Kubernetes has garbage collected it`;
     return { health: 'absent', completed: false, reason: 'Terminating', message, involvedObject };
@@ -176,7 +177,7 @@ export function findOwnershipConflict<Spec>(
   const otherOwner = findOtherLiveOwner(scope, live);
   const message =
     otherOwner === undefined
-      ? unownedObjectMessage(live, desired)
+      ? unownedObjectMessage(scope.operator, live, desired)
       : `${involvedObject.kind}/${involvedObject.name} already exists and belongs to ${otherOwner}. Use a different name for this custom resource`;
   return { health: 'failed', completed: false, stalled: true, reason: 'NameConflict', message, involvedObject };
 }
@@ -202,32 +203,32 @@ function observeOversized(
  * and UID. The object must name the custom resource. Permission to edit custom resources is therefore not enough to
  * take over other objects.
  */
-export function isAdoptionAuthorized(cr: KubeObject, live: KubeObject): boolean {
-  const requested = cr.metadata.annotations?.[Annotation.adopt] ?? '';
+export function isAdoptionAuthorized(operator: OperatorDefinition, cr: KubeObject, live: KubeObject): boolean {
+  const requested = cr.metadata.annotations?.[operator.annotations.adopt] ?? '';
   const { name, uid = '', annotations } = live.metadata;
-  const isAllowedByObject = annotations?.[Annotation.allowAdoptionBy] === `${cr.kind}/${cr.metadata.name}`;
+  const isAllowedByObject = annotations?.[operator.annotations.allowAdoptionBy] === `${cr.kind}/${cr.metadata.name}`;
   return isAllowedByObject && uid !== '' && requested.split(/[\s,]+/).includes(`${live.kind}/${name}=${uid}`);
 }
 
 /** Returns the message for a name conflict with an unowned object, including the ways to resolve it. */
-export function unownedObjectMessage(live: KubeObject, desired: KubeObject): string {
+export function unownedObjectMessage(operator: OperatorDefinition, live: KubeObject, desired: KubeObject): string {
   const { kind } = live;
   const { name, uid = '' } = live.metadata;
   const objectName = `${kind}/${name}`;
   const owner = getControllerRef(live);
   if (owner !== undefined)
     return `${objectName} already exists and belongs to ${owner.kind}/${owner.name}. Use a different name for this custom resource, or delete ${owner.kind}/${owner.name} first`;
-  const adoptAnnotation = `${Annotation.adopt}: ${objectName}=${uid}`;
-  const consentAnnotation = `${Annotation.allowAdoptionBy}: ${desired.metadata.annotations?.[Annotation.owner] ?? ''}`;
+  const adoptAnnotation = `${operator.annotations.adopt}: ${objectName}=${uid}`;
+  const consentAnnotation = `${operator.annotations.allowAdoptionBy}: ${desired.metadata.annotations?.[operator.annotations.owner] ?? ''}`;
+  const annotate = operator.plugin === undefined ? 'annotate' : `run ${operator.plugin} adopt. The command annotates`;
   const advice =
-    `To let the operator manage ${objectName}, run kubectl openstack adopt. ` +
-    `The command annotates this custom resource with '${adoptAnnotation}' and ${objectName} with '${consentAnnotation}'. ` +
+    `To let the operator manage ${objectName}, ${annotate} this custom resource with '${adoptAnnotation}' and ${objectName} with '${consentAnnotation}'. ` +
     'Alternatively, delete the object (which destroys any data in it), or use a different name for this custom resource';
-  const signature = live.metadata.annotations?.[Annotation.signature];
-  if (signature === undefined || isSignedForOtherObject(live, desired)) {
+  const signature = live.metadata.annotations?.[operator.annotations.signature];
+  if (signature === undefined || isSignedForOtherObject(operator, live, desired)) {
     return `${objectName} already exists and has no valid ownership signature. The operator adds this signature as an annotation to the objects that it creates. ${advice}`;
   }
-  return `${objectName} already exists, but its ownership annotation was signed with a different key than this operator's. Either another installation of the operator created the object, or this operator's key (Secret/openstack-operator-digest-key) was lost. ${advice}`;
+  return `${objectName} already exists, but its ownership annotation was signed with a different key than this operator's. Either another installation of the operator created the object, or this operator's key (Secret/${operator.digestKeySecret}) was lost. ${advice}`;
 }
 
 /** Returns the `apiVersion`, `kind` and `metadata` of a managed resource. The caller adds the spec. */

@@ -1,5 +1,4 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { Annotation } from './annotations.ts';
 import type { ManagedResource, Observation } from './managed-resource.ts';
 import { cachedPerContext, type RenderContext } from './render-context.ts';
 import { dependencyNotReady } from './status/dependencies.ts';
@@ -111,7 +110,8 @@ export function gatePasswordRotation(
   const gated = isRequestedRotation(observation) ? withoutAction : observation;
   const { blocker, requeueAt } = passwordRotation.observe(scope) ?? {};
   if (state !== 'Idle') {
-    const condition = state === 'Pending' ? blocker && pendingCondition(request, blocker) : undefined;
+    const condition =
+      state === 'Pending' ? blocker && pendingCondition(scope.operator.plugin, request, blocker) : undefined;
     return { ...gated, ...(condition && { condition }), ...(requeueAt !== undefined && { requeueAt }) };
   }
   if (!isGeneratedFor(scope, managed, request)) return gated;
@@ -125,8 +125,8 @@ export function gatePasswordRotation(
  * Returns the value of the `rotate` annotation if it targets this Secret. Returns undefined otherwise, or if rotating
  * this Secret restarts no Pods.
  */
-function findRequest<Spec>({ cr }: RenderContext<Spec>, secret: ManagedResource<Spec>): string | undefined {
-  const request = cr.metadata.annotations?.[Annotation.rotate];
+function findRequest<Spec>({ cr, operator }: RenderContext<Spec>, secret: ManagedResource<Spec>): string | undefined {
+  const request = cr.metadata.annotations?.[operator.annotations.rotate];
   if (request === undefined || secret.rotationRestarts === undefined) return undefined;
   return [secret.rotationTargets].flat().includes(request.split('=')[0]) ? request : undefined;
 }
@@ -137,7 +137,7 @@ function isRequestedRotation({ action }: Observation): boolean {
 
 function isGeneratedFor<Spec>(scope: RenderContext<Spec>, secret: ManagedResource<Spec>, request: string): boolean {
   const live = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.name(scope) });
-  return live?.metadata.annotations?.[Annotation.rotatedFor] === request;
+  return live?.metadata.annotations?.[scope.operator.annotations.rotatedFor] === request;
 }
 
 function observeRotation<Spec>(
@@ -160,23 +160,26 @@ function observeRotation<Spec>(
 }
 
 function findBlocker<Spec>(scope: RenderContext<Spec>, dependents: readonly KubeObject[]): Rotation['blocker'] {
-  const paused = [scope.cr, ...dependents].find(({ metadata }) => metadata.annotations?.[Annotation.paused] === 'true');
+  const paused = [scope.cr, ...dependents].find(
+    ({ metadata }) => metadata.annotations?.[scope.operator.annotations.paused] === 'true',
+  );
   if (paused !== undefined) return { reason: 'Paused', message: `${paused.kind}/${paused.metadata.name} is paused` };
   const unhealthy =
     scope.findUnhealthyStep() ??
     dependents
-      .map((object) => dependencyNotReady({ kind: object.kind, name: object.metadata.name, object }))
+      .map((object) => dependencyNotReady(scope.operator, { kind: object.kind, name: object.metadata.name, object }))
       .find((status) => status !== undefined);
   return unhealthy && { reason: 'RolloutBlocked', message: unhealthy.message };
 }
 
 function pendingCondition(
+  plugin: string | undefined,
   request: string,
   { reason, message }: NonNullable<Rotation['blocker']>,
 ): Observation['condition'] {
   const startCondition =
     reason === 'Paused'
-      ? 'The rotation starts when you resume the paused custom resource with kubectl openstack resume'
+      ? `The rotation starts when you resume the paused custom resource${plugin === undefined ? '' : ` with ${plugin} resume`}`
       : 'The rotation starts when all custom resources that use the credential are Ready';
   return {
     type: ROTATION_PENDING,

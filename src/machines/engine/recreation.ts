@@ -7,9 +7,9 @@ import { readStoredStatus } from './status/stored-status.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 
 /**
- * Handles the deletion of a nested custom resource that the control plane still needs. The control plane recreates the
- * resource. Meanwhile, the control plane owns the resource's objects so that they keep running. Deleting the control
- * plane during that time also deletes those objects. See docs/adr/0034-replace-before-removing.md.
+ * Handles the deletion of a nested custom resource that its parent still needs. The parent recreates the resource.
+ * Meanwhile, the parent owns the resource's objects so that they keep running. Deleting the parent during that time
+ * also deletes those objects. See docs/adr/0034-replace-before-removing.md.
  */
 
 /** Returns true if the parent of this terminating resource will create it again. */

@@ -1,28 +1,12 @@
 import type { V1PodStatus } from '@kubernetes/client-node';
 import type { StoredResource, FailedJobAttempts } from './status/stored-status.ts';
 import type { KubeObject, ObjectRef, ResourceType, Job, Secret, Wire } from '../../kube/object.ts';
-import type { Annotation } from './annotations.ts';
 import type { SecretCertificates } from './certificates.ts';
 import type { KeyedDigestFn } from './digest.ts';
 import { isSameInputValue, type Checkpoint } from './checkpoint.ts';
 import type { ResolvedIngressRules } from './ingress-rules.ts';
 import type { CustomResource } from './custom-resource.ts';
-
-/** The installation-wide settings of the operator. They apply to every control plane. */
-export interface OperatorConfig {
-  /** The registry and path of the default images, such as `quay.io/openstack.kolla`. */
-  readonly imagePrefix: string;
-  /** Additional image prefixes that are allowed to run. Each includes its registry. */
-  readonly allowedImages: readonly string[];
-  /** The distribution suffix of Kolla image tags, such as `ubuntu-noble`, `rocky-9` or `debian-bookworm`. */
-  readonly distro: string;
-  /** The OpenStack release for new control planes. If undefined, the newest SLURP release is used. */
-  readonly release: string | undefined;
-  readonly pullSecret: string | undefined;
-  readonly jobDeadlineSeconds: number;
-  /** True if privileged node agents may run. The namespace must also allow them. */
-  readonly allowPrivileged: boolean;
-}
+import type { OperatorConfig, OperatorDefinition } from './operator-definition.ts';
 
 /** Returns true if a `rotate` annotation lists more than one request. Only one is supported at a time. */
 export function hasMultipleRotationTargets(request: string): boolean {
@@ -175,6 +159,7 @@ export interface PodDefaults {
  * results.
  */
 export interface RenderContext<Spec> {
+  readonly operator: OperatorDefinition;
   readonly kind: string;
   readonly cr: CustomResource<Spec>;
   readonly name: string;
@@ -201,7 +186,7 @@ export interface RenderContext<Spec> {
    * Returns the value of a request annotation, such as `rotate`. Returns undefined if the operator has already handled
    * that request.
    */
-  readonly pendingRequest: (annotation: keyof typeof Annotation) => string | undefined;
+  readonly pendingRequest: (annotation: 'retry' | 'rotate' | 'acceptData') => string | undefined;
   readonly ingressRules: ResolvedIngressRules;
   readonly podDefaults: () => PodDefaults;
   /** Returns true if the spec refers to the named dependency. */

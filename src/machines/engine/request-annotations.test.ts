@@ -4,8 +4,8 @@ import { buildLiveObject } from '../../../test/support/render-context.ts';
 import { Builtin } from '../../kube/object.ts';
 import { keystone } from '../kinds/keystone/index.ts';
 import { mariadb } from '../kinds/mariadb/index.ts';
-import { Annotation } from './annotations.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
+import { Annotation } from '../openstack/operator.ts';
 
 it.each([
   { name: 'paused', valid: 'true', invalid: 'yes', hints: ['"true"'] },

@@ -1,8 +1,9 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { Annotation, Label, MANAGED_BY } from './annotations.ts';
+import { Label } from './annotations.ts';
 import { memoizedDigest, type KeyedDigestFn } from './digest.ts';
 import { isSameInputValue, type Checkpoint } from './checkpoint.ts';
 import { matchesSecretDigest } from './render-context.ts';
+import type { OperatorDefinition } from './operator-definition.ts';
 
 /** The custom resource that a signature is for, and the operator's signing function. */
 export interface SigningContext {
@@ -33,8 +34,10 @@ export function checkpointSignature({ sign, namespace, kind, name }: SigningCont
  * Returns true if the ownership signature of `live` uses the operator's current key but differs from the signature of
  * `desired`. Such a signature was made for another object or custom resource.
  */
-export function isSignedForOtherObject(live: KubeObject, desired: KubeObject): boolean {
-  const [actual, expected] = [live, desired].map(({ metadata }) => metadata.annotations?.[Annotation.signature]);
+export function isSignedForOtherObject(operator: OperatorDefinition, live: KubeObject, desired: KubeObject): boolean {
+  const [actual, expected] = [live, desired].map(
+    ({ metadata }) => metadata.annotations?.[operator.annotations.signature],
+  );
   return actual !== undefined && !isSameInputValue(actual, expected);
 }
 
@@ -45,9 +48,14 @@ export function isSignedForOtherObject(live: KubeObject, desired: KubeObject): b
  * The object must also have the operator's label, because setting a label requires write access to the object. The
  * status alone is not proof: it may come from an adopted checkpoint annotation or from another client.
  */
-export function isRecordedInStatus(statusCheckpoint: Checkpoint | undefined, id: string, live: KubeObject): boolean {
+export function isRecordedInStatus(
+  operator: OperatorDefinition,
+  statusCheckpoint: Checkpoint | undefined,
+  id: string,
+  live: KubeObject,
+): boolean {
   const { uid = '', labels } = live.metadata;
-  if (labels?.[Label.managedBy] !== MANAGED_BY) return false;
+  if (labels?.[Label.managedBy] !== operator.name) return false;
   if (live.kind === 'Secret') return matchesRecordedDigest(statusCheckpoint, id, live);
   return (
     uid !== '' && (statusCheckpoint?.dataID === uid || Object.values(statusCheckpoint?.volumes ?? {}).includes(uid))

@@ -12,7 +12,6 @@ import { Builtin } from '../../kube/object.ts';
 import { keystone } from '../kinds/keystone/index.ts';
 import { mariadb } from '../kinds/mariadb/index.ts';
 import { jobResource } from '../resources/jobs/job.ts';
-import { Annotation } from './annotations.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
 import type { ManagedResource } from './managed-resource.ts';
 import { buildCrd } from '../../codegen/crd.ts';
@@ -25,7 +24,10 @@ import { notBeingDeleted } from './machine/guards.ts';
 import type { ObservedState } from './observe.ts';
 import { findOwnershipConflict, buildManagedObject } from './ownership.ts';
 import { buildTransitionRecords, buildStatus } from './status/status.ts';
-import { renderTemplate, escapeIniValue, type SecretValueRef } from './secret-template.ts';
+import type { SecretValueRef } from './secret-template.ts';
+import { escapeIniValue } from '../openstack/config/secret-encodings.ts';
+import { renderTemplate } from '../../../test/support/secret-template.ts';
+import { Annotation, openStackOperator } from '../openstack/operator.ts';
 
 describe('invalid annotation', () => {
   const warning = (kind: KindDefinition, name: keyof typeof Annotation, value: string) =>
@@ -45,7 +47,9 @@ describe('invalid annotation', () => {
 describe('unsupported CRD schema', () => {
   const error = (field: z.ZodType) => {
     const declaration = { kind: 'Test', plural: 'tests', description: 'For tests.', spec: z.strictObject({ field }) };
-    return messageThrownBy(() => buildCrd(defineKind(declaration, { version: 1, steps: {} })));
+    return messageThrownBy(() =>
+      buildCrd(defineKind({ ...declaration, operator: openStackOperator }, { version: 1, steps: {} })),
+    );
   };
 
   snapshotMessages({

@@ -112,7 +112,7 @@ export function observeWorkflow<Spec>(
   return { name: workflow.name, state, category, step, total, message: truncateMessage(message) };
 }
 
-/** Returns the IDs of the states that have no work for the current spec, such as `Upgrade.UpgradingBarbican`. */
+/** Returns the IDs of the states that have no work for the current spec, as `<workflow>.<state>`. */
 export function listSkippedStates<Spec>({ name, states }: Workflow<Spec>, scope: RenderContext<Spec>): string[] {
   return Object.entries(states).flatMap(([state, { isSkipped }]) =>
     isSkipped?.(scope) === true ? `${name}.${state}` : [],

@@ -13,6 +13,7 @@ import {
   releaseMatchesImageRules,
 } from '../openstack/config/spec-fields.ts';
 import { imageFor } from '../openstack/pods/images.ts';
+import { openStackOperator } from '../openstack/operator.ts';
 
 const spec = z.strictObject({
   replicas: z
@@ -36,6 +37,7 @@ type Spec = z.output<typeof spec>;
 /** The Memcached kind, which provides the token cache of the OpenStack services. It stores no persistent data. */
 export const memcached = defineKind(
   {
+    operator: openStackOperator,
     kind: 'Memcached',
     plural: 'memcacheds',
     description: 'Memcached deploys the cache that the OpenStack services use for authentication tokens.',

@@ -1,6 +1,6 @@
 import { findDifferentPaths, findFirstDifference } from '../../kube/difference.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
-import { Annotation, pruneProtectionAnnotations } from '../engine/annotations.ts';
+import { pruneProtectionAnnotations } from '../engine/annotations.ts';
 import type {
   ManagedResource,
   ManagedResourceVerb,
@@ -16,6 +16,7 @@ import { findOwnershipConflict } from '../engine/ownership.ts';
 import { managedResourceName, type RenderContext, type Cached } from '../engine/render-context.ts';
 import { buildDeleteAction } from './delete-action.ts';
 import { detectForeignFields, revertDrift, removeForeignFields, type SpecDefaulter } from './drift.ts';
+import type { OperatorDefinition } from '../engine/operator-definition.ts';
 
 /** Declares the desired state of a managed resource and how to assess the health of its live object. */
 export interface AppliedResourceOptions<Spec, T extends KubeObject = KubeObject> {
@@ -156,14 +157,18 @@ function observeOwnedObject<Spec, T extends KubeObject>(
   const { hiddenDrift, ...assessment } = assessLiveObject(scope, options, live, desired);
   // Detect fields from other clients only while the desired state is unchanged. After a change, extra fields may be
   // left over from the operator's previous apply. The next apply removes them.
-  const isDesiredUnchanged = isLastApplied(live, { object });
-  const addedFields = isDesiredUnchanged ? detectForeignFields(live, object, options.withDefaults) : undefined;
+  const isDesiredUnchanged = isLastApplied(scope.operator, live, { object });
+  const addedFields = isDesiredUnchanged
+    ? detectForeignFields(scope.operator, live, object, options.withDefaults)
+    : undefined;
   const removal = addedFields === undefined ? {} : removeForeignFields(scope, options.type, live, addedFields);
   if (removal.action !== undefined) return { involvedObject, ...assessment, ...removal };
   // Ignore the fields that other clients added when comparing the object. The operator can then revert other drift
   // while the removal of those fields is in back-off.
   const fieldDifference =
-    addedFields === undefined ? cachedDifference(live, object) : findObjectDifference(addedFields.patched, object);
+    addedFields === undefined
+      ? cachedDifference(scope.operator, live, object)
+      : findObjectDifference(scope.operator, addedFields.patched, object);
   const difference =
     fieldDifference ?? (hiddenDrift === undefined ? undefined : { why: hiddenDrift, fields: ['data'] });
   if (difference === undefined || assessment.action !== undefined) return { involvedObject, ...assessment, ...removal };
@@ -226,7 +231,7 @@ function withAppliedDigest<Spec>(scope: RenderContext<Spec>, desired: DesiredObj
   const { metadata } = object;
   return {
     ...object,
-    metadata: { ...metadata, annotations: { ...metadata.annotations, [Annotation.applied]: digest } },
+    metadata: { ...metadata, annotations: { ...metadata.annotations, [scope.operator.annotations.applied]: digest } },
   };
 }
 
@@ -241,8 +246,8 @@ function withExtraMetadata(object: KubeObject, { extraLabels, extraAnnotations }
 }
 
 /** Returns true if the desired state has not changed since the last apply. Any remaining difference is then drift. */
-export function isLastApplied(live: KubeObject, { object }: DesiredObject): boolean {
-  const [last, desired] = [live, object].map(({ metadata }) => metadata.annotations?.[Annotation.applied]);
+export function isLastApplied(operator: OperatorDefinition, live: KubeObject, { object }: DesiredObject): boolean {
+  const [last, desired] = [live, object].map(({ metadata }) => metadata.annotations?.[operator.annotations.applied]);
   return isSameInputValue(last, desired);
 }
 
@@ -254,11 +259,11 @@ const differenceCache = new WeakMap<
 /**
  * Compares the live object with the desired one. The result is cached for each live object and desired-state digest.
  */
-function cachedDifference(live: KubeObject, object: KubeObject): Difference | undefined {
-  const desiredDigest = object.metadata.annotations?.[Annotation.applied] ?? '';
+function cachedDifference(operator: OperatorDefinition, live: KubeObject, object: KubeObject): Difference | undefined {
+  const desiredDigest = object.metadata.annotations?.[operator.annotations.applied] ?? '';
   const cached = differenceCache.get(live);
   if (cached?.desiredDigest === desiredDigest) return cached.difference;
-  const difference = findObjectDifference(live, object);
+  const difference = findObjectDifference(operator, live, object);
   differenceCache.set(live, { desiredDigest, difference });
   return difference;
 }
@@ -274,15 +279,19 @@ interface Difference {
 }
 
 /** Returns the first difference between the live and the desired object, or undefined if there is none. */
-export function findObjectDifference(live: object, desired: KubeObject): Difference | undefined {
+export function findObjectDifference(
+  operator: OperatorDefinition,
+  live: object,
+  desired: KubeObject,
+): Difference | undefined {
   const difference = findFirstDifference(withoutStatus(desired), live);
   if (difference === undefined) return undefined;
-  if (difference.path.includes(Annotation.applied))
+  if (difference.path.includes(operator.annotations.applied))
     return { cause: 'desiredState', why: 'the manifest that the operator generates for this object has changed' };
-  if (difference.path.includes(Annotation.signature))
+  if (difference.path.includes(operator.annotations.signature))
     return {
       cause: 'ownershipMetadata',
-      why: `adding the annotation ${Annotation.signature}, which marks the object as managed by this operator`,
+      why: `adding the annotation ${operator.annotations.signature}, which marks the object as managed by this operator`,
     };
   if (Object.keys(pruneProtectionAnnotations).some((name) => difference.path.endsWith(name)))
     return { cause: 'ownershipMetadata', why: 'adding annotations that prevent pruning by Argo CD and Flux' };

@@ -1,5 +1,4 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { Annotation } from '../engine/annotations.ts';
 import { unkeyedHash } from '../engine/digest.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 
@@ -46,11 +45,11 @@ interface Backoff {
  * separated by commas.
  */
 export function driftRepairBackoff(
-  { now }: Pick<RenderContext<unknown>, 'now'>,
+  { now, operator }: Pick<RenderContext<unknown>, 'now' | 'operator'>,
   live: KubeObject,
   fields: readonly string[],
 ): Backoff {
-  const counters = activeCounters(live.metadata.annotations?.[Annotation.restored] ?? '', now);
+  const counters = activeCounters(live.metadata.annotations?.[operator.annotations.restored] ?? '', now);
   const ownKey = unkeyedHash(JSON.stringify(fields.toSorted()));
   const key = counters.length < MAX_COUNTERS || counters.some((entry) => entry.key === ownKey) ? ownKey : SHARED_KEY;
   const counter = counters.find((entry) => entry.key === key);

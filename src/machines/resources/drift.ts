@@ -1,10 +1,11 @@
 import { findForeignFields, type ForeignFields, type FieldPolicy } from '../../kube/foreign-fields.ts';
 import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import { Annotation, KubernetesLabel } from '../engine/annotations.ts';
+import { KubernetesLabel } from '../engine/annotations.ts';
 import type { Action, Observation } from '../engine/managed-resource.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { driftRepairBackoff } from './drift-backoff.ts';
 import { specFieldPoliciesByKind } from './field-policy.ts';
+import type { OperatorDefinition } from '../engine/operator-definition.ts';
 
 const foreignFieldsCache = new WeakMap<
   KubeObject,
@@ -22,11 +23,12 @@ export type SpecDefaulter = (desired: unknown, live: unknown) => unknown;
  * desired object changes.
  */
 export function detectForeignFields(
+  operator: OperatorDefinition,
   live: KubeObject,
   desired: KubeObject,
   withDefaults?: SpecDefaulter,
 ): ForeignFields | undefined {
-  const digest = desired.metadata.annotations?.[Annotation.applied] ?? '';
+  const digest = desired.metadata.annotations?.[operator.annotations.applied] ?? '';
   const cached = foreignFieldsCache.get(live);
   if (cached?.desiredDigest === digest) return cached.additions;
   const defaultedSpec = withDefaults?.(desired['spec'], live['spec']);
@@ -143,7 +145,7 @@ function repairWithBackoff<Spec>(
       requeueAt: next,
     };
   }
-  return { action: withAnnotations(action, live, { [Annotation.restored]: annotation }) };
+  return { action: withAnnotations(action, live, { [scope.operator.annotations.restored]: annotation }) };
 }
 
 function withAnnotations(

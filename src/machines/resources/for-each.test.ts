@@ -11,6 +11,7 @@ import { deploymentResource } from './workloads/workload.ts';
 import { resourcePerName } from './for-each.ts';
 import { deletionPolicyField, imageField } from '../openstack/config/spec-fields.ts';
 import { imageFor } from '../openstack/pods/images.ts';
+import { openStackOperator } from '../openstack/operator.ts';
 
 const spec = z.strictObject({
   backends: z.array(z.string().max(16)).max(8).default([]),
@@ -22,7 +23,7 @@ const names = ({ backends }: Spec): readonly string[] => backends;
 
 /** A test-only kind with a volume, a Job and a Deployment for each back end in the spec. */
 const storage = defineKind(
-  { kind: 'Storage', plural: 'storages', description: 'Back ends.', spec },
+  { operator: openStackOperator, kind: 'Storage', plural: 'storages', description: 'Back ends.', spec },
   {
     version: 1,
     steps: {

@@ -10,7 +10,6 @@ import {
 } from '../../../test/support/render-context.ts';
 import { ShellScriptRunner } from '../../../test/support/shell.ts';
 import { Builtin, HTTPRoute, type KubeObject } from '../../kube/object.ts';
-import { Annotation } from '../engine/annotations.ts';
 import type { SecretCertificates, ParsedCertificate } from '../engine/certificates.ts';
 import type { ManagedResource } from '../engine/managed-resource.ts';
 import { rabbitmq } from '../kinds/rabbitmq/index.ts';
@@ -31,6 +30,7 @@ import type { BlockedResult } from './jobs/job.ts';
 import { certManagerCertificate } from '../tls/cert-manager.ts';
 import { buildCandidateCertificate } from '../tls/candidate-certificate.ts';
 import { shellCommand } from '../engine/asset.ts';
+import { Annotation } from '../openstack/operator.ts';
 
 type ScopeOptions = NonNullable<Parameters<typeof createRenderContext<object>>[0]>;
 

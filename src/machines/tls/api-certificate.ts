@@ -1,6 +1,5 @@
 import * as z from 'zod';
 import { Builtin } from '../../kube/object.ts';
-import { CertificateSecretID } from '../engine/certificates.ts';
 import { type ManagedResource, type Observation, unneeded } from '../engine/managed-resource.ts';
 import type { ConditionInput } from '../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
@@ -17,6 +16,7 @@ import {
   type CandidateCertificate,
 } from './candidate-certificate.ts';
 import type { TlsSpec } from './tls-spec.ts';
+import { CertificateSecretID } from './certificate-secrets.ts';
 
 /**
  * Declares the resources for an API's TLS certificate. cert-manager or a CA from a Secret issues each new certificate.

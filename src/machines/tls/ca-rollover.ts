@@ -1,5 +1,4 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { Annotation } from '../engine/annotations.ts';
 import { shortKeyID } from '../engine/certificates.ts';
 import type { CheckpointPatch } from '../engine/checkpoint.ts';
 import { cachedPerContext, managedResourceName, type CachedPod, type RenderContext } from '../engine/render-context.ts';
@@ -155,7 +154,7 @@ function observeRollover<Spec>(
  */
 function isRecentlyChanged<Spec>(scope: RenderContext<Spec>, id: string, delayMs: number): boolean {
   const changedAt = getCachedSecret(scope, managedResourceName(scope, id))?.metadata.annotations?.[
-    Annotation.rotatedAt
+    scope.operator.annotations.rotatedAt
   ];
   return Math.abs(scope.now - Date.parse(changedAt ?? '')) < delayMs;
 }
@@ -169,7 +168,7 @@ const terminationMarginMs = 60_000;
  * rollover.
  */
 function findPod<Spec>(
-  { lookup, now }: RenderContext<Spec>,
+  { operator, lookup, now }: RenderContext<Spec>,
   matches: (certificates: ReturnType<typeof certificatesOfPod>) => boolean,
 ): KubeObject | undefined {
   const hasExited = ({ status }: CachedPod): boolean => ['Succeeded', 'Failed'].includes(status?.phase ?? '');
@@ -179,7 +178,10 @@ function findPod<Spec>(
     .namespacePods()
     .filter(
       (pod) =>
-        !hasExited(pod) && !isNodeUnreachable(pod) && !isStuckTerminating(pod) && matches(certificatesOfPod(pod)),
+        !hasExited(pod) &&
+        !isNodeUnreachable(pod) &&
+        !isStuckTerminating(pod) &&
+        matches(certificatesOfPod(operator, pod)),
     )
     .toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name))[0];
 }

@@ -1,5 +1,5 @@
 import { Builtin } from '../../kube/object.ts';
-import { CertificateSecretID, type ParsedCertificate, type CertificateSubject } from '../engine/certificates.ts';
+import type { ParsedCertificate, CertificateSubject } from '../engine/certificates.ts';
 import type { Observation, SecretGenerators } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type CachedSecret } from '../engine/render-context.ts';
 import { mergePemBundles } from './ca-bundle.ts';
@@ -12,6 +12,7 @@ import {
   type CertificateLifetime,
 } from './lifetime.ts';
 import type { TlsSpec } from './tls-spec.ts';
+import { CertificateSecretID } from './certificate-secrets.ts';
 
 /**
  * A possible replacement for an API's current certificate. It comes from the CA or the cert-manager issuer in the spec.

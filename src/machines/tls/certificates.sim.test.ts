@@ -16,7 +16,7 @@ import {
 import { installStubCrd } from '../../../test/support/install-crd.ts';
 import { mentioning } from '../../../test/support/messages.ts';
 import { Builtin, Certificate, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import { defaultOperatorConfig } from '../engine/operator-config.ts';
+import { defaultOperatorConfig } from '../openstack/operator.ts';
 
 const dayMs = 86_400_000;
 const minimalSpec = { ovnNetwork: {}, nova: { virtType: 'fake' }, tls: { enabled: true } };

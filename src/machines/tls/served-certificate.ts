@@ -1,4 +1,4 @@
-import { CertificateSecretID, type ParsedCertificate } from '../engine/certificates.ts';
+import type { ParsedCertificate } from '../engine/certificates.ts';
 import { isTrustedSecret } from '../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import type { SecretTemplate } from '../engine/secret-template.ts';
@@ -10,6 +10,7 @@ import {
   type CertificateExpiry,
 } from './candidate-certificate.ts';
 import type { TlsSpec } from './tls-spec.ts';
+import { CertificateSecretID } from './certificate-secrets.ts';
 
 /**
  * Returns the name of the Secret with an API's in-cluster certificate. The Secret for its public endpoint has the

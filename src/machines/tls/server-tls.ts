@@ -1,5 +1,4 @@
 import { Builtin } from '../../kube/object.ts';
-import { CertificateSecretID } from '../engine/certificates.ts';
 import type { FileTemplates } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import type { SecretValueRef, SecretTemplate } from '../engine/secret-template.ts';
@@ -7,6 +6,7 @@ import { certificateWithDedicatedCA, type InternalCertificate } from './internal
 import { apiTrustBundleTemplate } from './served-certificate.ts';
 import { secretDigest } from '../resources/data/secret.ts';
 import type { TlsSpec } from './tls-spec.ts';
+import { CertificateSecretID } from './certificate-secrets.ts';
 
 /**
  * The name suffix of the certificate Secret of a MariaDB or RabbitMQ server. Connections to these servers always use

@@ -1,6 +1,6 @@
-import { CertificateSecretID } from '../engine/certificates.ts';
 import { managedResourceName } from '../engine/render-context.ts';
 import { certificateWithDedicatedCA, type InternalCertificate } from './internal-certificate.ts';
+import { CertificateSecretID } from './certificate-secrets.ts';
 
 /**
  * Declares a CA and one shared certificate for a cluster. The cluster's Pods use them to authenticate each other

@@ -2,11 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { namespace, createTestCluster } from '../../../test/support/test-cluster.ts';
 import { digest } from '../../../test/support/render-context.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import { Annotation, Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
+import { Label } from '../../machines/engine/annotations.ts';
 import { ownershipSignature } from '../../machines/engine/signature.ts';
 import { kinds } from '../../machines/index.ts';
 import { Caches } from './caches.ts';
 import { ownershipSignatureVerifier, possiblyOwnedFilter, cacheTransform } from './transform.ts';
+import { Annotation, MANAGED_BY, openStackOperator } from '../../machines/openstack/operator.ts';
 
 const secret = (name: string, annotations: Record<string, string> = {}, secretNamespace = namespace): KubeObject => ({
   apiVersion: 'v1',
@@ -25,9 +26,9 @@ describe('a flood of unsigned Secrets with the operator label', () => {
       random,
       kinds,
       namespace: undefined,
-      transform: cacheTransform(digest),
-      isPossiblyOwned: possiblyOwnedFilter(digest),
-      hasValidSignature: ownershipSignatureVerifier(digest),
+      transform: cacheTransform(openStackOperator, digest),
+      isPossiblyOwned: possiblyOwnedFilter(openStackOperator, digest),
+      hasValidSignature: ownershipSignatureVerifier(openStackOperator, digest),
       onError: () => {},
       onVersionRegression: () => {},
     });

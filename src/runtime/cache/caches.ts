@@ -9,14 +9,14 @@ import {
   type ResourceType,
 } from '../../kube/object.ts';
 import type { Clock, Random } from '../../kube/clock.ts';
-import { Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
+import { Label } from '../../machines/engine/annotations.ts';
 import type { ExternalRef, ExternalWatch, ObjectQuery } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import { API_GROUP } from '../../machines/engine/custom-resource.ts';
 import { ExternalObjectCache } from './external-objects.ts';
 import { Reflector } from './reflector.ts';
 import type { VersionRegression } from './etcd-restore.ts';
 import { Store, type StoreChange } from './store.ts';
+import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
 
 /**
  * Limits how many unsigned objects are cached per type and namespace. An unsigned object lacks a valid ownership
@@ -32,6 +32,7 @@ const maxUnsignedObjects = 500;
  */
 export class Caches {
   readonly #options: CachesOptions;
+  readonly #operatorName: string;
   readonly #stores = new Map<string, Store>();
   readonly #reflectors: Reflector[] = [];
   readonly #external: ExternalObjectCache;
@@ -43,19 +44,21 @@ export class Caches {
   readonly #running: Promise<void>[] = [];
 
   constructor(options: CachesOptions) {
+    const operator = getOperatorOf(options.kinds);
     this.#options = options;
+    this.#operatorName = operator.name;
     this.#external = new ExternalObjectCache(options);
     for (const kind of options.kinds) this.#add(kind.type, undefined, { ...indexByNamespace, ...indexByOwner });
     const managedTypes = new Map(
       options.kinds
         .flatMap((kind) => kind.managedResources)
-        .filter(({ type }) => type.group !== API_GROUP)
+        .filter(({ type }) => type.group !== operator.group)
         .map((managed) => [qualifiedResourceName(managed.type), managed.type]),
     );
     for (const type of [...managedTypes.values(), Builtin.Pod]) {
       this.#add(
         type,
-        `${Label.managedBy}=${MANAGED_BY}`,
+        `${Label.managedBy}=${operator.name}`,
         type === Builtin.Pod ? { ...indexByNamespace, ...indexByOwner } : indexByOwner,
       );
     }
@@ -150,7 +153,7 @@ export class Caches {
    */
   upsert(type: ResourceType, object: KubeObject): void {
     const isManaged =
-      object.metadata.labels?.[Label.managedBy] === MANAGED_BY ||
+      object.metadata.labels?.[Label.managedBy] === this.#operatorName ||
       this.#options.kinds.some((kind) => kind.type === type);
     // An object without the operator's labels goes into the store of its individual watch. One example is an object
     // that a user has just marked for adoption.

@@ -5,9 +5,6 @@ import { certificateID, type SecretCertificates, type ParsedCertificate } from '
 /** The maximum size of the PEM data under one Secret key. It fits four RSA 4096 certificates. */
 const maxPemBytes = 8192;
 
-/** The maximum PEM size of a libvirt or QEMU certificate, which lists the addresses of all compute nodes. */
-export const maxNodeCertificateBytes = 65_536;
-
 /** Returns an IP address in canonical form (RFC 5952), or undefined if the text is not an IP address. */
 export function canonicalIPAddress(address = ''): string | undefined {
   const version = isIP(address);

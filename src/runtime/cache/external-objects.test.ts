@@ -7,6 +7,7 @@ import { sleep } from '../../kube/clock.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { ExternalObjectCache } from './external-objects.ts';
 import { cacheTransform } from './transform.ts';
+import { openStackOperator } from '../../machines/openstack/operator.ts';
 
 let clock: VirtualClock;
 let cache: ExternalObjectCache;
@@ -62,7 +63,7 @@ describe('ExternalObjectCache', () => {
       client: cluster.admin,
       clock: cluster.clock,
       random: cluster.random,
-      transform: cacheTransform(digest),
+      transform: cacheTransform(openStackOperator, digest),
       onError: () => {},
       onVersionRegression: () => {},
     });

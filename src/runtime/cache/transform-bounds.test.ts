@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { mentions } from '../../../test/support/messages.ts';
 import { digest } from '../../../test/support/render-context.ts';
 import { Builtin, qualifiedResourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import { Annotation, Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
-import { API_GROUP } from '../../machines/engine/custom-resource.ts';
+import { Label } from '../../machines/engine/annotations.ts';
 import { kinds } from '../../machines/index.ts';
 import { buildObject } from '../../sandbox/test-fixtures.ts';
 import { parseCustomResource } from '../controller/snapshot.ts';
 import { cacheTransform } from './transform.ts';
+import { Annotation, MANAGED_BY, API_GROUP, openStackOperator } from '../../machines/openstack/operator.ts';
 
-const transform = cacheTransform(digest);
+const transform = cacheTransform(openStackOperator, digest);
 const large = 'x'.repeat(100_000);
 
 const container = {

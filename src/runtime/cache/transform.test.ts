@@ -1,22 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { digest } from '../../../test/support/render-context.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import {
-  Annotation,
-  FINALIZER,
-  KubernetesLabel,
-  Label,
-  MANAGED_BY,
-  OMITTED_FINALIZERS_MARKER,
-} from '../../machines/engine/annotations.ts';
+import { KubernetesLabel, Label, OMITTED_FINALIZERS_MARKER } from '../../machines/engine/annotations.ts';
 import { namespacedDigest } from '../../machines/engine/digest.ts';
 import { ownershipSignature } from '../../machines/engine/signature.ts';
-import { API_GROUP } from '../../machines/engine/custom-resource.ts';
 import type { CachedSecret, CachedPod } from '../../machines/engine/render-context.ts';
 import { buildDeployment, buildJob, buildObject } from '../../sandbox/test-fixtures.ts';
 import { possiblyOwnedFilter, cacheTransform } from './transform.ts';
+import { Annotation, FINALIZER, MANAGED_BY, API_GROUP, openStackOperator } from '../../machines/openstack/operator.ts';
 
-const transform = cacheTransform(digest);
+const transform = cacheTransform(openStackOperator, digest);
 const digestInDefault = namespacedDigest(digest, 'default');
 const value = Buffer.from('hunter2hunter2').toString('base64');
 
@@ -211,7 +204,7 @@ function secretVolumes(count: number): object[] {
 const keystoneType = { group: API_GROUP, version: 'v1alpha1', kind: 'Keystone', plural: 'keystones', namespaced: true };
 
 describe('possiblyOwnedFilter', () => {
-  const isPossiblyOwned = possiblyOwnedFilter(digest);
+  const isPossiblyOwned = possiblyOwnedFilter(openStackOperator, digest);
   const signature = ownershipSignature(
     { sign: digest, namespace: 'default', kind: 'Keystone', name: 'k' },
     'Deployment',

@@ -1,5 +1,4 @@
 import type { V1ContainerStatus, V1Container } from '@kubernetes/client-node';
-import { FIELD_MANAGER } from '../../kube/client.ts';
 import {
   Builtin,
   qualifiedResourceName,
@@ -11,12 +10,10 @@ import {
   ofType,
   omitUndefined,
 } from '../../kube/object.ts';
-import { Annotation, Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
-import { CertificateSecretID } from '../../machines/engine/certificates.ts';
+import { Label } from '../../machines/engine/annotations.ts';
 import { namespacedDigest, type KeyedDigestFn } from '../../machines/engine/digest.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
 import { ownershipSignature } from '../../machines/engine/signature.ts';
-import { API_GROUP } from '../../machines/engine/custom-resource.ts';
 import {
   userSecretKeys,
   type CachedSecret,
@@ -25,45 +22,44 @@ import {
   type CachedJob,
 } from '../../machines/engine/render-context.ts';
 import { isPem } from '../../machines/engine/secret-template.ts';
-import {
-  canonicalIPAddress,
-  certificateIDsByKey,
-  maxNodeCertificateBytes,
-  parseTlsSecretData,
-} from './certificates.ts';
+import { canonicalIPAddress, certificateIDsByKey, parseTlsSecretData } from './certificates.ts';
 import { truncateName, trimMetadata } from './trim-metadata.ts';
+import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 
 /**
  * Returns the pure function that trims objects of a type before they are cached. It replaces Secret data with digests,
  * drops unused fields of Pods, Jobs and Nodes, drops metadata that the operator does not read, and bounds the size of
  * every object.
  */
-export function cacheTransform(digest: KeyedDigestFn): (type: ResourceType) => (object: KubeObject) => KubeObject {
+export function cacheTransform(
+  operator: OperatorDefinition,
+  digest: KeyedDigestFn,
+): (type: ResourceType) => (object: KubeObject) => KubeObject {
   return (type) => {
-    if (type.group === API_GROUP) return trimCustomResource;
+    if (type.group === operator.group) return (object) => trimCustomResource(operator, object);
     switch (qualifiedResourceName(type)) {
       case qualifiedResourceName(Builtin.Secret):
-        return (secret) => trimSecret(secret, digest);
+        return (secret) => trimSecret(operator, secret, digest);
       case qualifiedResourceName(Builtin.Pod):
-        return trimPod;
+        return (object) => trimPod(operator, object);
       case qualifiedResourceName(Builtin.Job):
-        return trimJob;
+        return (object) => trimJob(operator, object);
       case qualifiedResourceName(Builtin.Node):
-        return trimNode;
+        return (object) => trimNode(operator, object);
       default:
-        return (object) => limitObjectSize(trimMetadata(object));
+        return (object) => limitObjectSize(trimMetadata(operator, object));
     }
   };
 }
 
-function trimNode(node: KubeObject): KubeObject {
+function trimNode(operator: OperatorDefinition, node: KubeObject): KubeObject {
   const { conditions = [] } = ofType(Builtin.Node, node)?.status ?? {};
   const ready = conditions.flatMap(({ type, status }) => (type === 'Ready' ? [{ type, status }] : []));
-  return limitObjectSize({ ...trimMetadata(node), status: { conditions: ready } });
+  return limitObjectSize({ ...trimMetadata(operator, node), status: { conditions: ready } });
 }
 
-function trimJob(job: KubeObject): KubeObject {
-  const { spec, ...rest } = trimMetadata(job) as CachedJob;
+function trimJob(operator: OperatorDefinition, job: KubeObject): KubeObject {
+  const { spec, ...rest } = trimMetadata(operator, job) as CachedJob;
   return limitObjectSize(spec?.parallelism === 0 ? { ...rest, spec: { parallelism: 0 } } : rest);
 }
 
@@ -76,19 +72,26 @@ function trimJob(job: KubeObject): KubeObject {
  *
  * Other objects count as unowned. The operator reads them by name if they cause a name conflict.
  */
-export function possiblyOwnedFilter(digest: KeyedDigestFn): (object: KubeObject) => boolean {
+export function possiblyOwnedFilter(
+  operator: OperatorDefinition,
+  digest: KeyedDigestFn,
+): (object: KubeObject) => boolean {
   return (object) => {
     const { kind } = object;
     if (kind === 'Pod' || kind === 'Secret' || kind === 'PersistentVolumeClaim') return true;
-    if (getControllerRef(object)?.apiVersion.startsWith(`${API_GROUP}/`) === true) return true;
-    return ownershipSignatureVerifier(digest)(object);
+    if (getControllerRef(object)?.apiVersion.startsWith(`${operator.group}/`) === true) return true;
+    return ownershipSignatureVerifier(operator, digest)(object);
   };
 }
 
 /** Returns a predicate for whether an object has a valid ownership signature, which only this operator can create. */
-export function ownershipSignatureVerifier(digest: KeyedDigestFn): (object: KubeObject) => boolean {
+export function ownershipSignatureVerifier(
+  operator: OperatorDefinition,
+  digest: KeyedDigestFn,
+): (object: KubeObject) => boolean {
   return ({ kind, metadata }) => {
-    const { [Annotation.owner]: owner = '', [Annotation.signature]: signature } = metadata.annotations ?? {};
+    const { [operator.annotations.owner]: owner = '', [operator.annotations.signature]: signature } =
+      metadata.annotations ?? {};
     const [ownerKind = '', name = ''] = owner.split('/');
     const { namespace = '' } = metadata;
     return (
@@ -104,8 +107,8 @@ export function ownershipSignatureVerifier(digest: KeyedDigestFn): (object: Kube
  */
 const maxObjectBytes = 65_536;
 /**
- * The size limit for the spec of a custom resource. The API server bounds each string but not their sum. A control
- * plane spec is about 5 KB.
+ * The size limit for the spec of a custom resource. The API server bounds each string but not their sum. A large
+ * spec is about 5 KB.
  */
 export const maxSpecBytes = 131_072;
 /** When a spec exceeds `maxSpecBytes`, only its top-level fields up to this size are cached. */
@@ -130,8 +133,8 @@ const maxSecretKeysLength = 4_096;
  * oversized spec keeps only its small fields, because dependent resources read those. The spec's original size is
  * recorded.
  */
-function trimCustomResource(resource: KubeObject): KubeObject {
-  const { spec, status, ...rest } = trimMetadata(resource);
+function trimCustomResource(operator: OperatorDefinition, resource: KubeObject): KubeObject {
+  const { spec, status, ...rest } = trimMetadata(operator, resource);
   const fields = Object.entries(spec ?? {});
   const unreadBytes = jsonSize(spec);
   return {
@@ -170,9 +173,12 @@ function limitObjectSize(object: KubeObject): KubeObject {
  * Returns the time of the last external write to a Secret's data, according to `managedFields`. External means any
  * client except the operator.
  */
-export function lastExternalDataWriteTime({ metadata: { managedFields = [] } }: KubeObject): string | undefined {
+export function lastExternalDataWriteTime(
+  operator: OperatorDefinition,
+  { metadata: { managedFields = [] } }: KubeObject,
+): string | undefined {
   return managedFields
-    .filter(({ manager, fieldsV1 = {} }) => manager !== FIELD_MANAGER && 'f:data' in fieldsV1)
+    .filter(({ manager, fieldsV1 = {} }) => manager !== operator.name && 'f:data' in fieldsV1)
     .map(({ time = '' }) => time)
     .sort()
     .at(-1);
@@ -182,20 +188,27 @@ export function lastExternalDataWriteTime({ metadata: { managedFields = [] } }: 
  * Returns true if the Secret's checkpoint annotation (the operator's persisted record of progress) was last written by
  * another client. That happens when the Secret is restored from a backup.
  */
-function hasRestoredCheckpoint({ metadata: { managedFields = [] } }: KubeObject): boolean {
+function hasRestoredCheckpoint(
+  operator: OperatorDefinition,
+  { metadata: { managedFields = [] } }: KubeObject,
+): boolean {
   const managers = managedFields.filter(
-    ({ fieldsV1 }) => `f:${Annotation.record}` in (fieldsV1?.['f:metadata']?.['f:annotations'] ?? {}),
+    ({ fieldsV1 }) => `f:${operator.annotations.record}` in (fieldsV1?.['f:metadata']?.['f:annotations'] ?? {}),
   );
-  return managers.length > 0 && managers.every(({ manager }) => manager !== FIELD_MANAGER);
+  return managers.length > 0 && managers.every(({ manager }) => manager !== operator.name);
 }
 
-function trimSecret(secret: KubeObject & Pick<Secret, 'data'>, digest: KeyedDigestFn): CachedSecret {
+function trimSecret(
+  operator: OperatorDefinition,
+  secret: KubeObject & Pick<Secret, 'data'>,
+  digest: KeyedDigestFn,
+): CachedSecret {
   const data = secret.data ?? {};
   const keys = selectSecretKeys(Object.keys(data));
   const digestOf = namespacedDigest(digest, secret.metadata.namespace ?? '');
-  const isManaged = secret.metadata.labels?.[Label.managedBy] === MANAGED_BY;
-  const { apiVersion, kind, metadata, type, immutable } = trimMetadata(secret);
-  const externalWriteTime = isManaged ? lastExternalDataWriteTime(secret) : undefined;
+  const isManaged = secret.metadata.labels?.[Label.managedBy] === operator.name;
+  const { apiVersion, kind, metadata, type, immutable } = trimMetadata(operator, secret);
+  const externalWriteTime = isManaged ? lastExternalDataWriteTime(operator, secret) : undefined;
   const isUserProvided = !isManaged || externalWriteTime !== undefined;
   const invalidKeys = isUserProvided
     ? keys.filter((key) => data[key] !== undefined && !isValidSecretValue(key, data[key]))
@@ -210,9 +223,11 @@ function trimSecret(secret: KubeObject & Pick<Secret, 'data'>, digest: KeyedDige
       keys.flatMap((key) => (data[key] === undefined ? [] : [[key, digestOf(data[key])] as const])),
     ),
     ...(invalidKeys.length === 0 ? {} : { invalidKeys }),
-    ...omitUndefined(isManaged ? parseManagedCertificates(data, keys, metadata) : parseUserCertificates(data)),
+    ...omitUndefined(
+      isManaged ? parseManagedCertificates(operator, data, keys, metadata) : parseUserCertificates(data),
+    ),
     ...omitUndefined({ externallyModifiedAt: externalWriteTime?.slice(0, 32) }),
-    ...(isManaged && hasRestoredCheckpoint(secret) ? { hasRestoredCheckpoint: true } : {}),
+    ...(isManaged && hasRestoredCheckpoint(operator, secret) ? { hasRestoredCheckpoint: true } : {}),
   };
 }
 
@@ -224,23 +239,18 @@ function parseUserCertificates(data: Readonly<Record<string, string>>): CachedCe
 
 /**
  * Parses the certificates of an operator-managed Secret. When `certificateIDs` changes, the operator restarts the Pods
- * that mount the Secret. The field is omitted for the certificates that do not need this restart:
- *
- * - The libvirt and QEMU certificates. Compute nodes reload them.
- * - The API certificate. The console proxy reloads it, and the API Pods restart when their configuration digest
- *   changes.
+ * that mount the Secret. The field is omitted for the certificates that do not need this restart.
  */
 function parseManagedCertificates(
+  operator: OperatorDefinition,
   data: Readonly<Record<string, string>>,
   keys: readonly string[],
   { labels }: KubeObject['metadata'],
 ): CachedCertificates {
-  const id = labels?.[Label.component];
-  if (id === CertificateSecretID.libvirt || id === CertificateSecretID.qemu)
-    return { certificates: parseTlsSecretData(data, maxNodeCertificateBytes) };
+  const declared = operator.certificateSecrets?.get(labels?.[Label.component] ?? '');
   return {
-    certificates: Object.values<unknown>(CertificateSecretID).includes(id) ? parseTlsSecretData(data) : undefined,
-    certificateIDs: id === CertificateSecretID.api ? undefined : certificateIDsByKey(data, keys),
+    certificates: declared && parseTlsSecretData(data, declared.maxBytes),
+    certificateIDs: declared?.needsNoRestart === true ? undefined : certificateIDsByKey(data, keys),
   };
 }
 
@@ -266,16 +276,21 @@ function isValidSecretValue(key: string, value: string): boolean {
   return (/^[0-9]+$/.test(key) ? /^[-\w]{43}=$/ : /^[^\r\n\0]+$/).test(text);
 }
 
-function trimPod(pod: KubeObject & Pick<Pod, 'spec' | 'status'>): CachedPod {
+function trimPod(operator: OperatorDefinition, pod: KubeObject & Pick<Pod, 'spec' | 'status'>): CachedPod {
   const { spec, status = {} } = pod;
-  const { name, namespace, uid, resourceVersion, labels, creationTimestamp, deletionTimestamp } =
-    trimMetadata(pod).metadata;
-  const certificates = pod.metadata.annotations?.[Annotation.certificates]?.slice(0, maxCertificateAnnotation);
-  const config = pod.metadata.annotations?.[Annotation.config]?.slice(0, maxDigestLength);
+  const { name, namespace, uid, resourceVersion, labels, creationTimestamp, deletionTimestamp } = trimMetadata(
+    operator,
+    pod,
+  ).metadata;
+  const certificates = pod.metadata.annotations?.[operator.annotations.certificates]?.slice(
+    0,
+    maxCertificateAnnotation,
+  );
+  const config = pod.metadata.annotations?.[operator.annotations.config]?.slice(0, maxDigestLength);
   const annotations =
     (certificates ?? config) === undefined
       ? undefined
-      : omitUndefined({ [Annotation.certificates]: certificates, [Annotation.config]: config });
+      : omitUndefined({ [operator.annotations.certificates]: certificates, [operator.annotations.config]: config });
   const metadata = Object.fromEntries(
     Object.entries({
       name,

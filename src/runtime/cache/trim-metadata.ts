@@ -1,29 +1,25 @@
 import { createHash } from 'node:crypto';
 import type { KubeObject, ObjectMeta } from '../../kube/object.ts';
 import {
-  Annotation,
-  FINALIZER,
   KubernetesLabel,
   pruneProtectionAnnotations,
   Label,
   OMITTED_FINALIZERS_MARKER,
 } from '../../machines/engine/annotations.ts';
+import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
+import { memoizeByIdentity } from '../../kube/memoize.ts';
 
-const knownLabels = new Set<string>([...Object.values(Label), ...Object.values(KubernetesLabel)]);
-const knownAnnotations = new Set<string>([...Object.values(Annotation), ...Object.keys(pruneProtectionAnnotations)]);
-/**
- * Annotations that request a one-time action, such as a retry, or that hold a copy of such a request. The operator
- * copies their values into the status.
- */
-const requestAnnotations = new Set<string>([
-  Annotation.reconcileAt,
-  Annotation.retry,
-  Annotation.retriedFor,
-  Annotation.rotate,
-  Annotation.rotatedFor,
-  Annotation.acceptData,
-]);
-const knownFinalizers = new Set([FINALIZER, 'orphan', 'foregroundDeletion']);
+/** Returns the metadata keys that an operator reads. */
+const knownKeysOf = memoizeByIdentity(({ labels, annotations, finalizer }: OperatorDefinition) => ({
+  labels: [Label, labels, KubernetesLabel].flatMap((keys) => Object.values<string>(keys)),
+  annotations: [...Object.values<string>(annotations), ...Object.keys(pruneProtectionAnnotations)],
+  // These annotations request a one-time action, such as a retry, or hold a copy of such a request. The operator copies
+  // their values into the status.
+  requests: (['reconcileAt', 'retry', 'retriedFor', 'rotate', 'rotatedFor', 'acceptData'] as const).map(
+    (name): string => annotations[name],
+  ),
+  finalizers: [finalizer, 'orphan', 'foregroundDeletion'],
+}));
 const maxRequestLength = 256;
 /**
  * The limit on the total length of an object's cached annotations. Long annotations, such as the adoption list, count
@@ -41,7 +37,8 @@ const maxFinalizers = 32;
  * Returns a copy with only the metadata that the operator reads, to save memory. An oversized value becomes a prefix
  * plus a digest, so different values stay distinct.
  */
-export function trimMetadata<T extends KubeObject>(object: T): T {
+export function trimMetadata<T extends KubeObject>(operator: OperatorDefinition, object: T): T {
+  const known = knownKeysOf(operator);
   const { name, namespace, uid, resourceVersion, generation, creationTimestamp, deletionTimestamp } = object.metadata;
   const all: { [Field in keyof ObjectMeta]: ObjectMeta[Field] | undefined } = {
     name,
@@ -51,9 +48,9 @@ export function trimMetadata<T extends KubeObject>(object: T): T {
     generation,
     creationTimestamp,
     deletionTimestamp,
-    labels: pickBounded(knownLabels, object.metadata.labels, maxLabelsLength),
-    annotations: pickBounded(knownAnnotations, object.metadata.annotations, maxAnnotationsLength),
-    finalizers: trimFinalizers(object.metadata),
+    labels: pickBounded(known.labels, object.metadata.labels, maxLabelsLength),
+    annotations: pickBounded(known.annotations, object.metadata.annotations, maxAnnotationsLength, known.requests),
+    finalizers: trimFinalizers(known.finalizers, object.metadata),
     ownerReferences: trimOwnerReferences(object.metadata),
   };
   const metadata = Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
@@ -61,9 +58,10 @@ export function trimMetadata<T extends KubeObject>(object: T): T {
 }
 
 function pickBounded(
-  known: ReadonlySet<string>,
+  known: readonly string[],
   entries: Readonly<Record<string, string>> | undefined,
   maxLength: number,
+  requests: readonly string[] = [],
 ): Record<string, string> | undefined {
   if (entries === undefined) return undefined;
   const kept: Record<string, string> = {};
@@ -73,7 +71,7 @@ function pickBounded(
     if (value === undefined) continue;
     const truncated = truncateWithDigest(
       value,
-      Math.min(remainingLength, requestAnnotations.has(name) ? maxRequestLength : maxLength),
+      Math.min(remainingLength, requests.includes(name) ? maxRequestLength : maxLength),
     );
     remainingLength = Math.max(0, remainingLength - truncated.length);
     kept[name] = truncated;
@@ -93,11 +91,11 @@ function truncateWithDigest(value: string, maxLength: number): string {
   return `${prefix}…${createHash('sha256').update(value).digest('hex')}`;
 }
 
-function trimFinalizers({ finalizers }: ObjectMeta): string[] | undefined {
+function trimFinalizers(known: readonly string[], { finalizers }: ObjectMeta): string[] | undefined {
   if (finalizers === undefined) return undefined;
   if (finalizers.length <= maxFinalizers && finalizers.every(({ length }) => length <= maxNameLength))
     return finalizers;
-  return [...finalizers.filter((name) => knownFinalizers.has(name)), OMITTED_FINALIZERS_MARKER];
+  return [...finalizers.filter((name) => known.includes(name)), OMITTED_FINALIZERS_MARKER];
 }
 
 /**

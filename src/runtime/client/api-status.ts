@@ -2,7 +2,7 @@ import { ApiError, type ApiErrorReason } from '../../kube/errors.ts';
 
 /** Describes the request that an API error refers to. */
 export interface RequestSubject {
-  /** The verb, resource and object, for example `get deployments.apps openstack/keystone-api`. */
+  /** The verb, resource and object, for example `get deployments.apps default/server`. */
   readonly description: string;
   /**
    * True if the request is for a Secret. The server's error message must then be left out of the `ApiError`, because it

@@ -1,16 +1,15 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Dispatcher } from 'undici';
-import {
-  FIELD_MANAGER,
-  type CallOptions,
-  type DeleteOptions,
-  type GetOptions,
-  type KubeClient,
-  type KubeList,
-  type ListOptions,
-  type WatchEvent,
-  type WatchOptions,
-  type WriteOptions,
+import type {
+  CallOptions,
+  DeleteOptions,
+  GetOptions,
+  KubeClient,
+  KubeList,
+  ListOptions,
+  WatchEvent,
+  WatchOptions,
+  WriteOptions,
 } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';
 import {
@@ -148,7 +147,11 @@ export class HttpKubeClient implements KubeClient {
   }
 
   #write<R>(call: ApiCall, { subresource, dryRun, ...options }: WriteOptions): Promise<R> {
-    const query = { ...call.query, fieldManager: FIELD_MANAGER, dryRun: dryRun === true ? 'All' : undefined };
+    const query = {
+      ...call.query,
+      fieldManager: this.#options.fieldManager,
+      dryRun: dryRun === true ? 'All' : undefined,
+    };
     return this.#requestJson<R>({ ...call, subresource, query }, options);
   }
 
@@ -195,7 +198,7 @@ export class HttpKubeClient implements KubeClient {
         headers: {
           ...headers,
           Accept: call.metadataOnly === true ? ACCEPT_METADATA : 'application/json',
-          'User-Agent': userAgent ?? `openstack-operator (${process.platform}/${process.arch})`,
+          'User-Agent': userAgent ?? `${this.#options.fieldManager} (${process.platform}/${process.arch})`,
           ...(contentType !== undefined && { 'Content-Type': contentType }),
         },
         body: call.body === undefined ? null : JSON.stringify(call.body),
@@ -226,6 +229,8 @@ export class HttpKubeClient implements KubeClient {
 
 export interface HttpKubeClientOptions {
   readonly clock: Clock;
+  /** The name that identifies this client's writes in `managedFields` and in the audit log. */
+  readonly fieldManager: string;
   /** The maximum number of connections for requests, not counting watches. Defaults to 32. */
   readonly connections?: number;
   /** The timeout for a complete request, or for establishing a watch. Defaults to 30 s. */

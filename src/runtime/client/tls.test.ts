@@ -9,6 +9,7 @@ import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { systemClock } from '../system.ts';
 import { HttpKubeClient } from './client.ts';
 import { KubeCredentials } from './credentials.ts';
+import { MANAGED_BY } from '../../machines/openstack/operator.ts';
 
 it('the client verifies the server with its CA, reuses its connection, and reconnects when the CA changes', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'tls-'));
@@ -27,7 +28,7 @@ it('the client verifies the server with its CA, reuses its connection, and recon
       systemClock,
     );
     const access = { server: url, namespace: undefined, proxy: undefined, credentials };
-    const client = new HttpKubeClient(access, { clock: systemClock, connections: 1 });
+    const client = new HttpKubeClient(access, { fieldManager: MANAGED_BY, clock: systemClock, connections: 1 });
     const rotate = async (pem: string): Promise<void> => {
       await writeFile(ca, pem);
       credentials.expire();
@@ -71,7 +72,7 @@ it('the client yields to the event loop while it reads a long list', async () =>
   );
   const client = new HttpKubeClient(
     { server, namespace: undefined, proxy: undefined, credentials },
-    { clock: systemClock },
+    { fieldManager: MANAGED_BY, clock: systemClock },
   );
   let [itemsInTurn, maxPerTurn] = [0, 0];
   const each = (item: KubeObject): KubeObject => {

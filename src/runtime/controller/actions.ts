@@ -1,7 +1,6 @@
 import type { EffectInvocation } from '../../effects/actors.ts';
 import { canSkipAddingFinalizer } from '../../effects/finalizer.ts';
 import { Builtin, refOf, type KubeObject } from '../../kube/object.ts';
-import { FINALIZER } from '../../machines/engine/annotations.ts';
 import type { Action, EffectVerb, EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { needsPersisting, serializeCheckpoint, type CheckpointPatch } from '../../machines/engine/checkpoint.ts';
@@ -38,7 +37,7 @@ export function planActions(
 ): PlannedAction[] {
   const { operatorNamespace } = context;
   const invokes = (verb: EffectVerb): boolean => decision.effects.some((effect) => effect.verb === verb);
-  if (invokes('addFinalizer') && !canSkipAddingFinalizer(cr, operatorNamespace))
+  if (invokes('addFinalizer') && !canSkipAddingFinalizer(kind.operator, cr, operatorNamespace))
     return [{ invocation: { verb: 'addFinalizer', work: { type: kind.type, cr, operatorNamespace } } }];
   const actions = decision.effects.flatMap((effect): PlannedAction[] =>
     effect.resource === undefined
@@ -58,7 +57,7 @@ export function planActions(
     actions.push(...planCheckpointSave(context, kind, cr, observed, writeAhead));
   // Remove the operator's finalizer only if it is present. If it is already gone, no action is planned and the
   // reconcile goes on to update the status.
-  if (invokes('removeFinalizer') && cr.metadata.finalizers?.includes(FINALIZER) === true)
+  if (invokes('removeFinalizer') && cr.metadata.finalizers?.includes(kind.operator.finalizer) === true)
     actions.push({ invocation: { verb: 'removeFinalizer', work: { type: kind.type, cr } } });
   return actions;
 }

@@ -3,7 +3,6 @@ import type { KubeObject } from '../../kube/object.ts';
 import type { Clock } from '../../kube/clock.ts';
 import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import type { OperatorConfig } from '../../machines/engine/render-context.ts';
 import type { KindMachine } from '../../machines/engine/machine/machine.ts';
 import type { ReconcileTrigger, TransitionRecord } from '../../machines/engine/status/stored-status.ts';
 import type { Caches } from '../cache/caches.ts';
@@ -12,6 +11,7 @@ import type { StatusRateLimiter } from './status-rate-limiter.ts';
 import type { EventRecorder } from './event-recorder.ts';
 import type { PodLogRedactor } from './log-redactor.ts';
 import type { PodEventDiagnoser } from './pod-event-diagnoser.ts';
+import type { OperatorConfig } from '../../machines/engine/operator-definition.ts';
 
 /** The dependencies that all reconciles share. */
 export interface ReconcileContext {

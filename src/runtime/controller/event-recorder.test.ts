@@ -13,6 +13,7 @@ function setUpRecorder() {
   const involved = api.create(Builtin.Secret, buildSecret('s'));
   const recorder = new EventRecorder({
     client: createSandboxClient(api),
+    controller: 'openstack-operator',
     clock,
     identity: 'me',
     onError: (error) => errors.push(error),

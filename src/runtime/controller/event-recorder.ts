@@ -73,7 +73,7 @@ export class EventRecorder {
       kind: 'Event',
       metadata: { namespace, name },
       eventTime: microTime(now),
-      reportingController: 'openstack-operator',
+      reportingController: this.#options.controller,
       reportingInstance: identity,
       action,
       reason: event.reason,
@@ -93,6 +93,8 @@ export class EventRecorder {
 export interface EventRecorderOptions {
   readonly client: KubeClient;
   readonly clock: Clock;
+  /** The name of the operator. */
+  readonly controller: string;
   /** The name of this process. It is unique among the operator's replicas. */
   readonly identity: string;
   readonly onError: (error: unknown) => void;

@@ -4,7 +4,7 @@ import { listRecreatableObjects } from '../../machines/engine/deletion.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { createRenderContext } from '../../machines/engine/observe.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
-import { API_GROUP, type CustomResource } from '../../machines/engine/custom-resource.ts';
+import type { CustomResource } from '../../machines/engine/custom-resource.ts';
 import type { ClusterSnapshot } from '../../machines/engine/cluster-snapshot.ts';
 import type { ReconcileContext } from './context.ts';
 import { findParentRef, type TerminationState } from './snapshot.ts';
@@ -21,7 +21,7 @@ async function isCrdTerminating(
 ): Promise<boolean> {
   if (cr.metadata.deletionTimestamp === undefined) return false;
   try {
-    const name = `${kind.type.plural}.${API_GROUP}`;
+    const name = `${kind.type.plural}.${kind.operator.group}`;
     const definition = await effectContext.client.get(Builtin.CustomResourceDefinition, { name }, { signal });
     return definition.metadata.deletionTimestamp !== undefined;
   } catch (error) {

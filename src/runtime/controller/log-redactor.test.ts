@@ -6,6 +6,7 @@ import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { createSandboxClient } from '../../sandbox/api/client.ts';
 import { buildObject, buildSecret, createTestApi } from '../../sandbox/test-fixtures.ts';
 import { PodLogRedactor, type RedactionScope } from './log-redactor.ts';
+import { openStackOperator } from '../../machines/openstack/operator.ts';
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const { signal } = new AbortController();
@@ -39,7 +40,10 @@ function withSecrets(all: Record<string, Record<string, string>>) {
   let reads = 0;
   const counting = { ...client, get: (...args: Parameters<KubeClient['get']>) => ((reads += 1), client.get(...args)) };
   for (const [name, data] of Object.entries(all)) api.create(Builtin.Secret, buildSecret(name, data));
-  return { redactor: new PodLogRedactor(counting as KubeClient, new VirtualClock(), isAllowed), reads: () => reads };
+  return {
+    redactor: new PodLogRedactor(openStackOperator, counting as KubeClient, new VirtualClock(), isAllowed),
+    reads: () => reads,
+  };
 }
 
 describe('a log that may contain a replaced Secret value', () => {
@@ -61,7 +65,7 @@ describe('a log that may contain a replaced Secret value', () => {
     const { metadata, ...rest } = buildObject(Builtin.Pod, 'p');
     const status = { containerStatuses: [{ name: 'c', image, state }] };
     const failed: KubeObject = { ...rest, metadata: { ...metadata, creationTimestamp: timeAt(podCreated) }, status };
-    const [redacted] = await new PodLogRedactor(client, new VirtualClock(), isAllowed).redact(
+    const [redacted] = await new PodLogRedactor(openStackOperator, client, new VirtualClock(), isAllowed).redact(
       [failed],
       scopeWith('own'),
       signal,
@@ -177,7 +181,12 @@ describe('PodLogRedactor', () => {
     const [redacted] = await redactor.redact([pod('p', 'first-secret')], scopeWith('gone', 'own'), signal);
     expect(terminationMessage(redacted)).toBe('***');
     const get = () => Promise.reject(new ApiError('Forbidden', 'no'));
-    const forbiddenRedactor = new PodLogRedactor({ get } as unknown as KubeClient, new VirtualClock(), isAllowed);
+    const forbiddenRedactor = new PodLogRedactor(
+      openStackOperator,
+      { get } as unknown as KubeClient,
+      new VirtualClock(),
+      isAllowed,
+    );
     await expect(forbiddenRedactor.redact([pod('p', 'first-secret')], scopeWith('own'), signal)).rejects.toThrow('no');
   });
 

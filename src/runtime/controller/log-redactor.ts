@@ -4,11 +4,11 @@ import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject, type Wire } from '../../kube/object.ts';
 import { sleep, type Clock } from '../../kube/clock.ts';
-import { Annotation, Label } from '../../machines/engine/annotations.ts';
-import { isValidJobOutput } from '../../machines/engine/job-outputs.ts';
+import { Label } from '../../machines/engine/annotations.ts';
 import { findPodFailure } from '../../machines/resources/pods/pods.ts';
 import { lastExternalDataWriteTime } from '../cache/transform.ts';
 import { secretSearchTerms, redactSecrets } from './redact-secrets.ts';
+import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 
 /**
  * The maximum length of a log tail in a status. It leaves room for the rest of the message, so the last lines are not
@@ -64,12 +64,14 @@ export interface RedactionScope {
  * value, its log is withheld (ADR 33).
  */
 export class PodLogRedactor {
+  readonly #operator: OperatorDefinition;
   readonly #client: KubeClient;
   readonly #clock: Clock;
   readonly #isAllowed: (image: string) => boolean;
   readonly #redacted = new Map<string, { readonly text: string; readonly changes: readonly SecretChange[] }>();
 
-  constructor(client: KubeClient, clock: Clock, isAllowed: (image: string) => boolean) {
+  constructor(operator: OperatorDefinition, client: KubeClient, clock: Clock, isAllowed: (image: string) => boolean) {
+    this.#operator = operator;
     this.#client = client;
     this.#clock = clock;
     this.#isAllowed = isAllowed;
@@ -79,7 +81,7 @@ export class PodLogRedactor {
   async redact(pods: readonly CachedPod[], scope: RedactionScope, signal: AbortSignal): Promise<readonly KubeObject[]> {
     const isQuotable = (image: string | undefined): boolean => image === undefined || this.#isAllowed(image);
     const keyOf = (message: string): string => `${scope.key}\n${message.slice(-scannedLength)}`;
-    const quoted = quotedMessages(pods).filter(({ image }) => isQuotable(image));
+    const quoted = quotedMessages(this.#operator, pods).filter(({ image }) => isQuotable(image));
     const results = new Map(quoted.map(({ message }) => [message, this.#redacted.get(keyOf(message))]));
     const uncached = [...results.keys()].filter((message) => results.get(message) === undefined);
     const secrets = uncached.length === 0 ? undefined : await this.#readSecretValues(scope, signal);
@@ -106,7 +108,9 @@ export class PodLogRedactor {
         ? text
         : `the Pod log is omitted because it may contain a previous value of Secret/${change.name}. The operator can redact only current values. Use kubectl logs to read the log`;
     };
-    return pods.map((pod) => (containerMessages(pod).length === 0 ? pod : replaceMessages(pod, redactMessage)));
+    return pods.map((pod) =>
+      containerMessages(this.#operator, pod).length === 0 ? pod : replaceMessages(this.#operator, pod, redactMessage),
+    );
   }
 
   /**
@@ -123,7 +127,7 @@ export class PodLogRedactor {
     for (const name of secrets()) {
       try {
         const secret = await this.#client.get(Builtin.Secret, { namespace, name }, { signal });
-        changes.push({ name, at: changedAt(secret) });
+        changes.push({ name, at: changedAt(this.#operator, secret) });
         const data = Object.values(secret.data ?? {}).slice(0, maxValuesPerSecret);
         for (const encoded of data.filter(({ length }) => length <= maxValueLength)) {
           const value = Buffer.from(encoded, 'base64').toString('utf8');
@@ -152,9 +156,13 @@ interface SecretChange {
 }
 
 /** Returns the time of the Secret's latest creation, rotation or edit by another client, in epoch milliseconds. */
-function changedAt(secret: KubeObject): number {
+function changedAt(operator: OperatorDefinition, secret: KubeObject): number {
   const { creationTimestamp, annotations } = secret.metadata;
-  const times = [creationTimestamp, annotations?.[Annotation.rotatedAt], lastExternalDataWriteTime(secret)];
+  const times = [
+    creationTimestamp,
+    annotations?.[operator.annotations.rotatedAt],
+    lastExternalDataWriteTime(operator, secret),
+  ];
   // Kubernetes timestamps have a resolution of one second.
   return Math.floor(Math.max(...times.map((time) => Date.parse(time ?? '') || 0)) / 1000) * 1000;
 }
@@ -176,14 +184,14 @@ const secretsTooLargeMessage =
   "the Pod log is omitted because it may contain Secret values. The Pod's Secrets are too large for the operator to redact. Use kubectl logs to read the log";
 
 /** Returns the messages that a status would quote. They come from at most one failed Pod per component. */
-function quotedMessages(pods: readonly CachedPod[]): ContainerMessage[] {
+function quotedMessages(operator: OperatorDefinition, pods: readonly CachedPod[]): ContainerMessage[] {
   const groups = Map.groupBy(pods, ({ metadata }) => metadata.labels?.[Label.component]);
   return [...groups.values()].flatMap((group) => {
     const failure = findPodFailure(group);
     const pod = group.find(({ metadata }) => metadata.name === failure?.involvedObject.name);
     return failure === undefined || pod === undefined
       ? []
-      : containerMessages(pod)
+      : containerMessages(operator, pod)
           .filter(({ message }) => message.trim() !== '' && failure.quotedMessages?.includes(message) === true)
           .map((entry) => ({ ...entry, podCreatedAt: pod.metadata.creationTimestamp }));
   });
@@ -203,10 +211,10 @@ interface ContainerMessage {
  * Returns the messages in a Pod's container statuses, with the image that produced each. Waiting messages come from the
  * kubelet and have no image.
  */
-function containerMessages(pod: CachedPod): ContainerMessage[] {
+function containerMessages(operator: OperatorDefinition, pod: CachedPod): ContainerMessage[] {
   const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
   return [...initContainerStatuses, ...containerStatuses].flatMap(({ image, state, lastState }) => [
-    ...(isJobOutput(state?.terminated) ? [] : messageOf(state?.terminated, image)),
+    ...(isJobOutput(operator, state?.terminated) ? [] : messageOf(state?.terminated, image)),
     ...messageOf(lastState?.terminated, image),
     ...messageOf(state?.waiting),
   ]);
@@ -219,16 +227,20 @@ function messageOf(detail: StateDetail | undefined, image?: string): ContainerMe
 }
 
 /** Returns true if the message is the structured output of a successful Job rather than a log. */
-function isJobOutput(detail: StateDetail | undefined): boolean {
-  return detail?.exitCode === 0 && isValidJobOutput(detail.message ?? '');
+function isJobOutput({ jobOutputs = [] }: OperatorDefinition, detail: StateDetail | undefined): boolean {
+  return detail?.exitCode === 0 && jobOutputs.some((pattern) => pattern.test(detail.message?.trim() ?? ''));
 }
 
-function replaceMessages(pod: CachedPod, redactMessage: (text: string, image?: string) => string): CachedPod {
+function replaceMessages(
+  operator: OperatorDefinition,
+  pod: CachedPod,
+  redactMessage: (text: string, image?: string) => string,
+): CachedPod {
   const redactDetail = <S extends StateDetail | undefined>(entry: S, image?: string): S =>
     entry?.message === undefined ? entry : { ...entry, message: redactMessage(entry.message, image) };
   const redactState = (entry: Wire<V1ContainerState> | undefined, image = ''): Wire<V1ContainerState> => ({
     ...entry,
-    ...(entry?.terminated === undefined || isJobOutput(entry.terminated)
+    ...(entry?.terminated === undefined || isJobOutput(operator, entry.terminated)
       ? {}
       : { terminated: redactDetail(entry.terminated, image) }),
     ...(entry?.waiting === undefined ? {} : { waiting: redactDetail(entry.waiting) }),

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { Builtin, type KubeObject, type ResourceType, type Workload, asWorkload } from '../../kube/object.ts';
-import { Annotation } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { CachedSecret } from '../../machines/engine/render-context.ts';
 import { jobPhase, jobFingerprint } from '../../machines/resources/jobs/job.ts';
@@ -126,7 +125,7 @@ const healthConditions = ['Ready', 'Available', 'Stalled', 'Degraded'];
  */
 function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string {
   const { uid, generation = 0, deletionTimestamp, labels, ownerReferences } = cr.metadata;
-  const { [Annotation.operator]: _, ...annotations } = cr.metadata.annotations ?? {};
+  const { [kind.operator.annotations.operator]: _, ...annotations } = cr.metadata.annotations ?? {};
   const status = cr.status ?? {};
   const health = healthConditions.map((name) =>
     (status.conditions ?? []).some(

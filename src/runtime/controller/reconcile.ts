@@ -1,5 +1,4 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { Annotation } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { ReconcileTrigger } from '../../machines/engine/status/stored-status.ts';
 import { executeActions } from './execute.ts';
@@ -77,19 +76,19 @@ export async function reconcile(
  * changes forever, so the second one backs off.
  */
 function skipIfManagedByOtherOperator(
-  { operatorNamespace, recorder, onOwnershipConflict }: ReconcileContext,
+  { operatorNamespace, recorder, onOwnershipConflict, effectContext: { operator } }: ReconcileContext,
   cr: KubeObject,
 ): boolean {
-  const managerNamespace = cr.metadata.annotations?.[Annotation.operator];
+  const managerNamespace = cr.metadata.annotations?.[operator.annotations.operator];
   if (managerNamespace === undefined || managerNamespace === operatorNamespace) return false;
   // The annotation is user input. Quote it only if it is short enough to be a namespace name.
   const manager =
     managerNamespace.length <= 63
       ? `the operator in namespace ${managerNamespace}`
-      : `an unknown operator (the annotation ${Annotation.operator} is too long to be a namespace name)`;
+      : `an unknown operator (the annotation ${operator.annotations.operator} is too long to be a namespace name)`;
   const message =
     `This custom resource is managed by ${manager}, so the operator in namespace ${operatorNamespace} ignores it. To transfer it, stop ` +
-    `the other operator and set the annotation ${Annotation.operator}=${operatorNamespace} on this custom resource`;
+    `the other operator and set the annotation ${operator.annotations.operator}=${operatorNamespace} on this custom resource`;
   recorder.record(cr, { type: 'Warning', reason: 'OtherOperator', message }, 'Observe');
   onOwnershipConflict(cr, message);
   return true;

@@ -20,7 +20,7 @@ export function redactSecrets(text: string, values: readonly string[]): string {
     maskSpans(text, spans)
       .replaceAll(/:\/\/[^\s/@]+@/g, '://***@')
       // Mask the credentials of each additional host in a multi-host URL such as
-      // rabbit://user:password@one,user:password@two.
+      // amqp://user:password@one,user:password@two.
       .replaceAll(/,[^\s/@,:]+:[^\s/@,]+@/g, ',***@')
   );
 }

@@ -1,5 +1,5 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import { Annotation, Label } from '../../machines/engine/annotations.ts';
+import { Label } from '../../machines/engine/annotations.ts';
 import { expandInstances, type EventSpec } from '../../machines/engine/managed-resource.ts';
 import { parseSpec, type KindDefinition } from '../../machines/engine/kind.ts';
 import {
@@ -93,10 +93,12 @@ export function readCheckpointSource(
     return { secret: undefined, durable: undefined, isUntrusted: false, needsSigning: false, sign };
   const { annotations = {} } = found.metadata;
   const isAdoptedOrTracked = (): boolean =>
-    isAdoptionAuthorized(cr, found) || isRecordedInStatus(readStatusCheckpoint(cr), id, found);
+    isAdoptionAuthorized(kind.operator, cr, found) ||
+    isRecordedInStatus(kind.operator, readStatusCheckpoint(cr), id, found);
   const isOwned =
-    annotations[Annotation.signature] === ownershipSignature(signer, 'Secret', secretName) || isAdoptedOrTracked();
-  const checkpointText = annotations[Annotation.record];
+    annotations[kind.operator.annotations.signature] === ownershipSignature(signer, 'Secret', secretName) ||
+    isAdoptedOrTracked();
+  const checkpointText = annotations[kind.operator.annotations.record];
   const hasValidSignature = hasValidCheckpointSignature(checkpointText, sign);
   const isTrusted = isOwned && (hasValidSignature || isAdoptedOrTracked());
   return {
@@ -141,7 +143,7 @@ export async function buildClusterSnapshot(
     .listByOwner(Builtin.Pod, namespace, kind.declaration.kind, cr.metadata.name)
     .filter(({ metadata }) => isComponent(kind, metadata.labels?.[Label.component] ?? ''));
   const pods = await context.redactor.redact(ownPods, redactionScope, signal);
-  // Index the Pods by their component label. Nova has one component for each compute node, so scanning all Pods for
+  // Index the Pods by their component label. A kind can have one component for each node, so scanning all Pods for
   // each component would take quadratic time.
   const podsByComponent = Map.groupBy(pods, ({ metadata }) => metadata.labels?.[Label.component]);
   const lookup: CacheReader = {
@@ -204,7 +206,7 @@ export async function buildClusterSnapshot(
 /**
  * Returns true if the status overrides the Secret's checkpoint (the persisted record of progress). That happens when a
  * Secret is restored from a backup while the status already tracks it. The restored checkpoint would roll back the
- * recorded OpenStack release and volumes.
+ * recorded release and volumes.
  *
  * Returns false for a newly created resource, which needs the restored checkpoint.
  */

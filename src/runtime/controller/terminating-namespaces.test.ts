@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { conditionOf, isReady, createTestCluster } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
-import { API_GROUP, API_VERSION } from '../../machines/engine/custom-resource.ts';
 import { createLogger } from '../server/log.ts';
+import { API_GROUP, API_VERSION } from '../../machines/openstack/operator.ts';
 
 const namespace = 'cloud';
 const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;

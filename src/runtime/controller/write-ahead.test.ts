@@ -3,7 +3,6 @@ import * as z from 'zod';
 import { createTestCluster, isReady } from '../../../test/support/test-cluster.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import { Builtin } from '../../kube/object.ts';
-import { Annotation } from '../../machines/engine/annotations.ts';
 import { readCheckpoint } from '../../machines/engine/checkpoint.ts';
 import { defineKind } from '../../machines/engine/kind.ts';
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
@@ -12,6 +11,7 @@ import { deletionPolicyField } from '../../machines/openstack/config/spec-fields
 import { addJobOutputsToObservation, withWriteAheadOutputs } from '../../machines/resources/jobs/checkpoint-outputs.ts';
 import { generatedSecret, passwordGenerator } from '../../machines/resources/data/secret.ts';
 import { serviceResource } from '../../machines/resources/network/service.ts';
+import { Annotation, openStackOperator } from '../../machines/openstack/operator.ts';
 
 const spec = z.strictObject({ deletionPolicy: deletionPolicyField });
 type Spec = z.output<typeof spec>;
@@ -31,7 +31,7 @@ it.each([
 ])('saves a write-ahead entry in $storage before its action, although it is already in memory', async ({ plan }) => {
   const password = generatedSecret<Spec>({ id: 'password', keys: { password: passwordGenerator(16) } });
   const kind = defineKind(
-    { kind: 'Example', plural: 'examples', description: 'A kind for tests.', spec },
+    { operator: openStackOperator, kind: 'Example', plural: 'examples', description: 'A kind for tests.', spec },
     {
       version: 1,
       ...plan,

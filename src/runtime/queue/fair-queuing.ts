@@ -4,7 +4,7 @@ import type { Clock } from '../../kube/clock.ts';
 const sustainedWorkers = 1;
 /**
  * The burst allowance of a group of keys, such as a namespace. The group is throttled once it uses this much worker
- * time beyond `sustainedWorkers`. The allowance is enough to deploy one control plane.
+ * time beyond `sustainedWorkers`. The allowance is enough to deploy a dozen custom resources.
  */
 const burstMs = 4_000;
 /** A group of keys, such as a namespace, counts as idle this long after a worker last started one of them. */

@@ -3,7 +3,7 @@ import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 /**
  * Formats a JSON log line for a terminal. The stack of an error follows on separate lines. For example:
  *
- * `12:34:56.789 WARN Keystone openstack/keystone: waiting for MariaDB attempt=3 after="5 s"`
+ * `12:34:56.789 WARN Guestbook default/book: waiting for Database attempt=3 after="5 s"`
  */
 export function formatLogLineAsText(json: string): string {
   const { time, level, msg, err, ...fields } = JSON.parse(json) as LogLine;

@@ -3,13 +3,14 @@ import { Builtin } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { WorkQueue } from '../queue/work-queue.ts';
 import { createMetrics, type Metrics } from './metrics.ts';
+import { openStackOperator } from '../../machines/openstack/operator.ts';
 
 let clock: VirtualClock;
 let metrics: Metrics;
 
 beforeEach(() => {
   clock = new VirtualClock();
-  metrics = createMetrics({ clock });
+  metrics = createMetrics({ operator: openStackOperator, clock });
 });
 
 /** Scrapes the registry and returns the samples that start with `prefix`. */
@@ -106,7 +107,7 @@ describe('metrics', () => {
   });
 
   it('are independent between registries', async () => {
-    createMetrics({ clock }).transitions.inc({ kind: 'Keystone', from: 'a', to: 'b' });
+    createMetrics({ operator: openStackOperator, clock }).transitions.inc({ kind: 'Keystone', from: 'a', to: 'b' });
     expect(await samples('openstack_operator_resource_transitions_total')).toEqual([]);
   });
 });

@@ -5,18 +5,20 @@ import type { ReflectorStats } from '../cache/reflector.ts';
 import type { ApiRequestInfo } from '../client/client.ts';
 import { version } from '../../version.ts';
 import type { WorkQueueHooks } from '../queue/work-queue.ts';
+import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 
 /**
  * Creates a new registry with the operator's metrics. It uses the names and labels of controller-runtime where
  * possible, so that existing dashboards and alerts work.
  */
-export function createMetrics(options: { readonly clock: Clock }) {
+export function createMetrics(options: { readonly operator: OperatorDefinition; readonly clock: Clock }) {
+  const prefix = metricPrefix(options.operator);
   const registry = new Registry();
   const registers = [registry];
   const buildLabels = ['version', 'node_version'];
   gauge(
     registers,
-    'openstack_operator_build_info',
+    `${prefix}build_info`,
     'Version of the operator and of Node.js. The value is always 1.',
     buildLabels,
     (info) => info.set({ version, node_version: process.version }, 1),
@@ -24,13 +26,13 @@ export function createMetrics(options: { readonly clock: Clock }) {
   return {
     registry,
     ...controllerMetrics(registers),
-    ...machineMetrics(registers),
+    ...machineMetrics(registers, prefix),
     /** Pass this to the Kubernetes client as its `onRequest` option. */
     onRequest: requestMetrics(registers),
     /** Pass `queueHooks` to the work queue, and register the same queue with `watchQueue`. */
     ...queueMetrics(registers, options.clock),
     /** Registers a reflector whose counters are read at each scrape. */
-    watchReflector: reflectorMetrics(registers),
+    watchReflector: reflectorMetrics(registers, prefix),
     /** Registers the leader election gauge, which is labeled with the Lease name and read at each scrape. */
     watchLeader: (name: string, isLeader: () => boolean) => {
       const collect = (gauge: Gauge<string>): void => gauge.set({ name }, isLeader() ? 1 : 0);
@@ -47,7 +49,7 @@ export function createMetrics(options: { readonly clock: Clock }) {
       const collect = (lag: Gauge<string>): void => lag.set(lagMs() / 1_000);
       gauge(
         registers,
-        'openstack_operator_event_loop_lag_seconds',
+        `${prefix}event_loop_lag_seconds`,
         'Longest recent delay of the Node.js event loop, in seconds.',
         [],
         collect,
@@ -57,6 +59,11 @@ export function createMetrics(options: { readonly clock: Clock }) {
 }
 
 export type Metrics = ReturnType<typeof createMetrics>;
+
+/** Returns the prefix of the operator's own metrics, such as `guestbook_operator_`. */
+export function metricPrefix({ name }: OperatorDefinition): string {
+  return `${name.replaceAll(/\W/g, '_')}_`;
+}
 
 type Registers = Registry[];
 
@@ -101,17 +108,17 @@ function controllerMetrics(registers: Registers) {
   };
 }
 
-function machineMetrics(registers: Registers) {
+function machineMetrics(registers: Registers, prefix: string) {
   return {
     transitions: counter(
       registers,
-      'openstack_operator_resource_transitions_total',
+      `${prefix}resource_transitions_total`,
       'Total number of times that a custom resource changed state, for example from Ready to Degraded.',
       ['kind', 'from', 'to'],
     ),
     etcdRestores: counter(
       registers,
-      'openstack_operator_etcd_restores_total',
+      `${prefix}etcd_restores_total`,
       'Total number of times that the operator detected an etcd restore.',
       [],
     ),
@@ -201,10 +208,10 @@ const reflectorStatDescriptions = {
   errors: 'Total number of failed lists and watches, by resource type.',
 } as const;
 
-function reflectorMetrics(registers: Registers): (reflector: ReflectorState) => void {
+function reflectorMetrics(registers: Registers, prefix: string): (reflector: ReflectorState) => void {
   const reflectors: ReflectorState[] = [];
   for (const stat of ['lists', 'watches', 'events', 'errors'] as const) {
-    const name = `openstack_operator_reflector_${stat}_total`;
+    const name = `${prefix}reflector_${stat}_total`;
     counter(registers, name, reflectorStatDescriptions[stat], ['resource'], (target) => {
       target.reset();
       for (const { type, stats } of reflectors) target.inc({ resource: qualifiedResourceName(type) }, stats[stat]);

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { KubeObject } from '../../kube/object.ts';
-import { Annotation } from '../../machines/engine/annotations.ts';
 import { kinds } from '../../machines/index.ts';
 import { renderResourceMetrics } from './resource-metrics.ts';
+import { Annotation } from '../../machines/openstack/operator.ts';
 
 const now = Date.parse('2026-01-01T00:10:00Z');
 const keystones = kinds.filter(({ declaration }) => declaration.kind === 'Keystone');
@@ -74,7 +74,7 @@ it('names the owner of each PVC, and skips a PVC without an owner', () => {
     metadata: { namespace: 'cloud', name, annotations },
   });
   const claims = [claim('data-db-0', { [Annotation.owner]: 'MariaDB/d"b' }), claim('other', {})];
-  const lines = renderResourceMetrics([], () => [], claims, now).split('\n');
+  const lines = renderResourceMetrics(keystones, () => [], claims, now).split('\n');
   expect(lines.filter((line) => line.startsWith('openstack_operator_volume_info'))).toEqual([
     'openstack_operator_volume_info{kind="MariaDB",namespace="cloud",name="d_b",persistentvolumeclaim="data-db-0"} 1',
   ]);

@@ -1,67 +1,57 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { Annotation } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { nodesStatusSchema } from '../../machines/engine/status/nodes.ts';
 import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
+import { type OperatorDefinition, getOperatorOf } from '../../machines/engine/operator-definition.ts';
+import { metricPrefix } from './metrics.ts';
 
-/** The condition types that are exported as metrics, because they are useful for alerts. */
-export const conditionTypesInMetrics = new Set([
-  'Ready',
-  'Available',
-  'Stalled',
-  'Progressing',
-  'Degraded',
-  'ComputesAvailable',
-  'NodesDrainable',
-  'ChassisAvailable',
-  'CertificateExpiring',
-  'RotationPending',
-  'BackedUp',
-  'HousekeepingSucceeded',
-]);
+/** Returns the condition types that are exported as metrics, because they are useful for alerts. */
+export function listConditionsInMetrics({ conditionsInMetrics = [] }: OperatorDefinition): string[] {
+  return ['Ready', 'Available', 'Stalled', 'Progressing', 'Degraded', ...conditionsInMetrics];
+}
 
 const resourceLabels = ['kind', 'namespace', 'name'];
 
-/** The help text and labels of the gauges that report custom resource statuses. */
+/** The help text and labels of the gauges that report custom resource statuses, by name without the prefix. */
 export const resourceMetricDefinitions = {
-  openstack_operator_resources: {
+  resources: {
     help: 'Number of custom resources in each state (status.state), such as Ready, Upgrading or Degraded.',
     labelNames: ['kind', 'state'],
   },
-  openstack_operator_resource_condition: {
+  resource_condition: {
     help: 'Whether a status condition of a custom resource is True (1) or not (0).',
     labelNames: [...resourceLabels, 'condition'],
   },
-  openstack_operator_resource_unavailable_seconds: {
+  resource_unavailable_seconds: {
     help: 'Duration of the current outage of a custom resource, in seconds. An outage means that the state is Degraded and the Available condition is False. The value is 0 at all other times.',
     labelNames: resourceLabels,
   },
-  openstack_operator_resource_job_failures: {
+  resource_job_failures: {
     help: 'Number of consecutive failures of a Job.',
     // The label is named `job_name`, because Prometheus reserves `job` for the scrape target.
     labelNames: [...resourceLabels, 'job_name'],
   },
-  openstack_operator_workflow_step: {
+  workflow_step: {
     help: 'Number of the current step of a workflow, such as an upgrade. An idle workflow has no series.',
     labelNames: [...resourceLabels, 'workflow', 'state', 'category'],
   },
-  openstack_operator_workflow_steps: {
+  workflow_steps: {
     help: 'Number of steps of a workflow. An idle workflow has no series.',
     labelNames: [...resourceLabels, 'workflow', 'state', 'category'],
   },
-  openstack_operator_nodes: {
-    help: 'Number of compute or network nodes that a custom resource manages, including unreachable nodes.',
+  nodes: {
+    help: 'Number of nodes that a custom resource manages, including unreachable nodes.',
     labelNames: resourceLabels,
   },
-  openstack_operator_nodes_ready: {
-    help: 'Number of reachable and ready compute or network nodes of a custom resource.',
+  nodes_ready: {
+    help: 'Number of reachable and ready nodes of a custom resource.',
     labelNames: resourceLabels,
   },
-  openstack_operator_node_unreachable: {
-    help: 'Identifies the unreachable compute or network nodes of a custom resource. Each unreachable node has one series with the value 1.',
+  node_unreachable: {
+    help: 'Identifies the unreachable nodes of a custom resource. Each unreachable node has one series with the value 1.',
     labelNames: [...resourceLabels, 'node'],
   },
-  openstack_operator_volume_info: {
+  volume_info: {
     help: 'Identifies the PersistentVolumeClaims of a custom resource, for joins with the volume metrics of the kubelet. The value is always 1.',
     labelNames: [...resourceLabels, 'persistentvolumeclaim'],
   },
@@ -80,17 +70,19 @@ export function renderResourceMetrics(
   claims: readonly KubeObject[],
   now: number,
 ): string {
+  const operator = getOperatorOf(kinds);
+  const conditionTypesInMetrics = new Set(listConditionsInMetrics(operator));
   const lines: Record<keyof typeof resourceMetricDefinitions, string[]> = {
-    openstack_operator_resources: [],
-    openstack_operator_resource_condition: [],
-    openstack_operator_resource_unavailable_seconds: [],
-    openstack_operator_resource_job_failures: [],
-    openstack_operator_workflow_step: [],
-    openstack_operator_workflow_steps: [],
-    openstack_operator_nodes: [],
-    openstack_operator_nodes_ready: [],
-    openstack_operator_node_unreachable: [],
-    openstack_operator_volume_info: claims.flatMap(volumeSeries),
+    resources: [],
+    resource_condition: [],
+    resource_unavailable_seconds: [],
+    resource_job_failures: [],
+    workflow_step: [],
+    workflow_steps: [],
+    nodes: [],
+    nodes_ready: [],
+    node_unreachable: [],
+    volume_info: claims.flatMap((claim) => volumeSeries(operator, claim)),
   };
   for (const definition of kinds) {
     const { kind } = definition.declaration;
@@ -107,33 +99,28 @@ export function renderResourceMetrics(
         outage !== undefined && state === 'Degraded' ? Date.parse(outage.lastTransitionTime) : now;
       for (const { type, status: conditionStatus } of conditions) {
         if (!conditionTypesInMetrics.has(type)) continue;
-        lines.openstack_operator_resource_condition.push(
-          `{${resource},condition="${type}"} ${conditionStatus === 'True' ? 1 : 0}`,
-        );
+        lines.resource_condition.push(`{${resource},condition="${type}"} ${conditionStatus === 'True' ? 1 : 0}`);
       }
-      lines.openstack_operator_resource_unavailable_seconds.push(
-        `{${resource}} ${Math.max(0, now - unavailableSince) / 1000}`,
-      );
+      lines.resource_unavailable_seconds.push(`{${resource}} ${Math.max(0, now - unavailableSince) / 1000}`);
       for (const [job, { failures }] of Object.entries(status?.machine.attempts ?? {}))
-        lines.openstack_operator_resource_job_failures.push(
-          `{${resource},job_name="${sanitizeLabelValue(job)}"} ${failures}`,
-        );
+        lines.resource_job_failures.push(`{${resource},job_name="${sanitizeLabelValue(job)}"} ${failures}`);
       const workflows = workflowSeries(resource, status);
-      lines.openstack_operator_workflow_step.push(...workflows.map(({ labels, step }) => `${labels} ${step}`));
-      lines.openstack_operator_workflow_steps.push(...workflows.map(({ labels, total }) => `${labels} ${total}`));
+      lines.workflow_step.push(...workflows.map(({ labels, step }) => `${labels} ${step}`));
+      lines.workflow_steps.push(...workflows.map(({ labels, total }) => `${labels} ${total}`));
       const nodes = nodesOf(cr);
       if (nodes === undefined) continue;
-      lines.openstack_operator_nodes.push(`{${resource}} ${nodes.total}`);
-      lines.openstack_operator_nodes_ready.push(`{${resource}} ${nodes.ready}`);
+      lines.nodes.push(`{${resource}} ${nodes.total}`);
+      lines.nodes_ready.push(`{${resource}} ${nodes.ready}`);
       for (const node of new Set(nodes.unreachable))
-        lines.openstack_operator_node_unreachable.push(`{${resource},node="${sanitizeLabelValue(node, 253)}"} 1`);
+        lines.node_unreachable.push(`{${resource},node="${sanitizeLabelValue(node, 253)}"} 1`);
     }
     for (const [state, count] of states)
-      lines.openstack_operator_resources.push(`{kind="${kind}",state="${sanitizeLabelValue(state)}"} ${count}`);
+      lines.resources.push(`{kind="${kind}",state="${sanitizeLabelValue(state)}"} ${count}`);
   }
   return Object.entries(lines)
-    .map(([metric, values]) => {
-      const header = `# HELP ${metric} ${resourceMetricDefinitions[metric as keyof typeof resourceMetricDefinitions].help}\n# TYPE ${metric} gauge\n`;
+    .map(([name, values]) => {
+      const metric = metricPrefix(operator) + name;
+      const header = `# HELP ${metric} ${resourceMetricDefinitions[name as keyof typeof resourceMetricDefinitions].help}\n# TYPE ${metric} gauge\n`;
       return header + values.map((value) => `${metric}${value}\n`).join('');
     })
     .join('');
@@ -151,8 +138,11 @@ function workflowSeries(resource: string, status: StoredResource['status']) {
   }));
 }
 
-function volumeSeries({ metadata: { namespace = '', name, annotations } }: KubeObject): string[] {
-  const [kind, owner] = annotations?.[Annotation.owner]?.split('/') ?? [];
+function volumeSeries(
+  operator: OperatorDefinition,
+  { metadata: { namespace = '', name, annotations } }: KubeObject,
+): string[] {
+  const [kind, owner] = annotations?.[operator.annotations.owner]?.split('/') ?? [];
   if (kind === undefined || owner === undefined) return [];
   const resource = `kind="${sanitizeLabelValue(kind)}",namespace="${namespace}",name="${sanitizeLabelValue(owner, 253)}"`;
   return [`{${resource},persistentvolumeclaim="${name}"} 1`];

@@ -1,4 +1,4 @@
-import { FIELD_MANAGER, type KubeClient } from '../../kube/client.ts';
+import type { KubeClient } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';
 import type { SandboxApi } from './api.ts';
 import { WatchStream } from './watch.ts';
@@ -13,7 +13,7 @@ export interface SandboxClientOptions {
 /** Returns a `KubeClient` backed by the sandbox API. Each request takes effect synchronously when it is called. */
 export function createSandboxClient(
   api: SandboxApi,
-  { watchLagMs = 0, manager = FIELD_MANAGER }: SandboxClientOptions = {},
+  { watchLagMs = 0, manager = 'openstack-operator' }: SandboxClientOptions = {},
 ): KubeClient {
   const lagMs = typeof watchLagMs === 'function' ? watchLagMs : () => watchLagMs;
   const request = async (signal: AbortSignal | undefined, run: () => unknown): Promise<never> => {

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Annotation } from '../../../src/machines/engine/annotations.ts';
 import { clusteredSpecByKind } from '../../support/clustered-specs.ts';
 import { installOperator, createRestrictedNamespace, runSqlAsRoot } from '../support/cluster.ts';
 import { applyObject, getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
+import { Annotation } from '../../../src/machines/openstack/operator.ts';
 
 /**
  * Tests certificate renewal for Galera, RabbitMQ and OVN clusters on one node. The cluster members use these

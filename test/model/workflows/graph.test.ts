@@ -8,10 +8,17 @@ import { kinds } from '../../../src/machines/index.ts';
 import { generateMachineMutants } from '../../support/mutants.ts';
 import { checkWorkflow, guardsOfPaths } from './graph.ts';
 import { everyNthInGate } from '../../support/tier.ts';
+import { openStackOperator } from '../../../src/machines/openstack/operator.ts';
 
 const kindWith = (...workflows: Workflow<unknown>[]) =>
   defineKind(
-    { kind: 'Sample', plural: 'samples', description: 'A kind with workflows.', spec: z.strictObject({}) },
+    {
+      operator: openStackOperator,
+      kind: 'Sample',
+      plural: 'samples',
+      description: 'A kind with workflows.',
+      spec: z.strictObject({}),
+    },
     { version: 1, workflows, steps: { Deployed: { description: 'The Pods run.', resources: [] } } },
   );
 

@@ -1,12 +1,12 @@
 import type { KubeObject, ResourceType } from '../../../src/kube/object.ts';
 import type { Clock } from '../../../src/kube/clock.ts';
-import { Annotation } from '../../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
 import type { SandboxApi } from '../../../src/sandbox/api/api.ts';
 import type { StoreEvent } from '../../../src/sandbox/store/store.ts';
 import type { SimulatedRequest } from '../../simulation/faults.ts';
 import type { InvariantChecker, InvariantContext } from '../../simulation/invariant-context.ts';
 import { createInvariantCheckers } from '../../simulation/invariants.ts';
+import { Annotation } from '../../../src/machines/openstack/operator.ts';
 
 /** One change of a stored object. `request` is set if the operator made the change. */
 export interface RecordedChange {

@@ -1,4 +1,3 @@
-import { API_GROUP, API_VERSION } from '../../../src/machines/engine/custom-resource.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
 import type { Workflow } from '../../../src/machines/engine/workflow.ts';
 import { getPath } from '../../simulation/invariant-context.ts';
@@ -9,6 +8,7 @@ import { generatePaths } from './graph.ts';
 import type { ScenarioAction, WorkflowScenario } from './scenario.ts';
 import { interruptions, WorkflowRun, type Interruption, type RunOptions, type RunSnapshot } from './workflow-run.ts';
 import { testCeph } from '../../support/ceph.ts';
+import { API_GROUP, API_VERSION } from '../../../src/machines/openstack/operator.ts';
 
 /** A workflow of a kind, with its scenarios. */
 export interface WorkflowUnderTest {

@@ -8,6 +8,8 @@ import { findSurvivingMutants, generateWorkflowMutants } from './mutants.ts';
 import { listWorkflows, replayWorkflow } from './replay.ts';
 import type { WorkflowScenario } from './scenario.ts';
 import { registeredWorkflows, scenarios } from './scenarios/index.ts';
+import { openStackOperator } from '../../../src/machines/openstack/operator.ts';
+import { defineKind } from '../../../src/machines/engine/kind.ts';
 
 describe('the workflow scenarios', () => {
   it('cover every registered workflow', () => {
@@ -35,9 +37,15 @@ describe('the generated tests of the example kind', () => {
     actions: { revert: (cluster) => cluster.patch('Guestbook', { spec: { version: 1 } }) },
   };
   const upgrade = guestbook.plan.workflows![0]!;
+  // The invariants of the workflow tests know only the annotations of the OpenStack operator.
   const subjectWith = (changes: Partial<WorkflowScenario>, workflow: Workflow<unknown> = upgrade) =>
     listWorkflows(
-      [{ ...guestbook, plan: { ...guestbook.plan, workflows: [workflow] } }],
+      [
+        defineKind(
+          { ...guestbook.declaration, operator: openStackOperator },
+          { ...guestbook.plan, workflows: [workflow] },
+        ),
+      ],
       [{ ...scenario, ...changes }],
     )[0]!;
   const problemsOf = async (...args: Parameters<typeof subjectWith>) =>

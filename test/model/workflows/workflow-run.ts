@@ -3,7 +3,6 @@ import type { KubeClient } from '../../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../../src/kube/object.ts';
 import { VirtualClock } from '../../../src/kube/virtual-clock.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
-import { defaultOperatorConfig } from '../../../src/machines/engine/operator-config.ts';
 import type { RenderContext } from '../../../src/machines/engine/render-context.ts';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
 import { createOperator } from '../../../src/runtime/operator.ts';
@@ -25,6 +24,7 @@ import { shortTransitionName } from './graph.ts';
 import { InvariantMonitor, type RecordedChange } from './invariants.ts';
 import type { ScenarioAction, ScenarioCluster, ScenarioSetup, WorkflowScenario } from './scenario.ts';
 import { createCephKeySecrets } from '../../support/ceph.ts';
+import { defaultOperatorConfig } from '../../../src/machines/openstack/operator.ts';
 
 /** The workflow that a run observes, and the cluster in which it runs. */
 export interface RunOptions extends ScenarioSetup, Pick<WorkflowScenario, 'workflow' | 'timeoutMs' | 'setUp'> {

@@ -1,8 +1,6 @@
 import type { KubeClient } from '../../../src/kube/client.ts';
 import type { ResourceType } from '../../../src/kube/object.ts';
-import { FINALIZER } from '../../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
-import { API_GROUP } from '../../../src/machines/engine/custom-resource.ts';
 import { kinds } from '../../../src/machines/index.ts';
 import type { InjectedBug } from './bug.ts';
 import {
@@ -14,6 +12,7 @@ import {
   injectIntoClient,
   transformKindSteps,
 } from './services.ts';
+import { FINALIZER, API_GROUP } from '../../../src/machines/openstack/operator.ts';
 
 const services = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 const controlPlane = kinds.find(({ declaration }) => declaration.kind === 'OpenStackControlPlane')!;

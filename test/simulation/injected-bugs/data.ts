@@ -1,14 +1,13 @@
 import type { KubeClient } from '../../../src/kube/client.ts';
 import type { KubeObject, ObjectRef, ResourceType } from '../../../src/kube/object.ts';
-import { Annotation } from '../../../src/machines/engine/annotations.ts';
 import type { ManagedResource } from '../../../src/machines/engine/managed-resource.ts';
 import { stripInvalidationMarker, changedJobInputs, parseJobInputs } from '../../../src/machines/engine/checkpoint.ts';
 import { buildManagedObject } from '../../../src/machines/engine/ownership.ts';
-import { API_GROUP } from '../../../src/machines/engine/custom-resource.ts';
 import type { RenderContext } from '../../../src/machines/engine/render-context.ts';
 import type { InjectedBug } from './bug.ts';
 import type { BugInjection } from '../operator-replicas.ts';
 import { injectIntoKinds, injectIntoClient, transformKindSteps } from './services.ts';
+import { Annotation, API_GROUP } from '../../../src/machines/openstack/operator.ts';
 
 /**
  * Deliberate operator bugs that the `data` simulation scenarios must detect. Each one reintroduces a fixed bug that

@@ -1,13 +1,12 @@
 import type { KubeClient } from '../../../src/kube/client.ts';
 import { isApiError } from '../../../src/kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../../src/kube/object.ts';
-import { Annotation, FINALIZER } from '../../../src/machines/engine/annotations.ts';
 import type { ManagedResource, Observation } from '../../../src/machines/engine/managed-resource.ts';
 import type { KindDefinition, ReconcileStep } from '../../../src/machines/engine/kind.ts';
-import { API_GROUP } from '../../../src/machines/engine/custom-resource.ts';
 import type { RenderContext } from '../../../src/machines/engine/render-context.ts';
 import type { InjectedBug } from './bug.ts';
 import type { BugInjection } from '../operator-replicas.ts';
+import { Annotation, FINALIZER, API_GROUP } from '../../../src/machines/openstack/operator.ts';
 
 /** Common operator bugs, by name. The `services` simulation scenarios must detect each one when it is injected. */
 const injections: Readonly<Record<string, BugInjection>> = {

@@ -1,6 +1,6 @@
 import { isApiError } from '../../../src/kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../../src/kube/object.ts';
-import { FINALIZER, Label } from '../../../src/machines/engine/annotations.ts';
+import { Label } from '../../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
 import {
   getPath,
@@ -18,6 +18,7 @@ import {
   type InvariantChecker,
   type InvariantContext,
 } from '../invariant-context.ts';
+import { FINALIZER } from '../../../src/machines/openstack/operator.ts';
 
 const workloadTypes: readonly ResourceType[] = [
   Builtin.Deployment,

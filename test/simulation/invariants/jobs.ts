@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
-import { Annotation, Label } from '../../../src/machines/engine/annotations.ts';
+import { Label } from '../../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
 import type { SimulatedRequest } from '../faults.ts';
 import {
@@ -20,6 +20,7 @@ import {
   type InvariantChecker,
   type InvariantContext,
 } from '../invariant-context.ts';
+import { Annotation } from '../../../src/machines/openstack/operator.ts';
 
 /**
  * Functions that return a Job's defining input, such as its image, keyed by Job ID. A Job may succeed only once per

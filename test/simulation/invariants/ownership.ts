@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeObject } from '../../../src/kube/object.ts';
-import { Label, MANAGED_BY } from '../../../src/machines/engine/annotations.ts';
+import { Label } from '../../../src/machines/engine/annotations.ts';
 import { operatorNamespace, secondOperatorNamespace } from '../operator-replicas.ts';
 import {
   isAdoptionRequested,
@@ -9,6 +9,7 @@ import {
   type InvariantChecker,
   type InvariantContext,
 } from '../invariant-context.ts';
+import { MANAGED_BY } from '../../../src/machines/openstack/operator.ts';
 
 const exemptKinds: readonly string[] = ['Event', 'Lease'];
 const operatorNamespaces: readonly string[] = [operatorNamespace, secondOperatorNamespace];

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
-import { Annotation, Label } from '../../../src/machines/engine/annotations.ts';
+import { Label } from '../../../src/machines/engine/annotations.ts';
 import {
   getPath,
   findStoredObject,
@@ -9,6 +9,7 @@ import {
   type InvariantChecker,
   type InvariantContext,
 } from '../invariant-context.ts';
+import { Annotation } from '../../../src/machines/openstack/operator.ts';
 
 const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
 

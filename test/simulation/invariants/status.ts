@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeObject } from '../../../src/kube/object.ts';
-import { Annotation, Label } from '../../../src/machines/engine/annotations.ts';
-import { API_GROUP } from '../../../src/machines/engine/custom-resource.ts';
+import { Label } from '../../../src/machines/engine/annotations.ts';
 import type { StoreEvent } from '../../../src/sandbox/store/store.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
 import {
@@ -19,6 +18,7 @@ import {
   type InvariantContext,
 } from '../invariant-context.ts';
 import { createReadinessVerifier } from './ready.ts';
+import { Annotation, API_GROUP } from '../../../src/machines/openstack/operator.ts';
 
 interface StatusCondition {
   type: string;

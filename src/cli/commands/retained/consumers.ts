@@ -1,9 +1,9 @@
 import type { KubeClient } from '../../../kube/client.ts';
 import { Builtin, type KubeObject, ofType } from '../../../kube/object.ts';
-import { Annotation } from '../../../machines/engine/annotations.ts';
 import { isJobFinished } from '../../../machines/resources/jobs/job.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 import { listPaginated } from '../../retained.ts';
+import { Annotation } from '../../../machines/openstack/operator.ts';
 
 /** A custom resource, workload or Pod that may reference Secrets and PVCs. */
 export interface DataConsumer {

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
-import { FINALIZER, Label, MANAGED_BY } from '../../../machines/engine/annotations.ts';
+import { Label } from '../../../machines/engine/annotations.ts';
 import { getStatusMessage } from '../../../diagnosis/summary.ts';
 import { healthGlyphs } from '../../../diagnosis/health.ts';
 import { isControlledBy } from '../../../diagnosis/owned.ts';
@@ -10,6 +10,7 @@ import { getAnnotatedOwner } from '../../retained.ts';
 import type { TeardownGroup } from './order.ts';
 import { formatTable } from '../../format.ts';
 import { getOperatorNamespace } from '../../operator-health.ts';
+import { FINALIZER, MANAGED_BY } from '../../../machines/openstack/operator.ts';
 
 /** Formats a table that shows which objects each resource's deletion policy deletes or retains. */
 export function formatTeardownPlan(

@@ -14,7 +14,7 @@ import { Builtin } from '../../../kube/object.ts';
 import { kinds } from '../../../machines/index.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { runCli } from '../../run.ts';
-import { Annotation } from '../../../machines/engine/annotations.ts';
+import { Annotation } from '../../../machines/openstack/operator.ts';
 
 const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
 

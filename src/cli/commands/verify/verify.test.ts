@@ -3,8 +3,8 @@ import { createTestCli } from '../../../../test/support/cli.ts';
 import { isReady, createTestCluster } from '../../../../test/support/test-cluster.ts';
 import { mentions } from '../../../../test/support/messages.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { defaultOperatorConfig } from '../../../machines/engine/operator-config.ts';
 import { runCli } from '../../run.ts';
+import { defaultOperatorConfig } from '../../../machines/openstack/operator.ts';
 
 const resultLine = (step: string, ok: boolean, message: string): string =>
   JSON.stringify({ step, ok, seconds: 1.5, message });

@@ -3,6 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
 import { type Action, type Observation, type Health, unneeded } from '../managed-resource.ts';
 import { aggregateStep, type StepStatus } from './machine-input.ts';
+import { openStackOperator } from '../../openstack/operator.ts';
+
+const aggregate = (observations: readonly Observation[], dependency: StepStatus | undefined) =>
+  aggregateStep(observations, dependency, openStackOperator.runbook);
 
 const action = { verb: 'delete', why: 'for the test' } as unknown as Action;
 const unreadyDependency: StepStatus = {
@@ -146,7 +150,7 @@ describe('aggregateStep', () => {
   ])(
     'returns $progress, healthy: $healthy, $reason for $observations.length observations and dependency $dependency.reason',
     (row) => {
-      const { progress, healthy, reason } = aggregateStep(row.observations, row.dependency);
+      const { progress, healthy, reason } = aggregate(row.observations, row.dependency);
       expect({ progress, healthy, reason }).toEqual({
         progress: row.progress,
         healthy: row.healthy,
@@ -158,7 +162,7 @@ describe('aggregateStep', () => {
   it('is done if and only if every resource is completed', () => {
     fc.assert(
       fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
-        expect(aggregateStep(observations, dependency).progress === 'done').toBe(
+        expect(aggregate(observations, dependency).progress === 'done').toBe(
           observations.every((each) => each.completed),
         );
       }),
@@ -171,7 +175,7 @@ describe('aggregateStep', () => {
         const isHealthy = observations.every(
           (each) => each.completed && each.health === 'ready' && each.action === undefined,
         );
-        expect(aggregateStep(observations, dependency).healthy).toBe(isHealthy && dependency === undefined);
+        expect(aggregate(observations, dependency).healthy).toBe(isHealthy && dependency === undefined);
       }),
     );
   });
@@ -184,7 +188,7 @@ describe('aggregateStep', () => {
         ),
         dependencyStatuses,
         ([observations, shuffled], dependency) => {
-          const [a, b] = [aggregateStep(observations, dependency), aggregateStep(shuffled, dependency)];
+          const [a, b] = [aggregate(observations, dependency), aggregate(shuffled, dependency)];
           expect([a.progress, a.healthy, a.reason]).toEqual([b.progress, b.healthy, b.reason]);
         },
       ),
@@ -194,7 +198,7 @@ describe('aggregateStep', () => {
   it('reports the message of an incomplete resource, a fault or the dependency', () => {
     fc.assert(
       fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
-        const status = aggregateStep(observations, dependency);
+        const status = aggregate(observations, dependency);
         if (status.progress === 'done') return;
         const candidates = [
           ...observations.filter((each) => !each.completed || each.health === 'failed'),
@@ -206,7 +210,7 @@ describe('aggregateStep', () => {
   });
 
   it('reports a completed resource of an incomplete step only if it has a fault', () => {
-    const report = (health: Health) => aggregateStep([observation(health, true), observation('absent')], undefined);
+    const report = (health: Health) => aggregate([observation(health, true), observation('absent')], undefined);
     expect(report('progressing')).toMatchObject({ progress: 'todo', involvedObject: { name: 'absent' } });
     expect(report('failed')).toMatchObject({ progress: 'todo', involvedObject: { name: 'failed' } });
   });
@@ -215,7 +219,7 @@ describe('aggregateStep', () => {
     const dependencies = fc.constantFrom(undefined, unreadyDependency, { ...unreadyDependency, isPlanned: true });
     fc.assert(
       fc.property(observationLists, dependencies, (observations, dependency) => {
-        const { healthy, isPlanned = false } = aggregateStep(observations, dependency);
+        const { healthy, isPlanned = false } = aggregate(observations, dependency);
         const hasFault = dependency === unreadyDependency || observations.some(({ health }) => health === 'failed');
         expect(isPlanned).toBe(!healthy && !hasFault);
       }),
@@ -223,11 +227,11 @@ describe('aggregateStep', () => {
   });
 
   it('is stalled only if the most severe observation is stalled', () => {
+    expect(aggregate([observation('failed', false, { stalled: true }), observation('absent')], undefined).stalled).toBe(
+      true,
+    );
     expect(
-      aggregateStep([observation('failed', false, { stalled: true }), observation('absent')], undefined).stalled,
-    ).toBe(true);
-    expect(
-      aggregateStep([observation('failed'), observation('blocked', false, { stalled: true })], undefined).stalled,
+      aggregate([observation('failed'), observation('blocked', false, { stalled: true })], undefined).stalled,
     ).toBeUndefined();
   });
 
@@ -235,17 +239,17 @@ describe('aggregateStep', () => {
     const plain = observation('progressing');
     const withWarning = observation('progressing', false, { warning: true, message: 'no such image' });
     const stalled = observation('progressing', false, { stalled: true, message: 'manual action required' });
-    expect(aggregateStep([plain, withWarning], undefined)).toMatchObject({
+    expect(aggregate([plain, withWarning], undefined)).toMatchObject({
       progress: 'working',
       message: 'no such image',
     });
-    expect(aggregateStep([plain, withWarning, stalled], undefined)).toMatchObject({
+    expect(aggregate([plain, withWarning, stalled], undefined)).toMatchObject({
       message: 'manual action required',
     });
   });
 
   it('omits the messages of resources that are not needed', () => {
-    const status = aggregateStep(
+    const status = aggregate(
       [observation('ready'), observation('ready', true, { ...unneeded, message: 'no' })],
       undefined,
     );
@@ -253,7 +257,7 @@ describe('aggregateStep', () => {
   });
 
   it('includes the cause of the update for a drifted resource', () => {
-    expect(aggregateStep([observation('ready', true, { action })], undefined).message).toEqual(
+    expect(aggregate([observation('ready', true, { action })], undefined).message).toEqual(
       mentioning('it is ready', 'for the test'),
     );
   });

@@ -1,6 +1,7 @@
 import type { Observation } from '../managed-resource.ts';
 import { isFault } from '../status/faults.ts';
 import type { WorkflowStatus } from '../status/workflow-status.ts';
+import type { Runbook } from '../status/runbook-entry.ts';
 
 /** The progress of a step. Guards use this value to decide whether the step is complete. */
 export type StepProgress = 'todo' | 'working' | 'done' | 'failed' | 'lost' | 'blocked';
@@ -141,12 +142,16 @@ const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 're
  * The step is done when all required objects are complete. The object in the worst state provides the reason and
  * message. `dependencyStatus` describes the first unready dependency. That dependency blocks an incomplete step, and
  * makes a completed step unhealthy. If one object is being updated and another has a fault, the fault is reported.
+ * A reason for which `runbook` requires user action always counts as a fault.
  */
 export function aggregateStep(
   observations: readonly Observation[],
   dependencyStatus: StepStatus | undefined,
+  runbook: Runbook,
 ): StepStatus {
-  const blocking = observations.filter((observation) => observation.nonBlocking !== true);
+  const blocking = observations
+    .filter((observation) => observation.nonBlocking !== true)
+    .map((each) => (runbook[each.reason]?.requiresUserAction === true ? { ...each, isFault: true } : each));
   const status = combineObservations(blocking, dependencyStatus);
   if (status === undefined) {
     const messages = observations.filter(({ isUnneeded }) => isUnneeded !== true).map(({ message }) => message);

@@ -1,4 +1,4 @@
-import { runbookByReason } from './runbook.ts';
+import type { Runbook } from './runbook-entry.ts';
 
 /** The values of `status.cause.needs`. Each names what must happen before the resource can make progress. */
 export const blockerCategories = ['Wait', 'Dependency', 'Retry', 'UserAction'] as const;
@@ -14,10 +14,10 @@ const dependencyReasons = new Set(['DependencyNotReady', 'StillReferenced', 'Not
  * Classifies the problem that blocks a resource, for `status.cause.needs`. A problem needs time, a dependency, a retry
  * or user action.
  */
-export function classifyBlocker({ reason, stalled, warning }: Blocker): BlockerCategory {
+export function classifyBlocker(runbook: Runbook, { reason, stalled, warning }: Blocker): BlockerCategory {
   if (reason === 'StillReferenced' && stalled === true) return 'UserAction';
   if (dependencyReasons.has(reason)) return 'Dependency';
-  if (stalled === true || runbookByReason[reason]?.requiresUserAction === true) return 'UserAction';
+  if (stalled === true || runbook[reason]?.requiresUserAction === true) return 'UserAction';
   return warning === true ? 'Retry' : 'Wait';
 }
 

@@ -1,9 +1,9 @@
 import type { StepStatus } from '../machine/machine-input.ts';
 import { isOperatingState, provisioningState } from '../machine/state-value.ts';
 import type { RenderContext, ResolvedDependency } from '../render-context.ts';
-import { runbookByReason } from './runbook.ts';
 import type { StoredResource } from './stored-status.ts';
 import type { KubeObject } from '../../../kube/object.ts';
+import type { Runbook } from './runbook-entry.ts';
 
 /** Whether a custom resource is serving its clients, even if parts of it are being updated or are missing. */
 export interface ServiceAvailability {
@@ -26,6 +26,7 @@ export interface ServiceAvailability {
  * false, a first deployment counts as a fault, for example after the dependency was deleted and recreated.
  */
 export function dependencyNotReady(
+  { runbook }: { readonly runbook: Runbook },
   dependency: ResolvedDependency,
   isDeploymentPlanned = false,
 ): StepStatus | undefined {
@@ -51,7 +52,7 @@ export function dependencyNotReady(
   const isPlanned = hasOnlyPlannedChanges(status, isDeploymentPlanned);
   if (!isCurrent) return blocked(`${objectName} is being updated`, isPlanned);
   return blocked(
-    `${objectName} is ${describeProblem(status, ready.message)}`,
+    `${objectName} is ${describeProblem(runbook, status, ready.message)}`,
     isPlanned,
     Date.parse(ready.lastTransitionTime ?? ''),
   );
@@ -76,11 +77,11 @@ const quotedCauseKinds = new Set(['Job', 'Secret', 'PersistentVolumeClaim']);
  * or the cause is one of `quotedCauseKinds`. Other messages change often, and each change would rewrite the status of
  * every dependent resource.
  */
-function describeProblem({ state, cause }: DependencyStatus, message = 'no reason given'): string {
+function describeProblem(runbook: Runbook, { state, cause }: DependencyStatus, message = 'no reason given'): string {
   if (state === 'Progressing') return 'being updated';
   if (state === 'Upgrading') return 'being upgraded';
   if (state !== 'Degraded') return `not Ready: ${message}`;
-  const requiresUserAction = runbookByReason[cause?.reason ?? '']?.requiresUserAction === true;
+  const requiresUserAction = runbook[cause?.reason ?? '']?.requiresUserAction === true;
   return requiresUserAction || quotedCauseKinds.has(cause?.kind ?? '') ? `Degraded: ${message}` : 'Degraded';
 }
 
@@ -95,7 +96,9 @@ export function findUnreadyDependency(
 ): StepStatus | undefined {
   const unready = names
     .filter(scope.hasDependency)
-    .flatMap((name) => dependencyNotReady(scope.dependency(name), declared?.[name]?.critical !== true) ?? []);
+    .flatMap(
+      (name) => dependencyNotReady(scope.operator, scope.dependency(name), declared?.[name]?.critical !== true) ?? [],
+    );
   return unready.find(({ isPlanned }) => isPlanned !== true) ?? unready[0];
 }
 
@@ -119,5 +122,5 @@ export function dependencyUnavailable(
 
 /** Returns true unless the custom resource is Ready at its current generation. */
 export function isResourceNotReady(object: KubeObject): boolean {
-  return dependencyNotReady({ kind: object.kind, name: object.metadata.name, object }) !== undefined;
+  return dependencyNotReady({ runbook: {} }, { kind: object.kind, name: object.metadata.name, object }) !== undefined;
 }

@@ -19,7 +19,10 @@ export function createFaultClassifier(kind: KindDefinition, scope: RenderContext
     Object.entries(kind.plan.dependencies ?? {}).some(([name, { critical }]) => {
       if (critical !== true || !scope.hasDependency(name)) return false;
       const dependency = scope.dependency(name);
-      return dependencyUnavailable(dependency) !== undefined && dependencyNotReady(dependency)?.isPlanned === true;
+      return (
+        dependencyUnavailable(dependency) !== undefined &&
+        dependencyNotReady(scope.operator, dependency)?.isPlanned === true
+      );
     });
   return ({ id, type, name }: ManagedResource<unknown>, observation: Observation): Observation => {
     const { completed, jobInputs, reason, podsLost } = observation;

@@ -1,5 +1,4 @@
 import type { Observation } from '../managed-resource.ts';
-import { runbookByReason } from './runbook.ts';
 
 /** Condition reasons that always count as a fault, even though the operator may recover without user action. */
 const faultReasons = new Set(['VolumeLost', 'NamespaceUnknown']);
@@ -13,5 +12,5 @@ export function isFault(observation: Observation): boolean {
   if (health === 'ready') return false;
   if (health === 'failed' || warning === true || stalled === true || observation.isFault === true) return true;
   if (action !== undefined && 'isRecreation' in action && action.isRecreation) return true;
-  return faultReasons.has(reason) || runbookByReason[reason]?.requiresUserAction === true;
+  return faultReasons.has(reason);
 }

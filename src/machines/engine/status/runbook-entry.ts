@@ -8,10 +8,10 @@ export interface RunbookEntry {
    * Shell commands, which can contain these placeholders:
    *
    * - `$NS`: the namespace.
-   * - `$OBJECT`: the involved object, such as `pod/keystone-api-0`.
+   * - `$OBJECT`: the involved object, such as `pod/book-server-0`.
    * - `$CONTAINER`: the container flag, such as `-c api`.
-   * - `$RESOURCE`: the custom resource, such as `keystone/keystone`.
-   * - `$SPEC`: the resource to edit, which is the control plane for a nested resource.
+   * - `$RESOURCE`: the custom resource, such as `guestbook/book`.
+   * - `$SPEC`: the resource to edit, which is the parent for a nested resource.
    * - `$OPERATOR`: the operator's namespace.
    */
   readonly commands: readonly string[];
@@ -19,10 +19,12 @@ export interface RunbookEntry {
   readonly docsPage?: string;
 }
 
+/** Troubleshooting advice by condition reason. */
+export type Runbook = Readonly<Record<string, RunbookEntry>>;
+
 export const logsCommand = 'kubectl -n $NS logs $OBJECT $CONTAINER --tail=50';
 export const previousLogsCommand = 'kubectl -n $NS logs $OBJECT $CONTAINER --previous';
 export const describeObjectCommand = 'kubectl -n $NS describe $OBJECT';
-export const retryJobCommand = 'kubectl openstack retry -n $NS $RESOURCE';
 export const editSpecCommand = 'kubectl -n $NS edit $SPEC';
 export const describeResourceCommand = 'kubectl -n $NS describe $RESOURCE';
 export const listCertificatesCommand =

@@ -1,5 +1,4 @@
 import { omitUndefined, type KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../annotations.ts';
 import type { KindDefinition, ConditionInput } from '../kind.ts';
 import { type Checkpoint } from '../checkpoint.ts';
 import { evaluateGuard, type MachineDecision } from '../machine/next-state.ts';
@@ -60,7 +59,7 @@ export function buildStatus(
   const hasMoved =
     previous?.state !== decision.state || takenTransitions.some(({ workflow }) => workflow === undefined);
   const since = hasMoved ? at : (previous?.machine.since ?? at);
-  const cause = blocker === undefined ? undefined : buildCause(cr, blocker, previous?.cause, now);
+  const cause = blocker === undefined ? undefined : buildCause(kind, cr, blocker, previous?.cause, now);
   const outageInput = buildOutageInput(cr, observed, decision, now, since, blocker);
   const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
   const stalled = stalledCondition(observed.machineInput, failure);
@@ -237,12 +236,18 @@ function buildOutageInput(
 }
 
 /** Builds `status.cause`. It keeps the previous `since` while the object and the reason are unchanged. */
-function buildCause(cr: KubeObject, blocker: Blocker, previous: NotReadyCause | undefined, now: number): NotReadyCause {
+function buildCause(
+  { operator }: KindDefinition,
+  cr: KubeObject,
+  blocker: Blocker,
+  previous: NotReadyCause | undefined,
+  now: number,
+): NotReadyCause {
   const { kind, name } = blocker.involvedObject ?? { kind: cr.kind, name: cr.metadata.name };
   const { reason } = blocker;
   const isSame = previous?.kind === kind && previous.name === name && previous.reason === reason;
   const since = isSame ? previous.since : toKubernetesTime(blocker.since ?? now);
-  return { kind, name, reason, since, needs: classifyBlocker(blocker) };
+  return { kind, name, reason, since, needs: classifyBlocker(operator.runbook, blocker) };
 }
 
 /** The step status or action failure that prevents a resource from being Ready. */
@@ -261,10 +266,7 @@ export function findReadinessBlocker(observed: ObservedState, failure?: ActionFa
   const fault = isProvisioned === true ? findFault({ ...observed.machineInput, failure: undefined }) : undefined;
   const [, incomplete] = fault ?? findUnhealthyStep(steps) ?? [];
   if (observed.machineInput.lifecycle === 'paused' && incomplete !== undefined) {
-    const { restoreName: name } = observed;
-    if (name === undefined) return { reason: 'Paused', message: `Reconciliation is paused; ${incomplete.message}` };
-    const message = `OpenStackRestore/${name} has stopped the service to restore its database`;
-    return { reason: 'RestoreInProgress', message, involvedObject: { kind: 'OpenStackRestore', name } };
+    return observed.pauseCause ?? { reason: 'Paused', message: `Reconciliation is paused; ${incomplete.message}` };
   }
   return failure === undefined ? incomplete : failureToStepStatus(failure);
 }
@@ -315,7 +317,7 @@ function buildConditions(
             type: 'Paused',
             status: 'True',
             reason: 'PauseRequested',
-            message: `Reconciliation is paused. To resume it, remove the annotation ${Annotation.paused}`,
+            message: `Reconciliation is paused. To resume it, remove the annotation ${kind.operator.annotations.paused}`,
           },
         ]
       : [];

@@ -89,8 +89,8 @@ export interface CustomResourceStatus {
   readonly workflows?: readonly WorkflowStatus[];
   readonly machine: MachineStatus;
   /**
-   * Identifies the stored data of a kind such as MariaDB. The value changes when the data is replaced, for example by a
-   * new volume.
+   * Identifies the stored data of a kind such as a database. The value changes when the data is replaced, for example
+   * by a new volume.
    */
   readonly dataID?: string;
   readonly [field: string]: unknown;

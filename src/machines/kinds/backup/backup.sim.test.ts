@@ -3,7 +3,8 @@ import { encryptKeyFile, generateBackupKeyPair } from '../../../../test/support/
 import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { PodBehavior } from '../../../sandbox/nodes/behavior.ts';
-import { Annotation, Label } from '../../engine/annotations.ts';
+import { Label } from '../../engine/annotations.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 const keyPair = generateBackupKeyPair();
 const common = { controlPlaneRef: 'c', storage: { claimName: 'backups' } };

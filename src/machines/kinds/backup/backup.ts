@@ -1,7 +1,6 @@
 /** The OpenStackBackup kind, which creates one encrypted backup (ADR 49). */
 
 import * as z from 'zod';
-import { Annotation } from '../../engine/annotations.ts';
 import { asset } from '../../engine/asset.ts';
 import { isJobRunInvalidated } from '../../engine/checkpoint.ts';
 import { defineKind, type KindDefinition } from '../../engine/kind.ts';
@@ -33,6 +32,7 @@ import {
 import { archiveContainer, databaseContainer, jobWithTimeout, publicKeySecret, s3Credentials } from './containers.ts';
 import { backupFields, immutableSpecRule, keepField, minimalCommonSpec } from './spec.ts';
 import { customResourceType, getMilestone, runOnce, task } from './tasks.ts';
+import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 
 const dumpScript = asset(import.meta.url, 'scripts/dump.sh');
 
@@ -74,7 +74,7 @@ function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefi
   const restore = restoreOf(mariadb);
   if (restore !== undefined)
     return waitFor(scope, mariadb, `Waiting for OpenStackRestore/${restore} to unlock ${describeObject(mariadb)}`);
-  const migration = findActiveMigration(scope.lookup.namespacePods(), scope.now);
+  const migration = findActiveMigration(scope.operator, scope.lookup.namespacePods(), scope.now);
   if (migration !== undefined)
     return waitFor(scope, migration, `Waiting for the database migration in ${describeObject(migration)} to finish`);
   const withoutStatus = listServices(scope, kinds).find(({ checkpoint }) => checkpoint === undefined);
@@ -170,6 +170,7 @@ function recordBackupTime({ mariadb: kind }: DataKinds): ManagedResource<Spec> {
 export function defineBackup(kinds: DataKinds): KindDefinition {
   return defineKind(
     {
+      operator: openStackOperator,
       kind: type.kind,
       plural: type.plural,
       shortNames: ['osbackup'],

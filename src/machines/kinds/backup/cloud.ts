@@ -1,6 +1,6 @@
 /** Reads the control plane that a backup or a restore refers to. */
 
-import { Annotation, Label } from '../../engine/annotations.ts';
+import { Label } from '../../engine/annotations.ts';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
 import type { Action } from '../../engine/managed-resource.ts';
@@ -11,6 +11,7 @@ import type { OpenStackServiceKind } from '../../openstack/service/service-descr
 import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { refOf, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import type { CommonSpec } from './spec.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 /** The definitions of the custom resource kinds, such as MariaDB and Keystone, whose data a backup contains. */
 export interface DataKinds {

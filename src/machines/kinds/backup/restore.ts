@@ -2,9 +2,8 @@
 
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import { asset } from '../../engine/asset.ts';
-import { jobOutputPatterns } from '../../engine/job-outputs.ts';
+import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { defineKind, type KindDefinition } from '../../engine/kind.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { isTrustedSecret } from '../../engine/ownership.ts';
@@ -33,6 +32,7 @@ import { archiveContainer, databaseContainer, jobWithTimeout, s3Credentials } fr
 import { resumeServices, stopServices } from './service-pause.ts';
 import { commonFields, immutableSpecRule, minimalCommonSpec } from './spec.ts';
 import { customResourceType, getMilestone, runOnce, task, type TaskProgress } from './tasks.ts';
+import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 
 const importScript = asset(import.meta.url, 'scripts/import.sh');
 
@@ -277,6 +277,7 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
 
   return defineKind(
     {
+      operator: openStackOperator,
       kind: type.kind,
       plural: type.plural,
       shortNames: ['osrestore'],

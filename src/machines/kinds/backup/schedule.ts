@@ -1,7 +1,6 @@
 /** The OpenStackBackupSchedule kind, which creates an OpenStackBackup at each scheduled time. */
 
 import * as z from 'zod';
-import { Annotation } from '../../engine/annotations.ts';
 import { defineKind, type KindDefinition } from '../../engine/kind.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts';
@@ -12,6 +11,7 @@ import { cronScheduleField, latestScheduledTime, nextScheduledTime } from '../..
 import { describeObject, isWaiting, requireMariaDB } from './cloud.ts';
 import { publicKeySecret, s3Credentials } from './containers.ts';
 import { backupFields, keepField, minimalCommonSpec } from './spec.ts';
+import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 
 const spec = z.strictObject({
   schedule: cronScheduleField.describe('Times of the backups, as a cron expression in UTC, such as 0 2 * * *.'),
@@ -106,6 +106,7 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
 
   return defineKind(
     {
+      operator: openStackOperator,
       kind: 'OpenStackBackupSchedule',
       plural: 'openstackbackupschedules',
       shortNames: ['osbackupschedule'],

@@ -6,7 +6,7 @@
  */
 
 import { Builtin, refOf } from '../../../kube/object.ts';
-import { Annotation, KubernetesLabel, Label } from '../../engine/annotations.ts';
+import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
@@ -27,6 +27,7 @@ import {
 } from './cloud.ts';
 import type { CommonSpec } from './spec.ts';
 import { getMilestone, type TaskProgress } from './tasks.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 type Scope = RenderContext<CommonSpec>;
 

@@ -1,13 +1,12 @@
 /** Building blocks for custom resources that run once and change objects that they do not own. */
 
 import type { ResourceType } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
-import { API_GROUP, API_VERSION } from '../../engine/custom-resource.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
 import type { Action, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { annotate } from './cloud.ts';
+import { Annotation, API_GROUP, API_VERSION } from '../../openstack/operator.ts';
 
 /**
  * Builds the API type of one of the operator's kinds from its name. This lets a kind refer to its own type before

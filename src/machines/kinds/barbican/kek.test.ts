@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { conditionOf, createReadyCluster, isReady, keystoneStack } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 const kekRef = { namespace: 'default', name: 'barbican-kek' };
 const minuteMs = 60_000;

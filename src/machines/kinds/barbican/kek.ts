@@ -8,12 +8,10 @@
  */
 
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import { asset } from '../../engine/asset.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
 import { unneeded, type Action, type ManagedResource, type SecretGenerator } from '../../engine/managed-resource.ts';
 import { managedResourceName, type CachedSecret, type RenderContext } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { databaseJobMutex, describeExistingDatabase, verifyDatabaseDataID } from '../../openstack/database/database.ts';
 import type { BaseServiceSpec as Spec } from '../../openstack/service/define-service-kind.ts';
 import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
@@ -28,6 +26,8 @@ import {
   rotateAction,
   withoutRotationRequest,
 } from '../../resources/data/secret.ts';
+import type { IniSections } from '../../openstack/config/secret-encodings.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 type Scope = RenderContext<Spec>;
 type Steps = Readonly<Record<'SecretsReady' | 'Deployed', ReconcileStep<Spec>>>;

@@ -1,5 +1,4 @@
 import type { RenderContext } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { cephConfigPath, radosTimeoutSeconds } from '../../openstack/ceph/client.ts';
 import { isLeastPrivilegeEnabled } from '../../openstack/credentials/least-privilege.ts';
 import { keystoneAuthOptions } from '../../openstack/service/identity.ts';
@@ -8,6 +7,7 @@ import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
 import { apiCallTimeoutOptions } from '../../openstack/config/timeouts.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import type { CinderSpec } from './spec.ts';
+import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 
 export const cinderConfigPath = '/etc/cinder/cinder.conf';
 

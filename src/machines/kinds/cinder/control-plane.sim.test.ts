@@ -4,7 +4,7 @@ import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts
 import { startControlPlaneFixture } from '../../../../test/support/optional-service.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 const minimal = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 const withCinder = (cinder: object) => ({ ...minimal, ceph: testCeph, cinder });

@@ -61,7 +61,9 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
     withDefaults: (desired, live) =>
       withSpecDefaults(component.kind, desired as ScalableSpec, live as ScalableSpec | undefined),
     assessHealth: (scope, live, desired) => {
-      const action = isLastApplied(live, desired) ? undefined : clearEmptiedMaps(component.kind, live, desired.object);
+      const action = isLastApplied(scope.operator, live, desired)
+        ? undefined
+        : clearEmptiedMaps(component.kind, live, desired.object);
       return { ...assessComponentHealth(scope, component, live), ...(action && { action }) };
     },
   });
@@ -163,7 +165,7 @@ function assessComponentHealth<Spec>(
   // record is missing or the component is upgrading, use the component's own record of a finished deployment.
   const isRecovered = hasBeenDeployed(live) && (scope.statusCheckpoint === undefined || isUpgrading(live));
   const wasReady = scope.checkpoint.completed[id] === 'Ready' || isRecovered;
-  const notReady = dependencyNotReady(dependency, !wasReady);
+  const notReady = dependencyNotReady(scope.operator, dependency, !wasReady);
   const available = dependencyUnavailable(dependency) === undefined;
   if (notReady === undefined) {
     const message = `${kind}/${metadata.name} is Ready`;
@@ -201,7 +203,8 @@ export function getComponentStatus<Spec>(
   const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name });
   const status = live?.status ?? {};
   const release = specRelease(live);
-  const isReady = live !== undefined && dependencyNotReady({ kind: live.kind, name, object: live }) === undefined;
+  const isReady =
+    live !== undefined && dependencyNotReady(scope.operator, { kind: live.kind, name, object: live }) === undefined;
   return {
     kind: kind.declaration.kind,
     name,

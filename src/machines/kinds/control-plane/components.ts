@@ -1,5 +1,4 @@
 import { omitUndefined, type KubeObject, type ResourceType } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import { cachedPerContext, managedResourceName, type RenderContext, type Cached } from '../../engine/render-context.ts';
 import { releaseForNewResources, specRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
@@ -21,6 +20,7 @@ import { buildServiceTlsSpec } from './service-tls.ts';
 import { sectionOf, type ComponentSection, type ControlPlaneSpec } from './spec.ts';
 import { defineTlsMigration, type TlsMigration } from './tls-migration.ts';
 import { defineControlPlaneUpgrade, type ControlPlaneUpgrade } from './upgrade.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
 

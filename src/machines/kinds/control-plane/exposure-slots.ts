@@ -1,10 +1,11 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import { Annotation, Label } from '../../engine/annotations.ts';
+import { Label } from '../../engine/annotations.ts';
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { exposureMethods, type ExposureMethod } from './exposure.ts';
 import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-endpoints-spec.ts';
 import type { ControlPlaneTlsSpec } from './service-tls.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 /**
  * A slot represents one HTTPRoute, Ingress or Service that exposes an API. The object may be desired, existing or both.

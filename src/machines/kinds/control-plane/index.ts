@@ -36,6 +36,7 @@ import { publicEndpointResources } from './public-endpoints.ts';
 import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './spec.ts';
 import { controlPlaneCASecret } from './service-tls.ts';
 import { cephValidationRules, controlPlaneValidationRules } from './validation-rules.ts';
+import { openStackOperator } from '../../openstack/operator.ts';
 
 type Spec = ControlPlaneSpec;
 
@@ -133,6 +134,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
   );
   return defineKind(
     {
+      operator: openStackOperator,
       kind: 'OpenStackControlPlane',
       plural: 'openstackcontrolplanes',
       shortNames: ['oscp'],

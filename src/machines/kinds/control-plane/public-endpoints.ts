@@ -1,5 +1,4 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import { isJobRunInvalidated } from '../../engine/checkpoint.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
@@ -30,6 +29,7 @@ import { withCloudPodSettings } from './pod-settings.ts';
 import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-endpoints-spec.ts';
 import { getTlsSpec, isReadyAtCurrentGeneration, type ControlPlaneTlsSpec } from './service-tls.ts';
 import { sectionOf, type ControlPlaneSpec } from './spec.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 /**
  * Exposes the APIs of a control plane outside the cluster. Every change of an endpoint follows the same order. First

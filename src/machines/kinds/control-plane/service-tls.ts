@@ -1,7 +1,5 @@
 import * as z from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
-import { CertificateSecretID } from '../../engine/certificates.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
@@ -10,6 +8,8 @@ import { selfSignedCASecret } from '../../tls/ca.ts';
 import { certificateOptionsField } from '../../tls/certificate-options.ts';
 import { caSecretNameField, issuerRefField, type tlsModes, type TlsSpec } from '../../tls/tls-spec.ts';
 import type { PublicEndpointsSpec } from './public-endpoints-spec.ts';
+import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 /** Schema of the control plane's `spec.tls`, which applies to all APIs. */
 export const controlPlaneTlsField = z

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { startHeldWorkflow } from '../../../../test/support/held-workflow.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import { mergePemBundles } from '../../tls/ca-bundle.ts';
 import { getTlsSpec } from './service-tls.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 const kind = 'OpenStackControlPlane';
 /** The APIs in the order in which they close their HTTPS ports. */

@@ -185,7 +185,7 @@ function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: Upgrad
   if (live === undefined || release === undefined) return undefined;
   const target = inputs.targetRelease(scope);
   const { name } = live.metadata;
-  const notReady = dependencyNotReady({ kind: live.kind, name, object: live });
+  const notReady = dependencyNotReady(scope.operator, { kind: live.kind, name, object: live });
   const isReady = notReady === undefined;
   const isFailing = !isReady && notReady.isPlanned !== true;
   const { apiRelease = release, schema = release, state } = isReady ? {} : readUpgradeStatus(live, kind);

@@ -2,13 +2,13 @@
 
 import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { cephConfigPath, defineCephClient, radosTimeoutSeconds } from '../../openstack/ceph/client.ts';
 import { cephClusterField, cephPoolField, cephUserFields, cephWithRbdRule } from '../../openstack/ceph/spec.ts';
 import { rbdLocation } from '../../openstack/ceph/storage-change.ts';
 import type { ServiceSpec } from '../../openstack/service/define-service-kind.ts';
 import { imageFor } from '../../openstack/pods/images.ts';
 import { storageField, storageRules } from '../../openstack/config/spec-fields.ts';
+import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 
 export const glanceUid = 42415;
 export const imageVolumePath = '/var/lib/glance';

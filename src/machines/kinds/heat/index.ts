@@ -2,7 +2,6 @@
 
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { iniTemplate, type IniSections } from '../../engine/secret-template.ts';
 import { domainPasswordSecretId } from '../../openstack/service/catalog.ts';
 import { describeExistingDatabase } from '../../openstack/database/database.ts';
 import type { BaseServiceSpec } from '../../openstack/service/define-service-kind.ts';
@@ -14,6 +13,7 @@ import { messagingProbePorts, type MessagingSpec } from '../../openstack/service
 import { tcpConnectedProbes } from '../../openstack/service/service-container.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
+import { iniTemplate, type IniSections } from '../../openstack/config/secret-encodings.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 

@@ -35,6 +35,7 @@ import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { apiCertificateResources, certificateExpiryConditions } from '../../tls/api-certificate.ts';
 import { keyDirectory, renderSettings, staticDirectory } from './settings.ts';
 import { horizonSpec, type HorizonSpec } from './spec.ts';
+import { openStackOperator } from '../../openstack/operator.ts';
 
 type Scope = RenderContext<HorizonSpec>;
 
@@ -126,6 +127,7 @@ function buildPodSpec(scope: Scope): V1PodSpec {
 
 const kind = defineKind(
   {
+    operator: openStackOperator,
     kind: 'Horizon',
     plural: 'horizons',
     description: 'Horizon deploys the OpenStack Dashboard, the web interface for the users of a cloud.',

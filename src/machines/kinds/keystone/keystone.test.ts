@@ -8,8 +8,9 @@ import {
 } from '../../../../test/support/render-context.ts';
 import { Builtin } from '../../../kube/object.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
-import { renderTemplate, type SecretTemplate } from '../../engine/secret-template.ts';
+import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { keystone, requiredFernetKeyCount } from './index.ts';
+import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 const managedResource = (id: string): ManagedResource<unknown> => {
   const found = keystone.managedResources.find((item) => item.id === id);

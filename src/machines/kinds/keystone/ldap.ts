@@ -4,13 +4,14 @@ import { omitUndefined } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { iniTemplate, type IniSections, type SecretValueRef } from '../../engine/secret-template.ts';
+import type { SecretValueRef } from '../../engine/secret-template.ts';
 import { getDatabaseInstanceID } from '../../openstack/database/database.ts';
 import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
 import type { ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { userSecret } from '../../resources/data/secret.ts';
 import { jsonWithSecret, type IdentityCheck } from './identity-check.ts';
 import type { LdapDomain } from './ldap-spec.ts';
+import { iniTemplate, type IniSections } from '../../openstack/config/secret-encodings.ts';
 
 interface LdapSpec {
   readonly ldap?: readonly LdapDomain[] | undefined;

@@ -9,7 +9,7 @@ import { asset, shellCommand } from '../../engine/asset.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { IniSections, SecretTemplate, SecretValueRef } from '../../engine/secret-template.ts';
+import type { SecretTemplate, SecretValueRef } from '../../engine/secret-template.ts';
 import { ownServiceUrl, type ApiEndpointSpec } from '../../openstack/service/api.ts';
 import { keystoneApiPort } from '../../openstack/service/identity.ts';
 import { auxiliaryImage } from '../../openstack/pods/images.ts';
@@ -18,6 +18,7 @@ import { minimalResourceRequests, type ContainerOptions } from '../../resources/
 import { generatedSecret, passwordGenerator, userSecret } from '../../resources/data/secret.ts';
 import { jsonWithSecret, type IdentityCheck } from './identity-check.ts';
 import { oidcIdentityProviderId, oidcProtocol, type OidcSpec } from './oidc-spec.ts';
+import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 
 interface Spec extends ApiEndpointSpec, ImageSpec {
   readonly oidc?: OidcSpec | undefined;

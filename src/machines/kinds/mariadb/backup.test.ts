@@ -6,8 +6,8 @@ import {
   createReadyCluster,
   type TestCluster,
 } from '../../../../test/support/test-cluster.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import { mariadb } from './index.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 const hourMs = 3_600_000;
 

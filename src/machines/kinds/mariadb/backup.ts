@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { Annotation } from '../../engine/annotations.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { lastBackupTime } from '../../openstack/database/backup-time.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 /**
  * The spec field for the maximum age of the last backup, in hours. After that time, the `BackedUp` condition expires.

@@ -1,9 +1,8 @@
 import type { V1Probe } from '@kubernetes/client-node';
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation, Label } from '../../engine/annotations.ts';
+import { Label } from '../../engine/annotations.ts';
 import { type ManagedResource, type FileTemplates, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { defineQuorumCluster } from '../../resources/clustering/membership.ts';
 import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
@@ -20,6 +19,8 @@ import { transportSecretName, clusterCertificate } from '../../tls/transport-cer
 import { auxiliaryImage } from '../../openstack/pods/images.ts';
 import { asset, shellCommand } from '../../engine/asset.ts';
 import { clusterMemberMounts, type ServerContainer } from '../../openstack/clustering/clusterable-server.ts';
+import type { IniSections } from '../../openstack/config/secret-encodings.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 const agentScript = asset(import.meta.url, 'scripts/galera_agent.py');
 const startMemberScript = asset(import.meta.url, 'scripts/start_galera.sh');

@@ -5,7 +5,6 @@ import { Builtin } from '../../../kube/object.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { defineKind } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { iniTemplate } from '../../engine/secret-template.ts';
 import { mariadbAccountFiles } from './accounts.ts';
 import { preventDowngrade } from '../../openstack/upgrade/downgrade-guard.ts';
 import { diskSpaceProbeScript } from '../../resources/pods/disk-space-probe.ts';
@@ -43,6 +42,8 @@ import {
   clusteringField,
   type ServerContainer,
 } from '../../openstack/clustering/clusterable-server.ts';
+import { iniTemplate } from '../../openstack/config/secret-encodings.ts';
+import { openStackOperator } from '../../openstack/operator.ts';
 
 const checkVersionScript = asset(import.meta.url, 'scripts/check_version.sh');
 const startScript = asset(import.meta.url, 'scripts/start.sh');
@@ -82,6 +83,7 @@ const serverCertificate = defineServerCertificate<Spec>();
  */
 export const mariadb = defineKind(
   {
+    operator: openStackOperator,
     kind: 'MariaDB',
     plural: 'mariadbs',
     description: 'MariaDB deploys the SQL database for the OpenStack services, as a single server or a Galera cluster.',

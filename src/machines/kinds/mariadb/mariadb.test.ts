@@ -2,8 +2,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { digest, buildLiveObject, createRenderContext } from '../../../../test/support/render-context.ts';
 import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { renderTemplate } from '../../engine/secret-template.ts';
 import { mariadb } from './index.ts';
+import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 const secret = buildLiveObject(Builtin.Secret, 'a-root-password', { digests: { password: digest('p') } });
 const certificate = buildLiveObject(Builtin.Secret, 'a-tls', {

@@ -3,8 +3,6 @@
 import * as z from 'zod';
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
-import { nodesStatusSchema } from '../../engine/status/nodes.ts';
 import { middlewareSections } from '../../openstack/config/component-config.ts';
 import type { ServiceSpec } from '../../openstack/service/define-service-kind.ts';
 import { defineOpenStackService } from '../../openstack/service/define-service.ts';
@@ -31,6 +29,8 @@ import { metadataAgentConfigFiles, metadataAgentDaemonSet } from './metadata-age
 import { dnsServersOption, ml2Options, networkDefaults, networkFields, providerNetworkSections } from './networks.ts';
 import { ovnDatabaseSyncJob, resyncOvnOnDataAccepted } from './ovn-sync.ts';
 import { neutronRestrictedOptions } from './restricted-options.ts';
+import type { IniSections } from '../../openstack/config/secret-encodings.ts';
+import { nodesStatusField } from '../../openstack/nodes/nodes-status-field.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 /** Python source that makes the API find a new OVN leader sooner. */
@@ -94,7 +94,7 @@ export const neutron = defineOpenStackService({
   catalog: { type: 'network', roles: ['admin', 'service'] },
   fields,
   crd: {
-    status: { nodes: nodesStatusSchema.optional() },
+    status: { nodes: nodesStatusField },
     rules: [
       {
         rule: "!has(self.novaMetadataProtocol) || self.novaMetadataProtocol == 'http' || has(self.tls)",

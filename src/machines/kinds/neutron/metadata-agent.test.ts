@@ -2,7 +2,6 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
 import { digest, buildLiveObject, createRenderContext } from '../../../../test/support/render-context.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { renderTemplate } from '../../engine/secret-template.ts';
 import { neutron } from './index.ts';
 import {
   ovnClientCertificateFiles,
@@ -10,6 +9,7 @@ import {
   ovnConfigSection,
 } from '../../openstack/nodes/ovn-client.ts';
 import { metadataAgentConfigFiles, type MetadataAgentSpec } from './metadata-agent.ts';
+import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 const network = buildLiveObject(Builtin.Service, 'mariadb', {
   status: { northboundDBAddresses: 'ssl:10.96.0.6:6641', southboundDBAddresses: 'ssl:10.96.0.7:6642' },

@@ -1,7 +1,6 @@
 import { tlsPort } from '../../engine/ingress-rules.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { iniTemplate } from '../../engine/secret-template.ts';
 import { configSourceDigest } from '../../openstack/config/config-secret.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../../openstack/pods/openssl-workaround.ts';
@@ -21,6 +20,7 @@ import { caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
 import type { TlsSpec } from '../../tls/tls-spec.ts';
 import { openVSwitchDbAddresses, openVSwitchRunMount } from '../ovn/node-agents.ts';
 import { metadataProxySecret } from './client.ts';
+import { iniTemplate } from '../../openstack/config/secret-encodings.ts';
 
 /** The fields of the Neutron spec that the metadata agent depends on. */
 export interface MetadataAgentSpec extends ImageSpec, TlsSpec {

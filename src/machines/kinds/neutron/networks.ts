@@ -1,9 +1,9 @@
 /** The networks that Neutron offers: provider networks, MTUs and DNS. */
 
 import * as z from 'zod';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { providerNetworkNameField } from '../../openstack/nodes/ovn-client.ts';
 import { celValidations, patternStringField } from '../../resources/field-validation.ts';
+import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 
 const ethernetMtu = 1500;
 const mtuField = (minimum: number) => z.int().min(minimum).max(9216);

@@ -8,8 +8,8 @@ import {
   createRenderContext,
 } from '../../../../test/support/render-context.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { renderTemplate } from '../../engine/secret-template.ts';
 import { neutron } from './index.ts';
+import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 const resources = [...keystoneStack, ['RabbitMQ', 'rabbitmq'], ['OVNNetwork', 'ovn'], ['Neutron', 'neutron']] as const;
 

@@ -1,7 +1,7 @@
 import { asset } from '../../engine/asset.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import type { IniSections, SecretTemplate } from '../../engine/secret-template.ts';
+import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { dependencyApiRef, type ApiEndpointSpec } from '../../openstack/service/api.ts';
 import {
   componentConfigKey,
@@ -41,6 +41,7 @@ import { nodeMaintenanceScript } from './maintenance.ts';
 import { computeConfigKey } from './node-groups.ts';
 import { novaControlComponents, novaOptionReaders } from './option-readers.ts';
 import { cinderSection } from './storage.ts';
+import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 
 /** The fields of the Nova spec that the configuration files depend on. */
 interface NovaConfigSpec extends MessagingSpec, ComputeNodeSpec, ApiEndpointSpec {

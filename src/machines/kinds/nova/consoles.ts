@@ -1,9 +1,7 @@
 import { asset } from '../../engine/asset.ts';
-import { CertificateSecretID } from '../../engine/certificates.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
 import type { KollaFile } from '../../openstack/pods/kolla-pod.ts';
@@ -16,6 +14,8 @@ import { isPlainHttpServed, apiCertificateDirectory } from '../../tls/api-tls.ts
 import { certificateWithDedicatedCA, type InternalCertificate } from '../../tls/internal-certificate.ts';
 import { dayMs } from '../../tls/lifetime.ts';
 import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
+import type { IniSections } from '../../openstack/config/secret-encodings.ts';
+import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
 
 /**
  * VNC consoles for instances. QEMU listens on the host network, where NetworkPolicies do not apply, so it accepts only

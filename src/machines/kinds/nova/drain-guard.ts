@@ -9,7 +9,7 @@
 
 import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
 import { Builtin, type ResourceType } from '../../../kube/object.ts';
-import { Label, MANAGED_BY } from '../../engine/annotations.ts';
+import { Label } from '../../engine/annotations.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
@@ -28,6 +28,7 @@ import { podMetadata, restrictedPodSpec } from '../../resources/pods/pod-spec.ts
 import { hasPodFinished, isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { isWildcardToleration, listCustomTaints, withoutDrainOptOuts, withoutDrainTolerations } from './drain-tools.ts';
 import type { LibvirtSpec } from './libvirt.ts';
+import { MANAGED_BY } from '../../openstack/operator.ts';
 
 const guardId = 'drain-guard';
 const guardReplicas = 2;

@@ -6,7 +6,6 @@ import {
   createRenderContext,
 } from '../../../../test/support/render-context.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import type { Observation } from '../../engine/managed-resource.ts';
 import {
   emptyCheckpoint,
@@ -15,6 +14,7 @@ import {
   type Checkpoint,
 } from '../../engine/checkpoint.ts';
 import { nova } from './index.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
   metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },

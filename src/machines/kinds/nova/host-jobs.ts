@@ -1,7 +1,6 @@
 import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
-import { Annotation } from '../../engine/annotations.ts';
-import { jobOutputPatterns } from '../../engine/job-outputs.ts';
+import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -16,6 +15,7 @@ import { jobResource, getLiveJob } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from '../../openstack/service/service-container.ts';
 import { placementApiPort } from '../placement.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 /** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
 interface ComputeHostJobOptions<Spec> {

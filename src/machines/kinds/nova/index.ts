@@ -1,7 +1,7 @@
 /** Nova, the Compute service: its control plane, cells, compute nodes, consoles and upgrades. */
 
 import { tlsPort } from '../../engine/ingress-rules.ts';
-import { jobOutputPatterns } from '../../engine/job-outputs.ts';
+import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { apiService } from '../../openstack/service/api.ts';

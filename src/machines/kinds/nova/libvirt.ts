@@ -6,7 +6,6 @@
 import { asset } from '../../engine/asset.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import {
   kollaPodSpec,
@@ -25,6 +24,7 @@ import { openVSwitchRunMount } from '../ovn/node-agents.ts';
 import { qemuVncCertificateDirectory } from './consoles.ts';
 import { libvirtId, migrationSecretMounts, migrationSecretsDirectory } from './migration-credentials.ts';
 import { libvirtSecretsId, rbdDiskOptions, type StorageSpec } from './storage.ts';
+import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 
 /** The fields of the Nova spec that the libvirt Pod depends on. */
 export interface LibvirtSpec extends ImageSpec {

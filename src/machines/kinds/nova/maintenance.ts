@@ -1,9 +1,8 @@
 /** The NodeMaintenance workflow, which reacts to `kubectl cordon`, `drain` and `uncordon` of compute nodes (ADR 43). */
 
-import { Annotation } from '../../engine/annotations.ts';
 import { asset } from '../../engine/asset.ts';
 import { invalidateJobRun, isJobRunInvalidated, parseJobInputs } from '../../engine/checkpoint.ts';
-import { jobOutputPatterns } from '../../engine/job-outputs.ts';
+import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import type { WorkflowProgress } from '../../engine/status/workflow-status.ts';
@@ -25,6 +24,7 @@ import { describeBlockedInstances, formatDrainReport, parseDrainReport } from '.
 import { allNodes, isNodeCordoned } from './drain-tools.ts';
 import { listRegisteredHosts, splitHostList } from './host-jobs.ts';
 import type { LibvirtSpec } from './libvirt.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 type Scope = RenderContext<LibvirtSpec>;
 

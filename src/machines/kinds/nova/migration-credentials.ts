@@ -1,6 +1,5 @@
 /** The certificates and SSH keys with which compute nodes authenticate each other to migrate instances (ADR 51). */
 
-import { CertificateSecretID, maxCertificateAddresses } from '../../engine/certificates.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { Workflow } from '../../engine/workflow.ts';
@@ -8,6 +7,7 @@ import type { HostMount } from '../../openstack/pods/kolla-pod.ts';
 import { listComponentPods } from '../../resources/pods/pods.ts';
 import { generatedSecret } from '../../resources/data/secret.ts';
 import { certificateWithDedicatedCA } from '../../tls/internal-certificate.ts';
+import { CertificateSecretID, maxCertificateAddresses } from '../../tls/certificate-secrets.ts';
 
 interface HypervisorSpec {
   readonly virtType: string;

@@ -1,11 +1,11 @@
 import type { OvnClientSpec } from '../../openstack/nodes/ovn-client.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { API_GROUP } from '../../engine/custom-resource.ts';
 import { managedResourceName, type RenderContext, type ResolvedDependency } from '../../engine/render-context.ts';
 import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
 import type { UnusableNodes } from '../../openstack/nodes/node-availability.ts';
 import { metadataAgentId } from '../neutron/metadata-agent.ts';
 import { listReadyComputeHosts } from './compute-node.ts';
+import { API_GROUP } from '../../openstack/operator.ts';
 
 /**
  * Returns the ready compute hosts that are not also network nodes. Neutron cannot bind a port on such a host.

@@ -1,9 +1,8 @@
 /** Groups of compute nodes, and the Job that puts their hosts into availability zones. */
 
 import * as z from 'zod';
-import { Annotation } from '../../engine/annotations.ts';
 import { asset } from '../../engine/asset.ts';
-import { jobOutputPatterns } from '../../engine/job-outputs.ts';
+import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { extraConfigList } from '../../openstack/config/extra-config.ts';
@@ -27,6 +26,7 @@ import { listComponentPods } from '../../resources/pods/pods.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { parseRetainedHosts, placementApiUrl } from './host-jobs.ts';
 import { nodeGroupRestrictedOptions } from './restricted-options.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 /** The component name of the nova-compute Pods on real hypervisors. */
 export const computeNodeId = 'compute-node';

@@ -1,6 +1,5 @@
 import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
-import { nodesStatusSchema } from '../../engine/status/nodes.ts';
 import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
 import { messagingSpecFields } from '../../openstack/service/messaging.ts';
 import { nodePriorityClassField, nodeRolloutField } from '../../openstack/nodes/node-rollout.ts';
@@ -9,6 +8,7 @@ import { patternStringField } from '../../resources/field-validation.ts';
 import { consoleEndpointField } from './consoles.ts';
 import { novaNodeGroupsField } from './node-groups.ts';
 import { storageFields, storageRules } from './storage.ts';
+import { nodesStatusField } from '../../openstack/nodes/nodes-status-field.ts';
 
 /** The spec fields of Nova, apart from those that all services have. */
 export const novaFields = {
@@ -52,7 +52,7 @@ export const novaStatusFields = {
     .max(16)
     .optional()
     .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
-  nodes: nodesStatusSchema.optional(),
+  nodes: nodesStatusField,
 };
 
 export const novaValidationRules: readonly CelValidationRule[] = [

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
 import { conditionOf, createTestCluster, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { defaultOperatorConfig } from '../../engine/operator-config.ts';
+import { defaultOperatorConfig } from '../../openstack/operator.ts';
 
 const newKey = 'AQAAAAAAAAAAABAAbmV3IGtleSAgICAgICAgIA==';
 

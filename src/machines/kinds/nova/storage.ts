@@ -5,7 +5,6 @@ import { Builtin } from '../../../kube/object.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { type FileTemplates, type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext, ResolvedDependency } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { dependencyApiRef } from '../../openstack/service/api.ts';
 import { cephConfigPath, cephKeyRef, defineCephClient, isKeyAccepted } from '../../openstack/ceph/client.ts';
 import { cephClusterField, cephPoolField, cephUserFields, cephWithRbdRule } from '../../openstack/ceph/spec.ts';
@@ -19,6 +18,7 @@ import { apiCallTimeoutOptions } from '../../openstack/config/timeouts.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { cinderApiUrl, type VolumeAccessSpec } from '../cinder/client.ts';
+import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 
 export const novaUid = 42436;
 

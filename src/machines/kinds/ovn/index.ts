@@ -3,10 +3,8 @@
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
-import { CertificateSecretID } from '../../engine/certificates.ts';
 import { defineKind, type ReconcilePlan } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { nodesStatusSchema } from '../../engine/status/nodes.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { defineQuorumCluster, type QuorumCluster } from '../../resources/clustering/membership.ts';
 import { replicatedVolumes } from '../../resources/clustering/replicated-volumes.ts';
@@ -36,6 +34,9 @@ import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import { ovnCertificateMount, ovnTlsArgs } from '../../openstack/nodes/ovn-client.ts';
 import { asset, shellCommand } from '../../engine/asset.ts';
 import { clusterableServer, type ServerContainer } from '../../openstack/clustering/clusterable-server.ts';
+import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
+import { openStackOperator } from '../../openstack/operator.ts';
+import { nodesStatusField } from '../../openstack/nodes/nodes-status-field.ts';
 
 const startStandaloneScript = asset(import.meta.url, 'scripts/start_standalone_db.sh');
 const northdReadinessScript = asset(import.meta.url, 'scripts/northd_readiness_probe.sh');
@@ -198,6 +199,7 @@ const upgrade = withUpgradeWorkflow<Spec, never>(
  */
 export const ovnNetwork = defineKind(
   {
+    operator: openStackOperator,
     kind: 'OVNNetwork',
     plural: 'ovnnetworks',
     description:
@@ -235,7 +237,7 @@ export const ovnNetwork = defineKind(
         .describe(
           'Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. The operator uses the identifier to detect that the database volume was replaced.',
         ),
-      nodes: nodesStatusSchema.optional(),
+      nodes: nodesStatusField,
     }),
     columns: [{ name: 'Northbound-DB', jsonPath: '.status.northboundDBEndpoint', priority: 1 }],
     rules: ovnNetworkValidationRules,

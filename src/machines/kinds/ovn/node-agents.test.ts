@@ -9,8 +9,8 @@ import { digest, buildLiveObject, createRenderContext } from '../../../../test/s
 import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { Observation } from '../../engine/managed-resource.ts';
-import { renderTemplate } from '../../engine/secret-template.ts';
 import { ovnNetwork } from './index.ts';
+import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
   metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },

@@ -2,9 +2,9 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { buildLiveObject, createRenderContext } from '../../../../test/support/render-context.ts';
 import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { Label } from '../../engine/annotations.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
 import { findMisconfiguredNodes, nodeNetworkSidecar } from './node-network.ts';
+import { openStackOperator } from '../../openstack/operator.ts';
 
 /**
  * Simulates a node. `eth0` has the node's address, `eth1` is unused, `eth2` has a tunnel address, `eth3` is in a bond, and
@@ -123,7 +123,10 @@ describe('a node that has rejected its settings', () => {
   const podOn = (nodeName: string, exitCode: number, ready = false) =>
     buildLiveObject(Builtin.Pod, `pod-${nodeName}`, {
       metadata: {
-        labels: { ...selectorLabels({ kind: 'OVNNetwork', name: 'a' }, 'controller'), [Label.nodeGroup]: 'gw' },
+        labels: {
+          ...selectorLabels({ kind: 'OVNNetwork', name: 'a' }, 'controller'),
+          [openStackOperator.labels.nodeGroup]: 'gw',
+        },
       },
       nodeName,
       status: {

@@ -9,7 +9,7 @@ import {
 import { startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import { defaultOperatorConfig } from '../../engine/operator-config.ts';
+import { defaultOperatorConfig } from '../../openstack/operator.ts';
 
 const cluster = { enableRaftClustering: true, northboundDBReplicas: 3, southboundDBReplicas: 3 };
 const components = ['ovs', 'controller', 'nb-db', 'sb-db', 'northd'];

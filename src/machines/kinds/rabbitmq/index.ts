@@ -44,6 +44,7 @@ import {
   clusteringField,
   type ServerContainer,
 } from '../../openstack/clustering/clusterable-server.ts';
+import { openStackOperator } from '../../openstack/operator.ts';
 
 const readinessProbeScript = asset(import.meta.url, 'scripts/readiness_probe.sh');
 
@@ -82,6 +83,7 @@ const serverCertificate = defineServerCertificate<Spec>();
  */
 export const rabbitmq = defineKind(
   {
+    operator: openStackOperator,
     kind: 'RabbitMQ',
     plural: 'rabbitmqs',
     description: 'RabbitMQ deploys the message broker for Nova and Neutron, as a single server or a cluster.',

@@ -7,8 +7,8 @@ import {
   createRenderContext,
 } from '../../../../test/support/render-context.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { renderTemplate } from '../../engine/secret-template.ts';
 import { rabbitmq } from './index.ts';
+import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 const keys = ['username', 'password', 'cookie'];
 const credentials = buildLiveObject(Builtin.Secret, 'a-credentials', {

@@ -8,7 +8,7 @@ import {
   namespace,
 } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
+import { Annotation } from '../operator.ts';
 
 const onCeph = { ceph: testCeph, rbd: {} };
 const newKey = 'AQAAAAAAAAAAABAAbmV3IGtleSAgICAgICAgIA==';

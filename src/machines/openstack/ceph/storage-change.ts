@@ -1,9 +1,9 @@
 /** Prevents a spec change from silently disconnecting a service from the location of its data. */
 
-import { Annotation } from '../../engine/annotations.ts';
 import type { CheckpointPatch } from '../../engine/checkpoint.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
+import { Annotation } from '../operator.ts';
 
 /** Describes where a service stores the data of its users. */
 export interface StorageLocations<Spec> {

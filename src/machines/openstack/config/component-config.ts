@@ -7,8 +7,8 @@
 import { Builtin } from '../../../kube/object.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { renderOsloConfig, type ExtraConfigEntry } from './oslo-config.ts';
+import type { IniSections } from './secret-encodings.ts';
 
 /**
  * Maps configuration options to the components (workloads) that read them. For example, `{ 'cors DEFAULT/osapi_*':

@@ -1,7 +1,6 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import type { TlsSpec } from '../../tls/tls-spec.ts';
 import { Builtin, type Secret } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
@@ -14,6 +13,7 @@ import { catalogCacheKey } from '../../tls/api-tls.ts';
 import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
 import { caFileName, trustedCAFiles, isCAFileName } from '../../tls/server-tls.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
+import { Annotation } from '../operator.ts';
 
 /**
  * Declares a Secret with configuration files, which can contain passwords. The templates are rendered when the Secret
@@ -65,7 +65,7 @@ export function configSecret<Spec>(options: {
         fields: extraEntries.map(([key]) => `data.${key}`),
         patch: { data: Object.fromEntries(extraEntries.map(([key]) => [key, null])) },
       };
-      const needsNoRepair = extraEntries.length === 0 || !isLastApplied(live, { object });
+      const needsNoRepair = extraEntries.length === 0 || !isLastApplied(scope.operator, live, { object });
       const repair = needsNoRepair ? {} : removeForeignFields(scope, Builtin.Secret, live, additions);
       return { health: 'ready', completed: true, reason: 'Rendered', message, ...drift, ...repair };
     },

@@ -1,7 +1,8 @@
 import type { RenderContext } from '../../engine/render-context.ts';
-import { iniTemplate, type IniSections, type SecretTemplate } from '../../engine/secret-template.ts';
+import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { databaseConnectionUrl, type ServiceDatabase } from '../database/database.ts';
 import { tokenValidationTimeouts } from './timeouts.ts';
+import { iniTemplate, type IniSections } from './secret-encodings.ts';
 
 type Section = IniSections[string];
 

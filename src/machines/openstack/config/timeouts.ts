@@ -1,6 +1,6 @@
 import type { RenderContext, PodDefaults } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { isHighlyAvailable, usesClusteredDependency } from '../service/availability.ts';
+import type { IniSections } from './secret-encodings.ts';
 
 /** The connect timeout after which a client tries the next proxy address of a MariaDB cluster. */
 export const databaseFailoverTimeoutSeconds = 1;

@@ -149,7 +149,7 @@ function findBlocker<Spec>(scope: RenderContext<Spec>, requested: readonly Rotat
   const dependencies = ['database', 'cache', 'identity', 'messaging'].filter(scope.hasDependency).map(scope.dependency);
   return [
     ...requested.map(({ blocker }) => blocker?.(scope)),
-    ...dependencies.map((dependency) => dependencyNotReady(dependency)),
+    ...dependencies.map((dependency) => dependencyNotReady(scope.operator, dependency)),
   ].find((problem) => problem !== undefined);
 }
 

@@ -9,7 +9,7 @@ import {
 } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type ResourceType } from '../../../kube/object.ts';
 import type { Operator } from '../../../runtime/operator.ts';
-import { Annotation } from '../../engine/annotations.ts';
+import { Annotation } from '../operator.ts';
 
 let cloud: TestCluster;
 let operator: Operator;

@@ -1,5 +1,5 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
+import { Annotation } from '../operator.ts';
 
 /**
  * How far in the future a backup's timestamp may be. The timestamp comes from the backup client's clock, which can be

@@ -10,7 +10,6 @@ import {
 } from '../../../../test/support/render-context.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { applyCheckpointPatches, type Checkpoint } from '../../engine/checkpoint.ts';
-import { renderTemplate } from '../../engine/secret-template.ts';
 import {
   checkpointPatchForAcceptedData,
   databaseConnectionUrl,
@@ -23,6 +22,7 @@ import {
   verifyDatabaseDataID,
 } from './database.ts';
 import { metadataNameRule } from '../../../codegen/crd.ts';
+import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 interface Spec {
   readonly database: { readonly secretName?: string };

@@ -3,7 +3,7 @@ import type { ManagedResource, FileTemplates } from '../../engine/managed-resour
 import { isInvalidatedForNewData, invalidateForNewData, type CheckpointPatch } from '../../engine/checkpoint.ts';
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { IniSections, SecretValueRef, SecretTemplate } from '../../engine/secret-template.ts';
+import type { SecretValueRef, SecretTemplate } from '../../engine/secret-template.ts';
 import { jobResource, getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import type { ContainerMount, ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { clusterClientTimeouts } from '../config/timeouts.ts';
@@ -13,6 +13,7 @@ import { releaseBeforeRestoreKey, releaseBeforeRestore, schemaRelease } from '..
 import { secretDigest, userSecret, generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { dependencyImage } from '../pods/images.ts';
 import { dependencyServers } from '../pods/server-addresses.ts';
+import type { IniSections } from '../config/secret-encodings.ts';
 
 export const mysqlUid = 42434;
 

@@ -1,5 +1,4 @@
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import {
   invalidateJobRun,
   isInvalidatedForNewData,
@@ -37,6 +36,7 @@ import {
   type ImageSpec,
   type RollbackSupport,
 } from '../upgrade/releases.ts';
+import { Annotation } from '../operator.ts';
 
 const id = 'db-sync';
 export const dbSyncJobId = id;
@@ -325,7 +325,8 @@ function observeUpgradeJob<Spec extends ImageSpec>(
   const liveInputs = parseJobInputs(live?.metadata.annotations?.[Annotation.key]);
   const hasOtherInputs =
     liveInputs !== undefined && serializeJobInputs(liveInputs) !== serializeJobInputs(stripInvalidationMarker(lastRun));
-  if (live === undefined || !hasOtherInputs || !isOwned(live, buildManagedObject(scope, baseJob, id))) return undefined;
+  if (live === undefined || !hasOtherInputs || !isOwned(scope.operator, live, buildManagedObject(scope, baseJob, id)))
+    return undefined;
   const pods = listComponentPods(scope, id);
   const phase = jobPhase(live, pods);
   if (phase === 'succeeded') {

@@ -10,8 +10,7 @@ import {
 import { Builtin } from '../../../kube/object.ts';
 import { evictPod } from '../../../sandbox/http/eviction.ts';
 import { recordAt } from '../../../sandbox/json.ts';
-import { Annotation } from '../../engine/annotations.ts';
-import { defaultOperatorConfig } from '../../engine/operator-config.ts';
+import { Annotation, defaultOperatorConfig } from '../operator.ts';
 
 // A short deadline saves the periodic reconciles of several virtual hours.
 const settings = { ...defaultOperatorConfig, jobDeadlineSeconds: 900 };

@@ -8,7 +8,7 @@ import {
 } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { recordAt } from '../../../sandbox/json.ts';
-import { Annotation } from '../../engine/annotations.ts';
+import { Annotation } from '../operator.ts';
 
 let cloud: TestCluster;
 let operator: { kill(): void };

@@ -6,6 +6,7 @@ import { aggregateStep } from '../../engine/machine/machine-input.ts';
 import { kollaPodSpec } from '../pods/kolla-pod.ts';
 import { daemonSetResource } from '../../resources/workloads/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from './node-agent.ts';
+import { openStackOperator } from '../operator.ts';
 
 const program = { name: 'switch', image: 'switch:1', command: ['switch'], mounts: [] };
 const networkNodeSelector = (scope: { namespace: string; name: string }) =>
@@ -78,7 +79,7 @@ describe('privileged node agent', () => {
       const observation = agent.observe(context);
       expect(observation).toMatchObject({ health: 'ready', completed: true, reason });
       expect(observation.action).toBeUndefined();
-      expect(aggregateStep([observation], undefined)).toMatchObject({
+      expect(aggregateStep([observation], undefined, openStackOperator.runbook)).toMatchObject({
         progress: 'done',
         healthy: true,
         message: mentioning('The switch', ...expectedMentions),

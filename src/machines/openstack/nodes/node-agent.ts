@@ -2,9 +2,9 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { KubernetesLabel } from '../../engine/annotations.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
-import { API_GROUP } from '../../engine/custom-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { optionalResource, type DisabledReason } from '../../resources/optional-resource.ts';
+import { API_GROUP } from '../operator.ts';
 
 /**
  * A role that a node gets through a label. Each role has one label key, and the label's value names a custom resource.

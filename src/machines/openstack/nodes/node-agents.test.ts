@@ -9,7 +9,7 @@ import {
 import { mentioning } from '../../../../test/support/messages.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { recordAt, recordsAt } from '../../../sandbox/json.ts';
-import { defaultOperatorConfig } from '../../engine/operator-config.ts';
+import { defaultOperatorConfig } from '../operator.ts';
 
 const podSecurityLabel = 'pod-security.kubernetes.io/enforce';
 const settings = { ...defaultOperatorConfig, allowPrivileged: true };

@@ -5,7 +5,8 @@ import { mentioning } from '../../../../test/support/messages.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { recordAt } from '../../../sandbox/json.ts';
-import { Annotation, Label } from '../../engine/annotations.ts';
+import { Label } from '../../engine/annotations.ts';
+import { Annotation } from '../operator.ts';
 
 let cloud: ComputeCluster;
 afterEach(() => cloud.stop());

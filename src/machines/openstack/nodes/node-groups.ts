@@ -12,6 +12,7 @@ import { resourcePerName } from '../../resources/for-each.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { celValidations, labelKey, labelValue, patternStringField } from '../config/spec-fields.ts';
+import { openStackOperator } from '../operator.ts';
 
 /** The node group for all nodes that no other group selects. It exists even if the spec does not list it. */
 export const defaultGroupName = 'default';
@@ -65,7 +66,7 @@ export function getNodeGroup<Group>({ nodeGroups = [] }: NodeGroupsSpec<Group>, 
 
 /** Returns the name of the node group whose DaemonSet created the Pod. */
 export function nodeGroupOf(pod: CachedPod): string {
-  return pod.metadata.labels?.[Label.nodeGroup] ?? defaultGroupName;
+  return pod.metadata.labels?.[openStackOperator.labels.nodeGroup] ?? defaultGroupName;
 }
 
 /** Appends the group's name to the name of an object or file. The default group keeps the plain name. */
@@ -93,7 +94,7 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown>>(option
       ...daemonSet,
       id: nameForGroup(id, group),
       suffix: nameForGroup(suffix, group),
-      podLabels: { [Label.component]: id, [Label.nodeGroup]: group },
+      podLabels: { [Label.component]: id, [openStackOperator.labels.nodeGroup]: group },
       pod: (scope) => ({ ...daemonSet.pod(scope), affinity: groupAffinity(scope, id, group) }),
     });
     const observe = (scope: RenderContext<Spec>) => explainWaitingPod(scope, id, group, resource.observe(scope));

@@ -12,8 +12,8 @@ import { runCli } from '../../../cli/run.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { renderResourceMetrics } from '../../../runtime/server/resource-metrics.ts';
 import { recordAt } from '../../../sandbox/json.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import { kinds } from '../../index.ts';
+import { Annotation } from '../operator.ts';
 
 let cloud: ComputeCluster;
 afterEach(() => cloud.stop());

@@ -2,11 +2,11 @@ import type { V1Probe } from '@kubernetes/client-node';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { staleOvsdbClientProbe } from './ovn-liveness-probes.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
 import { patternStringField } from '../../resources/field-validation.ts';
 import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
+import type { IniSections } from '../config/secret-encodings.ts';
 
 /** The spec of a kind that connects to OVN. */
 export interface OvnClientSpec {

@@ -57,6 +57,7 @@ import { commonServiceDependencies, commonServiceFields, databaseServiceRules } 
 import { servicePodDefaults } from '../config/timeouts.ts';
 import { omitUndefined } from '../../../kube/object.ts';
 import { dependencyServers } from '../pods/server-addresses.ts';
+import { openStackOperator } from '../operator.ts';
 
 /** The parsed spec of a service whose own fields are `Fields`. */
 export type ServiceSpec<Fields extends z.ZodRawShape> = BaseServiceSpec & {
@@ -240,6 +241,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   });
   const serviceKind = defineKind(
     {
+      operator: openStackOperator,
       kind,
       plural: options.plural ?? defaultPlural(kind),
       description: options.description,

@@ -2,7 +2,6 @@ import type { z } from 'zod';
 import type { ApiEndpoint } from '../../engine/kind.ts';
 import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { drainTimeoutSeconds } from '../../resources/pods/connection-draining.ts';
 import { withMigrationBudget } from '../../resources/jobs/migration-job.ts';
 import { optionalResource, optionalWorkload } from '../../resources/optional-resource.ts';
@@ -45,6 +44,7 @@ import { contractStages } from '../upgrade/service-upgrade.ts';
 import type { WorkloadGroup } from '../upgrade/upgrade-workflow.ts';
 import { uwsgiConfigFiles, uwsgiContainerOptions } from './uwsgi.ts';
 import type { ApiCpuRequests } from './availability.ts';
+import type { IniSections } from '../config/secret-encodings.ts';
 
 /** Returns the container options that replace the generated `defaults`. */
 type ContainerOverrides<Spec> = (scope: RenderContext<Spec>, defaults: ContainerOptions) => Partial<ContainerOptions>;

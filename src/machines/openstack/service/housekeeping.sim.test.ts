@@ -9,8 +9,9 @@ import {
 } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { PodBehavior } from '../../../sandbox/nodes/behavior.ts';
-import { Annotation, Label } from '../../engine/annotations.ts';
+import { Label } from '../../engine/annotations.ts';
 import { housekeepingConditionType } from './housekeeping.ts';
+import { Annotation } from '../operator.ts';
 
 const [minute, hour] = [60_000, 3_600_000];
 const hasComponent = (id: string) => (pod: KubeObject) => pod.metadata.labels?.[Label.component] === id;

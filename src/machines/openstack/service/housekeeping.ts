@@ -179,7 +179,7 @@ function holdUntilSafe<Spec>(
     live !== undefined &&
     live.metadata.deletionTimestamp === undefined &&
     !isJobFinished(live) &&
-    isOwned(live, buildManagedObject(scope, job, id));
+    isOwned(scope.operator, live, buildManagedObject(scope, job, id));
   if (!isCancelable || (holder === 'running' && !isDataReplaced)) return observation;
   return { ...postponed, ...deleteJobForRerun(live, `postponing the Job until ${awaited}`) };
 }
@@ -190,7 +190,7 @@ function describeAwaitedChange<Spec>(
   schemaJobs: readonly ManagedResource<Spec>[],
 ): string | undefined {
   const database = scope.dependency('database');
-  if (dependencyNotReady(database) !== undefined) return `${database.kind}/${database.name} is Ready`;
+  if (dependencyNotReady(scope.operator, database) !== undefined) return `${database.kind}/${database.name} is Ready`;
   if (scope.workflowState<string>({ name: upgradeWorkflowName, states: {} }) !== 'Idle')
     return 'the upgrade or rollback has finished';
   const unsettled = findUnsettled(scope, schemaJobs);

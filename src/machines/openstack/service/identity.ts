@@ -1,6 +1,6 @@
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type ResolvedDependency } from '../../engine/render-context.ts';
-import type { IniSections, SecretValueRef } from '../../engine/secret-template.ts';
+import type { SecretValueRef } from '../../engine/secret-template.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { apiCAFileOption, catalogCacheKey } from '../../tls/api-tls.ts';
@@ -10,6 +10,7 @@ import { credentialTimestamp } from '../credentials/credential.ts';
 import { isLeastPrivilegeEnabled } from '../credentials/least-privilege.ts';
 import { memcachedAddress } from '../config/oslo-config.ts';
 import { tokenValidationTimeouts } from '../config/timeouts.ts';
+import type { IniSections } from '../config/secret-encodings.ts';
 
 /** The catalog type of Keystone, which all other services authenticate with. */
 export const identityCatalogType = 'identity';

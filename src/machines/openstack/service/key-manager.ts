@@ -5,9 +5,9 @@
  */
 
 import type { RenderContext } from '../../engine/render-context.ts';
-import type { IniSections } from '../../engine/secret-template.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { getKeystoneRegion, keystoneDependencyUrl } from './identity.ts';
+import type { IniSections } from '../config/secret-encodings.ts';
 
 /** Returns the `[barbican]` section. */
 export function barbicanClientSection<Spec>(scope: RenderContext<Spec>): IniSections[string] {

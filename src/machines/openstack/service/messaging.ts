@@ -2,7 +2,7 @@ import * as z from 'zod';
 import type { Dependency } from '../../engine/kind.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { IniSections, SecretTemplate } from '../../engine/secret-template.ts';
+import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { objectNameField } from '../../resources/field-validation.ts';
 import { userSecret } from '../../resources/data/secret.ts';
 import { caFilePath } from '../../tls/server-tls.ts';
@@ -10,6 +10,7 @@ import { credentialTimestamp } from '../credentials/credential.ts';
 import { isLeastPrivilegeEnabled, type LeastPrivilegeSpec } from '../credentials/least-privilege.ts';
 import { dependencyRefField } from '../config/spec-fields.ts';
 import { clusterClientTimeouts } from '../config/timeouts.ts';
+import type { IniSections } from '../config/secret-encodings.ts';
 
 /** The spec fields of a service that uses RabbitMQ. */
 export const messagingSpecFields = {

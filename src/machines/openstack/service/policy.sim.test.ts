@@ -9,8 +9,9 @@ import {
   namespace,
 } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { Annotation, Label } from '../../engine/annotations.ts';
+import { Label } from '../../engine/annotations.ts';
 import { invalidPolicyExitCode } from './policy.ts';
+import { Annotation } from '../operator.ts';
 
 const problem = "rule 'identity:list_users' does not parse";
 const isCheckPod = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'policy-check';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { renderTemplate } from '../../engine/secret-template.ts';
 import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { httpProbes } from '../../resources/pods/pod-spec.ts';
 import { tcpConnectedProbes } from './service-container.ts';
 import { renderUwsgiConfig } from './uwsgi.ts';
+import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 describe('container probes', () => {
   it('probe a daemon frequently only during startup', () => {

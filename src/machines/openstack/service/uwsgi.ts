@@ -2,7 +2,7 @@ import { asset } from '../../engine/asset.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { iniTemplate, type IniSections, type SecretTemplate } from '../../engine/secret-template.ts';
+import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { httpProbes, type ContainerMount, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { apiCertificateDirectory, apiPortsForTlsMode, isPlainHttpServed } from '../../tls/api-tls.ts';
 import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
@@ -17,6 +17,7 @@ import {
 } from '../database/database-readiness.ts';
 import { opensslErrorWorkaroundScript } from '../pods/openssl-workaround.ts';
 import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from './service-container.ts';
+import { iniTemplate, type IniSections } from '../config/secret-encodings.ts';
 
 const startupModule = 'startup.py';
 const shutdownScript = asset(import.meta.url, 'scripts/uwsgi_shutdown.py');

@@ -10,7 +10,7 @@ import {
 import { clusteredSpecByKind } from '../../../../test/support/clustered-specs.ts';
 import { mentioning } from '../../../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
+import { Annotation } from '../operator.ts';
 
 const registry = 'quay.io/openstack.kolla';
 let cloud: TestCluster;

@@ -6,8 +6,8 @@ import {
   type ClusteredResourceFixture,
 } from '../../../../test/support/clustered-resource.ts';
 import { Builtin, type KubeObject, type StatefulSet } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import { everyNthInGate } from '../../../../test/support/tier.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 const subjects = [
   { kind: 'MariaDB', statefulSet: 'c', checkpoint: 'c-root-password' },

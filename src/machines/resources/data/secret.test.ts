@@ -9,12 +9,12 @@ import {
   createRenderContext,
 } from '../../../../test/support/render-context.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import type { FileTemplates, UpdateCause } from '../../engine/managed-resource.ts';
 import { generatedSecret, userSecret, passwordGenerator } from './secret.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
 import { secretContentDigest } from '../../engine/render-context.ts';
 import { databasePasswordSecrets } from '../../openstack/database/database.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 interface Spec {
   readonly own?: string;

@@ -1,5 +1,4 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import {
   type ManagedResource,
   type Observation,
@@ -19,6 +18,7 @@ import {
 import type { SecretValueRef } from '../../engine/secret-template.ts';
 import { findObjectDifference, checkTerminating } from '../applied-resource.ts';
 import { detectForeignFields, correctDrift } from '../drift.ts';
+import type { OperatorDefinition } from '../../engine/operator-definition.ts';
 
 /** Returns a generator for a random alphanumeric password. With 62 symbols, 22 characters give 130 bits of entropy. */
 export function passwordGenerator(length: number): SecretGenerator {
@@ -64,7 +64,7 @@ interface GeneratedSecretOptions<Spec> {
   /** Returns whether to regenerate the Secret's values now, for example because they are outdated or damaged. */
   readonly renewal?: (scope: RenderContext<Spec>) => SecretRenewal;
   /**
-   * Enables rotation. `target` is the name to use in the `openstack.k8s.io/rotate` annotation, and `everyHours` adds a
+   * Enables rotation. `target` is the name to use in the `rotate` annotation, and `everyHours` adds a
    * schedule.
    */
   readonly rotate?: {
@@ -88,7 +88,7 @@ interface GeneratedSecretOptions<Spec> {
      */
     readonly stagesAs?: string;
     /**
-     * Keys that are rotated individually. To rotate one, a user puts the key's name in the `openstack.k8s.io/rotate`
+     * Keys that are rotated individually. To rotate one, a user puts the key's name in the `rotate`
      * annotation.
      */
     readonly separateKeys?: readonly string[];
@@ -229,11 +229,14 @@ function findReplacedKey<Spec>(scope: RenderContext<Spec>, live: CachedSecret): 
   const resourceLabel = `${scope.kind}/${scope.name}`;
   // Require no confirmation if the operator itself regenerated the key, or if the user has already confirmed the change
   // with the annotation.
-  if (live.externallyModifiedAt === undefined || annotations?.[Annotation.allowAdoptionBy] === resourceLabel)
+  if (
+    live.externallyModifiedAt === undefined ||
+    annotations?.[scope.operator.annotations.allowAdoptionBy] === resourceLabel
+  )
     return undefined;
   const message =
     `The encryption key in Secret/${name} was modified. A different key cannot decrypt the existing data. Restore the Secret ` +
-    `from a backup. If the current key is the one that encrypted the data, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${resourceLabel}`;
+    `from a backup. If the current key is the one that encrypted the data, annotate Secret/${name} with ${scope.operator.annotations.allowAdoptionBy}=${resourceLabel}`;
   return { completed: true, reason: 'KeyReplaced', message, dataRisk: 'replacedKey' };
 }
 
@@ -242,10 +245,10 @@ function repairSecretMetadata<Spec>(
   live: CachedSecret,
   object: KubeObject,
 ): Partial<Observation> {
-  const difference = findObjectDifference(live, object);
+  const difference = findObjectDifference(scope.operator, live, object);
   const uid = live.metadata.uid ?? '';
   const apply = difference && ({ verb: 'apply', type: Builtin.Secret, object, uid, ...difference } as const);
-  return correctDrift(scope, Builtin.Secret, live, detectForeignFields(live, object), apply);
+  return correctDrift(scope, Builtin.Secret, live, detectForeignFields(scope.operator, live, object), apply);
 }
 
 /** Reports a request to rotate a Secret that the current spec does not use. */
@@ -256,7 +259,7 @@ function declinedRotation<Spec>(
 ): Partial<Observation> {
   const request = scope.pendingRequest('rotate');
   if (request === undefined || request.split('=')[0] !== rotate?.target) return {};
-  const message = `The annotation ${Annotation.rotate}=${request} has no effect, because ${scope.kind}/${scope.name} does not currently use Secret/${name}`;
+  const message = `The annotation ${scope.operator.annotations.rotate}=${request} has no effect, because ${scope.kind}/${scope.name} does not currently use Secret/${name}`;
   return {
     checkpointPatch: { handledRequests: { rotate: request } },
     events: [{ type: 'Warning', reason: 'UnknownRotation', message }],
@@ -285,7 +288,7 @@ const rotationMarkerKey = '@rotated';
  */
 export function hasUnrecordedRotation<Spec>(scope: RenderContext<Spec>, id: string, live: CachedSecret): boolean {
   const recorded = scope.checkpoint.digests[`${id}/${rotationMarkerKey}`] ?? '';
-  return (live.metadata.annotations?.[Annotation.rotatedAt] ?? '') > recorded;
+  return (live.metadata.annotations?.[scope.operator.annotations.rotatedAt] ?? '') > recorded;
 }
 
 /** Records the current digests of the Secret, and emits a warning Event if another client changed a value. */
@@ -310,7 +313,7 @@ function observeDigestChanges<Spec>(
     // operator regenerated.
     .filter(([key]) => live.externallyModifiedAt !== undefined || live.digests[key] === undefined)
     .map(([key]) => key);
-  const rotatedAt = live.metadata.annotations?.[Annotation.rotatedAt];
+  const rotatedAt = live.metadata.annotations?.[scope.operator.annotations.rotatedAt];
   const markerPath = `${id}/${rotationMarkerKey}`;
   const isRotatedByOperator = encryptsData
     ? hasUnrecordedRotation(scope, id, live)
@@ -350,24 +353,31 @@ function planRotation<Spec>(
   const separateKey = rotate.separateKeys?.find((key) => key === target);
   if ((target !== rotate.target && separateKey === undefined) || hasMultipleRotationTargets(request)) {
     const hours = rotate.everyHours?.(scope.cr.spec) ?? Infinity;
-    const dueAt = nextRotationTime(live, hours * 3_600_000, scope.now);
+    const dueAt = nextRotationTime(scope.operator, live, hours * 3_600_000, scope.now);
     if (scope.now >= dueAt) return { action: rotateKeys(rotate.keys, `scheduled rotation (every ${hours} h)`) };
     return Number.isFinite(dueAt) ? { requeueAt: dueAt } : {};
   }
   const handled = { checkpointPatch: { handledRequests: { rotate: request } } };
-  if (live.metadata.annotations?.[Annotation.rotatedFor] === request) return handled;
+  if (live.metadata.annotations?.[scope.operator.annotations.rotatedFor] === request) return handled;
   const cause = rotate.noEffectReason?.(scope.cr.spec);
   if (cause !== undefined) {
-    const message = `The annotation ${Annotation.rotate}=${request} has no effect: ${cause}`;
+    const message = `The annotation ${scope.operator.annotations.rotate}=${request} has no effect: ${cause}`;
     return { ...handled, events: [{ type: 'Warning', reason: 'UnknownRotation', message }] };
   }
-  const reason = `generating new Secret values, as requested with the annotation ${Annotation.rotate}`;
+  const reason = `generating new Secret values, as requested with the annotation ${scope.operator.annotations.rotate}`;
   return { action: { ...rotateKeys(separateKey === undefined ? rotate.keys : [separateKey], reason), nonce: request } };
 }
 
 /** Returns the time of the next scheduled rotation, in milliseconds since the epoch. It is not finite if there is none. */
-function nextRotationTime({ metadata }: CachedSecret, intervalMs: number, now: number): number {
-  const lastRotationTime = Date.parse(metadata.annotations?.[Annotation.rotatedAt] ?? metadata.creationTimestamp ?? '');
+function nextRotationTime(
+  operator: OperatorDefinition,
+  { metadata }: CachedSecret,
+  intervalMs: number,
+  now: number,
+): number {
+  const lastRotationTime = Date.parse(
+    metadata.annotations?.[operator.annotations.rotatedAt] ?? metadata.creationTimestamp ?? '',
+  );
   // Rotate now if the last rotation time is invalid or far in the future, because such a value would stop scheduled
   // rotations. The rotation overwrites it.
   return lastRotationTime <= now + intervalMs || intervalMs === Infinity ? lastRotationTime + intervalMs : now;
@@ -375,13 +385,13 @@ function nextRotationTime({ metadata }: CachedSecret, intervalMs: number, now: n
 
 /** Returns the action that replaces the entries `keys` of a Secret in one patch. */
 export function rotateAction<Spec>(
-  { namespace, now }: RenderContext<Spec>,
+  { operator, namespace, now }: RenderContext<Spec>,
   { metadata }: CachedSecret,
   keys: SecretGenerators,
   reason: string,
 ) {
   const { name, uid = '' } = metadata;
-  const previous = metadata.annotations?.[Annotation.rotatedAt];
+  const previous = metadata.annotations?.[operator.annotations.rotatedAt];
   // Add 1 ms if the time equals that of the previous rotation, because each rotation is identified by its timestamp.
   const at = new Date(Date.parse(previous ?? '') === now ? now + 1 : now).toISOString();
   return {

@@ -6,8 +6,8 @@ import {
   createRenderContext,
 } from '../../../../test/support/render-context.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import { singleReplicaVolume } from './volume.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 interface Spec {
   readonly size: string;

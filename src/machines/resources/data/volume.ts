@@ -1,6 +1,5 @@
 import { Builtin, refOf, type KubeObject, type PersistentVolumeClaim } from '../../../kube/object.ts';
 import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import { type ManagedResource, type Action, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import {
   findOwnershipConflict,
@@ -318,9 +317,15 @@ function planClaimUpdate<Spec>(
   { size }: StorageSpec,
 ): Partial<Observation> {
   const target = { verb: 'patch', type: Builtin.PersistentVolumeClaim, ref: refOf(live) } as const;
-  const difference = findObjectDifference(live, object);
+  const difference = findObjectDifference(scope.operator, live, object);
   const metadataAction = difference && { ...target, patch: metadataPatch(live, object), ...difference };
-  const repair = correctDrift(scope, target.type, live, detectForeignFields(live, object), metadataAction);
+  const repair = correctDrift(
+    scope,
+    target.type,
+    live,
+    detectForeignFields(scope.operator, live, object),
+    metadataAction,
+  );
   const requestedSize = storageRequestOf(live);
   if ((toStoredMilliValue(size) ?? 0n) <= (toStoredMilliValue(requestedSize) ?? 0n)) return repair;
   const patch = {
@@ -361,7 +366,7 @@ function verifyVolumeUid<Spec>(
   }
   const message =
     `${claimLabel} is a new volume (UID ${uid}) that lacks the ${options.contentDescription} of the previous volume (UID ${recorded}). Restore the files, and then ` +
-    `set the annotation openstack.k8s.io/accept-data on ${scope.kind}/${scope.name} to "${uid}=restored". To continue without the files, set the annotation to "${uid}=empty"`;
+    `set the annotation ${scope.operator.annotations.acceptData} on ${scope.kind}/${scope.name} to "${uid}=restored". To continue without the files, set the annotation to "${uid}=empty"`;
   return { health: 'failed', completed: true, stalled: true, reason: 'VolumeReplaced', message, involvedObject };
 }
 
@@ -382,7 +387,7 @@ export function verifyVolumeDataID<Spec>(
   // older volume's UID. That service waits for this confirmation.
   if (isDataAccepted(accepted, uid)) {
     const restoredOrEmpty = accepted?.split(/[=:]/)[1];
-    const message = `The operator now uses ${claimLabel} (UID ${uid}), because a user accepted the volume as '${restoredOrEmpty}' with the annotation openstack.k8s.io/accept-data`;
+    const message = `The operator now uses ${claimLabel} (UID ${uid}), because a user accepted the volume as '${restoredOrEmpty}' with the annotation ${scope.operator.annotations.acceptData}`;
     const event = { type: 'Warning', reason: 'DataAccepted', message } as const;
     return {
       ...observation,
@@ -393,7 +398,7 @@ export function verifyVolumeDataID<Spec>(
   if (recorded === undefined || recorded === uid) return { ...observation, checkpointPatch: patch };
   const message =
     `${claimLabel} is a new volume (UID ${uid}), not the volume that held the data (UID ${recorded}). Restore a backup, and then set the annotation ` +
-    `openstack.k8s.io/accept-data on ${scope.kind}/${scope.name} to "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;
+    `${scope.operator.annotations.acceptData} on ${scope.kind}/${scope.name} to "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;
   const failure = { health: 'failed', completed: false, stalled: true, reason: 'DataReplaced' } as const;
   const { jobOutputs } = observation.checkpointPatch ?? {};
   return { ...failure, message, involvedObject, ...(jobOutputs && { checkpointPatch: { jobOutputs } }) };
@@ -420,8 +425,8 @@ function isRecreatedFromTemplate<Spec>(
   const { annotations = {}, labels = {}, ownerReferences = [] } = live.metadata;
   const { annotations: desiredAnnotations = {}, labels: desiredLabels = {} } = desired.metadata;
   const matchesTemplate =
-    annotations[Annotation.owner] === desiredAnnotations[Annotation.owner] &&
-    annotations[Annotation.signature] === undefined &&
+    annotations[scope.operator.annotations.owner] === desiredAnnotations[scope.operator.annotations.owner] &&
+    annotations[scope.operator.annotations.signature] === undefined &&
     Object.entries(desiredLabels).every(([name, value]) => labels[name] === value);
   return (
     recordedUid !== undefined &&

@@ -7,10 +7,10 @@ import {
   buildLiveSyncJob,
   finishedJobStatus,
 } from '../../../../test/support/job-fixture.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import type { Observation } from '../../engine/managed-resource.ts';
 import { serializeJobInputs } from '../../engine/checkpoint.ts';
 import { jobRetryDelayMs } from './job-failure.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 describe('a Job that failed', () => {
   const failed = (attempt: number, overrides: object = {}) =>

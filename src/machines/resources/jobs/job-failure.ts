@@ -1,5 +1,4 @@
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import type { Action, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext, CachedPod, CachedJob } from '../../engine/render-context.ts';
 import { buildDeleteAction } from '../delete-action.ts';
@@ -28,7 +27,7 @@ export function observeFailedJob<Spec>(
   pods: readonly CachedPod[],
   involvedObject: Observation['involvedObject'],
 ): Observation {
-  const attempt = attemptOf(live);
+  const attempt = attemptOf(scope, live);
   const failedAt = Date.parse(failed.lastTransitionTime ?? '');
   const retryAt = Number.isNaN(failedAt) ? scope.now : failedAt + jobRetryDelayMs(attempt);
   const podFailure = findPodFailure(pods);
@@ -47,12 +46,12 @@ export function observeFailedJob<Spec>(
     ...(attempt >= stalledAfterAttempts ? { stalled: true } : {}),
   };
   const retryNonce = scope.pendingRequest('retry');
-  if (retryNonce !== undefined && live.metadata.annotations?.[Annotation.retriedFor] !== retryNonce) {
+  if (retryNonce !== undefined && live.metadata.annotations?.[scope.operator.annotations.retriedFor] !== retryNonce) {
     return {
       ...base,
       ...deleteJobForRerun(
         live,
-        `deleting the failed Job to run it again, because the annotation ${Annotation.retry} was set to '${retryNonce}'`,
+        `deleting the failed Job to run it again, because the annotation ${scope.operator.annotations.retry} was set to '${retryNonce}'`,
       ),
     };
   }
@@ -64,7 +63,7 @@ export function observeFailedJob<Spec>(
 }
 
 /** Returns the attempt number of a Job. Any client can write the annotation, so an invalid value counts as 1. */
-function attemptOf(live: CachedJob): number {
-  const text = live.metadata.annotations?.[Annotation.attempt] ?? '';
+function attemptOf<Spec>(scope: RenderContext<Spec>, live: CachedJob): number {
+  const text = live.metadata.annotations?.[scope.operator.annotations.attempt] ?? '';
   return /^[1-9][0-9]{0,5}$/.test(text) ? Number(text) : 1;
 }

@@ -22,10 +22,10 @@ import {
   terminatedJobPod,
 } from '../../../../test/support/job-fixture.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import type { Observation } from '../../engine/managed-resource.ts';
 import { serializeJobInputs } from '../../engine/checkpoint.ts';
 import { jobResource } from './job.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 describe('a Job that has never run', () => {
   it('is created with a fixed name, its inputs, and no built-in retries', () => {

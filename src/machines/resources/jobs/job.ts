@@ -1,6 +1,6 @@
 import type { V1JobCondition } from '@kubernetes/client-node';
 import { Builtin, type KubeObject, refOf, type Wire } from '../../../kube/object.ts';
-import { Annotation, Label, MANAGED_BY } from '../../engine/annotations.ts';
+import { Label } from '../../engine/annotations.ts';
 import type { ManagedResource, Action, Observation } from '../../engine/managed-resource.ts';
 import {
   stripInvalidationMarker,
@@ -142,7 +142,7 @@ function getLockState<Spec>(
   const isFinished = live === undefined || isJobFinished(live) || hasJobPodSucceeded(live, pods);
   if (isFinished) return pods.every(hasPodFinished) ? undefined : 'running';
   if (live.metadata.deletionTimestamp !== undefined || hasAnyPodStarted(pods)) return 'running';
-  if (!isOwned(live, buildManagedObject(scope, resource, resource.id))) return undefined;
+  if (!isOwned(scope.operator, live, buildManagedObject(scope, resource, resource.id))) return undefined;
   return deleteJobForRerun(live, 'deleting this pending Job, because a conflicting Job must run first').action;
 }
 
@@ -182,7 +182,8 @@ function acknowledgeRetryRequest<Spec>(
 ): Pick<Observation, 'checkpointPatch'> {
   const retryNonce = scope.pendingRequest('retry');
   const live = getLiveJob(scope, resource.id);
-  if (retryNonce === undefined || live?.metadata.annotations?.[Annotation.retriedFor] !== retryNonce) return {};
+  if (retryNonce === undefined || live?.metadata.annotations?.[scope.operator.annotations.retriedFor] !== retryNonce)
+    return {};
   return { checkpointPatch: { ...observation.checkpointPatch, handledRequests: { retry: retryNonce } } };
 }
 
@@ -409,8 +410,8 @@ function hasValidOutput<Spec>({ options, pods }: JobState<Spec>): boolean {
  * Returns true if the live Job has the desired inputs. Returns false if the database was replaced or restored after the
  * Job ran.
  */
-function hasDesiredInputs<Spec>({ desired, recorded }: JobState<Spec>, { metadata }: KubeObject): boolean {
-  const liveInputs = parseJobInputs(metadata.annotations?.[Annotation.key]);
+function hasDesiredInputs<Spec>({ scope, desired, recorded }: JobState<Spec>, { metadata }: KubeObject): boolean {
+  const liveInputs = parseJobInputs(metadata.annotations?.[scope.operator.annotations.key]);
   const isForReplacedData = recorded !== undefined && isInvalidatedForNewData(recorded, metadata.uid ?? '');
   return liveInputs !== undefined && !isForReplacedData && changedJobInputs(liveInputs, desired, recorded).length === 0;
 }
@@ -421,8 +422,9 @@ function hasDesiredInputs<Spec>({ desired, recorded }: JobState<Spec>, { metadat
  */
 function supersedesRecordedRun<Spec>(job: JobState<Spec>, live: CachedJob): boolean {
   const { scope, resource, desired, pods } = job;
-  if (hasDesiredInputs(job, live) || !isOwned(live, buildManagedObject(scope, resource, resource.id))) return false;
-  const { database } = parseJobInputs(live.metadata.annotations?.[Annotation.key]) ?? {};
+  if (hasDesiredInputs(job, live) || !isOwned(scope.operator, live, buildManagedObject(scope, resource, resource.id)))
+    return false;
+  const { database } = parseJobInputs(live.metadata.annotations?.[scope.operator.annotations.key]) ?? {};
   const isForOtherDatabase =
     database !== undefined && desired['database'] !== undefined && database !== desired['database'];
   return !isForOtherDatabase || !(isJobFinished(live) || hasJobPodSucceeded(live, pods));
@@ -464,8 +466,8 @@ function repairJobMetadata<Spec>(
 ): Partial<Observation> {
   if (live === undefined || live.metadata.deletionTimestamp !== undefined) return {};
   const object = buildManagedObject(scope, resource, resource.id);
-  if (!isOwned(live, object)) return {};
-  const difference = findObjectDifference(live, object);
+  if (!isOwned(scope.operator, live, object)) return {};
+  const difference = findObjectDifference(scope.operator, live, object);
   if (difference === undefined) return {};
   const patch = metadataPatch(live, object);
   const { action } = revertDrift(scope, live, {
@@ -507,9 +509,9 @@ function buildJobManifest<Spec>(
       ...metadata,
       annotations: {
         ...metadata.annotations,
-        [Annotation.key]: serializeJobInputs(inputs),
-        [Annotation.attempt]: String(attempt),
-        ...(retryNonce === undefined ? {} : { [Annotation.retriedFor]: retryNonce }),
+        [scope.operator.annotations.key]: serializeJobInputs(inputs),
+        [scope.operator.annotations.attempt]: String(attempt),
+        ...(retryNonce === undefined ? {} : { [scope.operator.annotations.retriedFor]: retryNonce }),
       },
     },
     spec: {
@@ -520,7 +522,11 @@ function buildJobManifest<Spec>(
       ...(protection === undefined ? { activeDeadlineSeconds: scope.settings.jobDeadlineSeconds } : {}),
       template: {
         metadata: jobPodMetadata(scheduling, {
-          labels: { ...selectorLabels(scope, options.id), [Label.managedBy]: MANAGED_BY, ...protection?.labels },
+          labels: {
+            ...selectorLabels(scope, options.id),
+            [Label.managedBy]: scope.operator.name,
+            ...(protection && { [scope.operator.labels.migration]: 'true' }),
+          },
           annotations: { ...protection?.annotations },
         }),
         spec: restrictedPodSpec(scope, { ...container, scheduling, ...env, ...protection?.container }, 'Never'),

@@ -14,13 +14,13 @@ import {
   listComponentPods,
   findPodFailure,
 } from '../pods/pods.ts';
+import type { OperatorDefinition } from '../../engine/operator-definition.ts';
 
 /**
  * Settings that protect the Pod of a migration Job from interruption (ADR 29). MariaDB cannot roll back a schema
  * change, so an interrupted migration can fail on every retry.
  */
 export const migrationPodSettings = {
-  labels: { [Label.migration]: 'true' },
   annotations: {
     'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false',
     'karpenter.sh/do-not-disrupt': 'true',
@@ -78,9 +78,14 @@ export function findActiveBackup(pods: readonly CachedPod[], now: number): Cache
 }
 
 /** Returns a Pod that is migrating a database or is about to. */
-export function findActiveMigration(pods: readonly CachedPod[], now: number): CachedPod | undefined {
+export function findActiveMigration(
+  operator: OperatorDefinition,
+  pods: readonly CachedPod[],
+  now: number,
+): CachedPod | undefined {
   return pods.find(
-    (pod) => pod.metadata.labels?.[Label.migration] !== undefined && (isMigrating(pod) || isStarting(pod, now)),
+    (pod) =>
+      pod.metadata.labels?.[operator.labels.migration] !== undefined && (isMigrating(pod) || isStarting(pod, now)),
   );
 }
 
@@ -144,7 +149,7 @@ export function deferUpdatesDuringMigrations<Spec>(workload: ManagedResource<Spe
         !restartsPods(action, listComponentPods(scope, workload.id))
       )
         return observation;
-      const migration = findActiveMigration(scope.lookup.podsOfDependents(), scope.now);
+      const migration = findActiveMigration(scope.operator, scope.lookup.podsOfDependents(), scope.now);
       if (migration === undefined) return observation;
       const workloadLabel = `${workload.type.kind}/${workload.name(scope)}`;
       const message = `The operator will update ${workloadLabel} when the database migration in Pod/${migration.metadata.name} has finished`;

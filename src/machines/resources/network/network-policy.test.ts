@@ -4,7 +4,7 @@ import { endpointsWithConsoles } from '../../../../test/support/console-endpoint
 import { conditionOf, isReady, namespace, createTestCluster } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { kinds } from '../../index.ts';
-import { defaultOperatorConfig } from '../../engine/operator-config.ts';
+import { defaultOperatorConfig } from '../../openstack/operator.ts';
 
 /** The Pod template of a workload. */
 interface PodTemplate {

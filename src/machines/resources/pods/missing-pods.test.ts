@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { buildLiveObject, now } from '../../../../test/support/render-context.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import { retryPodCreation } from './missing-pods.ts';
+import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 
 it.each([
   { offsetMs: -1000, verb: undefined },
@@ -12,6 +12,6 @@ it.each([
   ({ offsetMs, verb }) => {
     const annotations = { [Annotation.askedAgain]: new Date(now + offsetMs).toISOString() };
     const deployment = buildLiveObject(Builtin.Deployment, 'a-api', { metadata: { annotations } });
-    expect(retryPodCreation(Builtin.Deployment, deployment, now).action?.verb).toBe(verb);
+    expect(retryPodCreation(openStackOperator, Builtin.Deployment, deployment, now).action?.verb).toBe(verb);
   },
 );

@@ -1,9 +1,9 @@
 import { specReplicas } from '../workloads/rollout.ts';
 import { refOf, type ResourceType, Builtin, ofType, type KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import type { Observation, PendingDiagnosis } from '../../engine/managed-resource.ts';
 import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
 import { isPodReady } from './pods.ts';
+import type { OperatorDefinition } from '../../engine/operator-definition.ts';
 
 /**
  * The status to report when admission control rejects a Pod. It is marked as stalled, because an administrator must
@@ -18,15 +18,16 @@ const podCreationRetryMs = 60_000;
  * triggers an immediate retry. Without one, the workload controllers back off for up to about 15 minutes.
  */
 export function retryPodCreation(
+  operator: OperatorDefinition,
   type: ResourceType,
   live: KubeObject,
   now: number,
 ): Pick<Observation, 'action' | 'requeueAt'> {
   const { annotations = {}, creationTimestamp = '' } = live.metadata;
-  const last = Date.parse(annotations[Annotation.askedAgain] ?? creationTimestamp);
+  const last = Date.parse(annotations[operator.annotations.askedAgain] ?? creationTimestamp);
   // A timestamp in the future must not postpone the retry. The patch overwrites it.
   if (last <= now && now - last < podCreationRetryMs) return { requeueAt: last + podCreationRetryMs };
-  const patch = { metadata: { annotations: { [Annotation.askedAgain]: new Date(now).toISOString() } } };
+  const patch = { metadata: { annotations: { [operator.annotations.askedAgain]: new Date(now).toISOString() } } };
   return {
     action: {
       verb: 'patch',
@@ -43,7 +44,7 @@ export function retryPodCreation(
  * Events for a rejected Pod creation. Once a rejection is found, the result includes its message.
  */
 export function diagnoseMissingPods<Spec>(
-  { lookup, namespace, now }: RenderContext<Spec>,
+  { operator, lookup, namespace, now }: RenderContext<Spec>,
   type: ResourceType,
   live: KubeObject,
   pods: readonly CachedPod[],
@@ -63,6 +64,6 @@ export function diagnoseMissingPods<Spec>(
   const createdAt = Date.parse(live.metadata.creationTimestamp ?? '');
   return {
     pendingDiagnosis: { uid, namespace, ...(Number.isNaN(createdAt) ? {} : { createdAt }) },
-    ...(denialMessage === undefined ? {} : { denialMessage, ...retryPodCreation(type, live, now) }),
+    ...(denialMessage === undefined ? {} : { denialMessage, ...retryPodCreation(operator, type, live, now) }),
   };
 }

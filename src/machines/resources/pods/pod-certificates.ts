@@ -1,9 +1,10 @@
 import type { V1PodSpec, V1PodTemplateSpec } from '@kubernetes/client-node';
 import { Builtin, type KubeObject, type WithPodTemplate, type StatefulSet, type Wire } from '../../../kube/object.ts';
-import { Annotation, KubernetesLabel } from '../../engine/annotations.ts';
+import { KubernetesLabel } from '../../engine/annotations.ts';
 import { parseCertificateIDs, type CertificateIDs } from '../../engine/certificates.ts';
 import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
 import { listSecretMounts } from './pod-spec.ts';
+import type { OperatorDefinition } from '../../engine/operator-definition.ts';
 
 /**
  * An annotation in every Pod template lists the certificates that the Pods mount. A renewal changes the annotation and
@@ -20,7 +21,7 @@ function templateOf(workload: WithPodTemplate | undefined): Pick<Wire<V1PodTempl
  * is the existing workload.
  */
 export function mountedCertificatesAnnotation<Spec>(
-  { lookup, namespace }: RenderContext<Spec>,
+  { operator, lookup, namespace }: RenderContext<Spec>,
   pod: V1PodSpec,
   live: KubeObject | undefined,
 ): Readonly<Record<string, string>> {
@@ -35,14 +36,17 @@ export function mountedCertificatesAnnotation<Spec>(
   // start.
   const value =
     live !== undefined && ids.includes(undefined)
-      ? (templateOf(live).metadata?.annotations?.[Annotation.certificates] ?? '')
+      ? (templateOf(live).metadata?.annotations?.[operator.annotations.certificates] ?? '')
       : [...new Set(ids.filter((id) => id !== undefined))].sort().join(' ');
-  return value === '' ? {} : { [Annotation.certificates]: value };
+  return value === '' ? {} : { [operator.annotations.certificates]: value };
 }
 
 /** The certificates with which a Pod was started. */
-export function certificatesOfPod({ metadata }: Pick<Wire<V1PodTemplateSpec>, 'metadata'>): CertificateIDs {
-  return parseCertificateIDs(metadata?.annotations?.[Annotation.certificates] ?? '');
+export function certificatesOfPod(
+  operator: OperatorDefinition,
+  { metadata }: Pick<Wire<V1PodTemplateSpec>, 'metadata'>,
+): CertificateIDs {
+  return parseCertificateIDs(metadata?.annotations?.[operator.annotations.certificates] ?? '');
 }
 
 /**
@@ -51,12 +55,13 @@ export function certificatesOfPod({ metadata }: Pick<Wire<V1PodTemplateSpec>, 'm
  * first updated Pod could not join the cluster.
  */
 export function findPodWithUnusableCertificate(
+  operator: OperatorDefinition,
   statefulSet: StatefulSet,
   pods: readonly CachedPod[],
   now: number,
 ): KubeObject | undefined {
   const { updateRevision, observedGeneration } = statefulSet.status ?? {};
-  const desired = certificatesOfPod(templateOf(statefulSet));
+  const desired = certificatesOfPod(operator, templateOf(statefulSet));
   const accepts = ({ caKeyIDs }: CertificateIDs, { leaves }: CertificateIDs): boolean =>
     leaves.every(({ issuerID, notAfter }) => now < notAfter && caKeyIDs.includes(issuerID));
   if (
@@ -68,7 +73,7 @@ export function findPodWithUnusableCertificate(
   return pods.find((pod) => {
     const { labels, deletionTimestamp } = pod.metadata;
     if (deletionTimestamp !== undefined || labels?.[KubernetesLabel.revision] === updateRevision) return false;
-    const current = certificatesOfPod(pod);
+    const current = certificatesOfPod(operator, pod);
     // Compare the number of certificates first. A standalone server gains a certificate when it becomes a cluster. In
     // that case, the old Pod need not trust the new certificates.
     const isSameRole = current.leaves.length === desired.leaves.length;

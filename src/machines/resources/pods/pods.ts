@@ -58,9 +58,13 @@ export function listWorkloadPods<Spec>(
   id: string,
   live?: { readonly spec?: { readonly selector?: { readonly matchLabels?: Readonly<Record<string, string>> } } },
 ): readonly CachedPod[] {
-  const { [Label.component]: component = id, [Label.nodeGroup]: group } = live?.spec?.selector?.matchLabels ?? {};
+  const { [Label.component]: component = id, [scope.operator.labels.nodeGroup]: group } =
+    live?.spec?.selector?.matchLabels ?? {};
   const pods = listComponentPods(scope, component);
-  const own = group === undefined ? pods : pods.filter(({ metadata }) => metadata.labels?.[Label.nodeGroup] === group);
+  const own =
+    group === undefined
+      ? pods
+      : pods.filter(({ metadata }) => metadata.labels?.[scope.operator.labels.nodeGroup] === group);
   return own.filter((pod) => !hasTerminalPhase(pod) || isPodTerminating(pod) || isCurrentFailure(pod, own, scope.now));
 }
 

@@ -1,6 +1,6 @@
 import { Builtin, type StatefulSet } from '../../../kube/object.ts';
 import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
-import { Annotation, Label, MANAGED_BY } from '../../engine/annotations.ts';
+import { Label } from '../../engine/annotations.ts';
 import type { ManagedResource, Action, Observation } from '../../engine/managed-resource.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
 import { type RenderContext, type CachedPod } from '../../engine/render-context.ts';
@@ -28,6 +28,7 @@ import {
 import { listComponentPods, findFailingOutdatedPod } from '../pods/pods.ts';
 import { statefulSetRolloutStatus } from './rollout.ts';
 import { workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
+import type { OperatorDefinition } from '../../engine/operator-definition.ts';
 
 interface StatefulSetOptions<Spec> extends ReplicatedWorkloadOptions<Spec> {
   readonly service: (scope: RenderContext<Spec>) => string;
@@ -97,7 +98,7 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
       const recreation = recreateForImmutableFields(live, options.storage(scope.cr.spec).size, isQuorumCluster(scope));
       const action =
         (recreation && afterSavingSize(recreation, options.id, plan)) ??
-        replaceUnusableCertificate(live, pods, scope.now) ??
+        replaceUnusableCertificate(scope.operator, live, pods, scope.now) ??
         replaceOutdatedPod(live, pods, plan?.replace);
       return action === undefined ? observation : { ...observation, action };
     },
@@ -171,8 +172,8 @@ function claimTemplate<Spec>(scope: RenderContext<Spec>, component: string, stor
   return {
     metadata: {
       name: 'data',
-      labels: { ...selectorLabels(scope, component), [Label.managedBy]: MANAGED_BY },
-      annotations: { [Annotation.owner]: `${scope.kind}/${scope.name}` },
+      labels: { ...selectorLabels(scope, component), [Label.managedBy]: scope.operator.name },
+      annotations: { [scope.operator.annotations.owner]: `${scope.kind}/${scope.name}` },
     },
     spec: persistentVolumeClaimSpec(storage),
   };
@@ -200,8 +201,13 @@ function recreateForImmutableFields(live: StatefulSet, size: Quantity, isQuorumC
   );
 }
 
-function replaceUnusableCertificate(live: StatefulSet, pods: readonly CachedPod[], now: number): Action | undefined {
-  const pod = findPodWithUnusableCertificate(live, pods, now);
+function replaceUnusableCertificate(
+  operator: OperatorDefinition,
+  live: StatefulSet,
+  pods: readonly CachedPod[],
+  now: number,
+): Action | undefined {
+  const pod = findPodWithUnusableCertificate(operator, live, pods, now);
   const why =
     'replacing the Pod because its TLS certificate has expired or was signed by a previous CA, so the updated cluster members reject the certificate';
   return pod === undefined ? undefined : buildDeleteAction(Builtin.Pod, pod, 'Background', why);

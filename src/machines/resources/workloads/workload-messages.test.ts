@@ -19,10 +19,10 @@ import {
   readyWorkloadStatus,
 } from '../../../../test/support/workload-fixture.ts';
 import { Builtin, type KubeObject, type StatefulSet } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import { invalidateJobRun } from '../../engine/checkpoint.ts';
 import { clusterRolloutStatus, findUnreachableMembers } from '../clustering/cluster-members.ts';
 import { daemonSetRolloutStatus, deploymentRolloutStatus, statefulSetRolloutStatus } from './rollout.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 /** A Pod on an unreachable node: the node controller marks it as not ready, and its container statuses are stale. */
 const unreachable = {

@@ -13,10 +13,10 @@ import {
   previouslyCompletedOverrides,
 } from '../../../../test/support/workload-fixture.ts';
 import { type KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { daemonSetResource } from './daemon-set.ts';
 import { deploymentResource } from './workload.ts';
+import { Annotation } from '../../openstack/operator.ts';
 
 describe('a Deployment', () => {
   it('is unavailable just after a container crash, and is requeued for the end of the stabilization period', () => {

@@ -7,7 +7,7 @@ import {
   type WithPodTemplate,
   type Workload,
 } from '../../../kube/object.ts';
-import { Annotation, KubernetesLabel, Label, MANAGED_BY } from '../../engine/annotations.ts';
+import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { isProvisioned, isSameInputValue } from '../../engine/checkpoint.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
@@ -131,7 +131,7 @@ export function workloadResource<Spec, T extends Workload>(
     desired: (scope, self) =>
       options.blockedBy?.(scope) ?? { object: buildWorkloadManifest(scope, self, options, spec(scope)) },
     assessHealth: (scope, live, desired) =>
-      assessWorkloadHealth(scope, options, type, live, getRolloutStatus, isLastApplied(live, desired)),
+      assessWorkloadHealth(scope, options, type, live, getRolloutStatus, isLastApplied(scope.operator, live, desired)),
   });
   const resource = { ...applied, desiredImage: options.image };
   if (options.isAuxiliary === true || type === Builtin.DaemonSet) return resource;
@@ -186,22 +186,25 @@ function buildWorkloadManifest<Spec>(
 ): KubeObject {
   const live = scope.lookup.get(self.type, { namespace: scope.namespace, name: self.name(scope) });
   const matchLabels = { ...selectorLabels(scope, options.id), ...options.podLabels };
-  const labels = { ...matchLabels, [Label.managedBy]: MANAGED_BY };
+  const labels = { ...matchLabels, [Label.managedBy]: scope.operator.name };
   const pod = options.pod(scope);
-  const { podDigest, equivalentDigest } = getConfigDigests(options.config?.(scope, pod), live);
+  const { podDigest, equivalentDigest } = getConfigDigests(scope, options.config?.(scope, pod), live);
   const annotations = {
-    ...configDigestMetadata(podDigest).annotations,
+    ...configDigestMetadata(scope, podDigest).annotations,
     ...mountedCertificatesAnnotation(scope, pod, live),
   };
   const template = { metadata: podMetadata(scope.cr.spec as PodScheduling, { labels, annotations }), spec: pod };
   return {
-    ...buildManagedObject(scope, self, options.id, configDigestMetadata(equivalentDigest).annotations),
+    ...buildManagedObject(scope, self, options.id, configDigestMetadata(scope, equivalentDigest).annotations),
     spec: { ...spec, selector: { matchLabels }, template },
   };
 }
 
-function configDigestMetadata(config: string | undefined): { readonly annotations?: Readonly<Record<string, string>> } {
-  return config === undefined ? {} : { annotations: { [Annotation.config]: config } };
+function configDigestMetadata<Spec>(
+  scope: RenderContext<Spec>,
+  config: string | undefined,
+): { readonly annotations?: Readonly<Record<string, string>> } {
+  return config === undefined ? {} : { annotations: { [scope.operator.annotations.config]: config } };
 }
 
 /**
@@ -218,12 +221,16 @@ interface ConfigDigests {
  * old digest, so that the Pods do not restart. The workload also stores the digest under the new key, which is used to
  * detect the next configuration change.
  */
-function getConfigDigests(desired: string | undefined, live: WithPodTemplate | undefined): ConfigDigests {
-  const templateDigest = live?.spec?.template?.metadata?.annotations?.[Annotation.config];
+function getConfigDigests<Spec>(
+  scope: RenderContext<Spec>,
+  desired: string | undefined,
+  live: WithPodTemplate | undefined,
+): ConfigDigests {
+  const templateDigest = live?.spec?.template?.metadata?.annotations?.[scope.operator.annotations.config];
   if (desired === undefined || templateDigest === undefined || templateDigest === desired)
     return { podDigest: desired };
   if (!isSameInputValue(templateDigest, desired)) return { podDigest: desired };
-  const recorded = live?.metadata.annotations?.[Annotation.config] ?? desired;
+  const recorded = live?.metadata.annotations?.[scope.operator.annotations.config] ?? desired;
   return isSameInputValue(recorded, desired)
     ? { podDigest: templateDigest, equivalentDigest: desired }
     : { podDigest: desired };
@@ -266,7 +273,7 @@ function assessWorkloadHealth<Spec, T extends Workload>(
       message: `${workloadRef}: ${rollout.message}`,
       checkpointPatch: {
         completed: { [options.id]: image },
-        digests: { [rolloutKey(options.id)]: appliedDigest(live) },
+        digests: { [rolloutKey(options.id)]: appliedDigest(scope, live) },
       },
     };
   }
@@ -291,7 +298,8 @@ function assessWorkloadHealth<Spec, T extends Workload>(
 }
 
 const rolloutKey = (id: string): string => `rollout:${id}`;
-const appliedDigest = ({ metadata }: KubeObject): string | undefined => metadata.annotations?.[Annotation.applied];
+const appliedDigest = <Spec>(scope: RenderContext<Spec>, { metadata }: KubeObject): string | undefined =>
+  metadata.annotations?.[scope.operator.annotations.applied];
 
 /**
  * Returns true if a workload lacks ready Pods because of a rollout, rather than because it lost a Pod. Both cases look
@@ -300,16 +308,16 @@ const appliedDigest = ({ metadata }: KubeObject): string | undefined => metadata
  * Pods of two revisions.
  */
 function isRolloutRequested<Spec>(
-  { checkpoint }: RenderContext<Spec>,
+  scope: RenderContext<Spec>,
   id: string,
   live: WithPodTemplate & KubeObject,
   { rolling: isRolling, isMemberLeaving }: RolloutStatus,
   pods: readonly CachedPod[],
 ): boolean {
   if (isMemberLeaving) return true;
-  const rolledOut = checkpoint.digests[rolloutKey(id)];
+  const rolledOut = scope.checkpoint.digests[rolloutKey(id)];
   if (rolledOut === undefined) return isRolling;
-  if (!isSameInputValue(rolledOut, appliedDigest(live))) return true;
+  if (!isSameInputValue(rolledOut, appliedDigest(scope, live))) return true;
   const revisions = new Set(pods.map(({ metadata }) => metadata.labels?.[KubernetesLabel.revision]));
   return isRolling && (revisions.size > 1 || pods.filter(isPodReady).length >= specReplicas(live));
 }
@@ -363,7 +371,13 @@ function diagnoseRollout<Spec>(
     if (deniedAt === undefined) return { reason, detail, ...stuckRequeue };
     const stalledAt = deniedAt + admissionDenialGraceMs;
     if (scope.now < stalledAt) return { reason, detail, requeueAt: stalledAt };
-    return { reason, detail, stalled: true, ...retryPodCreation(type, live, scope.now), ...stuckRequeue };
+    return {
+      reason,
+      detail,
+      stalled: true,
+      ...retryPodCreation(scope.operator, type, live, scope.now),
+      ...stuckRequeue,
+    };
   }
   const missing = diagnoseMissingPods(scope, type, live, pods);
   // Report an unready Pod only if the workload has completed a rollout before. Unready Pods are normal during the first

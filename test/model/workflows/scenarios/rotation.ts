@@ -1,6 +1,6 @@
-import { Annotation } from '../../../../src/machines/engine/annotations.ts';
 import { kinds } from '../../../../src/machines/index.ts';
 import type { ScenarioAction, WorkflowScenario } from '../scenario.ts';
+import { Annotation } from '../../../../src/machines/openstack/operator.ts';
 
 const annotate =
   (kind: string, annotation: keyof typeof Annotation, value: string | null): ScenarioAction =>

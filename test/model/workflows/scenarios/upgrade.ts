@@ -1,10 +1,10 @@
 import { Builtin } from '../../../../src/kube/object.ts';
-import { Annotation } from '../../../../src/machines/engine/annotations.ts';
 import { mariadb } from '../../../../src/machines/kinds/mariadb/index.ts';
 import { testCeph } from '../../../support/ceph.ts';
 import { fakeReleaseName, registerFakeRelease } from '../../../support/fake-release.ts';
 import { namespace } from '../../../support/test-cluster.ts';
 import type { ScenarioAction, WorkflowScenario } from '../scenario.ts';
+import { Annotation } from '../../../../src/machines/openstack/operator.ts';
 
 const workflow = 'Upgrade';
 const [oldRelease, newRelease] = ['2025.2', '2026.1'];

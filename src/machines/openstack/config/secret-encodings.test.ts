@@ -1,14 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { TerminalError } from '../../kube/errors.ts';
-import {
-  renderTemplate,
-  iniTemplate,
-  escapeIniValue,
-  listSecretRefs,
-  type SecretValueRef,
-  type SecretTemplate,
-} from './secret-template.ts';
+import { TerminalError } from '../../../kube/errors.ts';
+import { listSecretRefs, type SecretValueRef, type SecretTemplate } from '../../engine/secret-template.ts';
+import { iniTemplate, escapeIniValue } from './secret-encodings.ts';
+import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 /** Strings that mix arbitrary characters with those that are special in at least one encoding. */
 const hostile = fc.string({

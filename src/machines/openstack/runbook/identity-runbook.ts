@@ -1,4 +1,4 @@
-import { editSpecCommand, type RunbookEntry } from './runbook-entry.ts';
+import { editSpecCommand, type RunbookEntry } from '../../engine/status/runbook-entry.ts';
 
 const ldap = { commands: [editSpecCommand], docsPage: 'configure/ldap.md' };
 const oidc = { commands: [editSpecCommand], docsPage: 'configure/oidc.md' };

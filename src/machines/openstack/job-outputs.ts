@@ -1,8 +1,4 @@
-/**
- * The allowed formats for the output of a successful Job. The operator copies matching output into the status without
- * redaction. A format must therefore never match a value in an operator-managed Secret. All other Pod output is
- * redacted.
- */
+/** The allowed formats for the output of a successful Job. See `OperatorDeclaration.jobOutputs`. */
 export const jobOutputPatterns = {
   uuid: /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
   /** A comma-separated list of `<host>=servers` and `<host>=up` entries, or `none`. */
@@ -18,8 +14,3 @@ export const jobOutputPatterns = {
    */
   backup: /^backup [-a-z0-9.]{1,63} [a-z]+=\d{4}\.\d(,[a-z]+=\d{4}\.\d)* [A-Za-z0-9+/]{344,}={0,2}$/,
 } as const;
-
-/** Returns true if the text matches one of `jobOutputPatterns` and is therefore safe to store without redaction. */
-export function isValidJobOutput(text: string): boolean {
-  return Object.values(jobOutputPatterns).some((pattern) => pattern.test(text.trim()));
-}

@@ -1,7 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { runbookByReason } from './runbook.ts';
+import { openStackOperator } from '../operator.ts';
+
+const runbookByReason = openStackOperator.runbook;
 
 /**
  * Condition reasons that need no runbook entry, because they resolve automatically or do not describe a blocked

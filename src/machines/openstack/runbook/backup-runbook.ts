@@ -1,4 +1,4 @@
-import { describeResourceCommand, type RunbookEntry } from './runbook-entry.ts';
+import { describeResourceCommand, type RunbookEntry } from '../../engine/status/runbook-entry.ts';
 
 /** Runbook entries for backups and restores, by condition reason. */
 export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {

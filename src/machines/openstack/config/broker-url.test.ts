@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { acceptedBrokerUrls, unusableBrokerUrls } from '../../../test/support/broker-urls.ts';
-import { TerminalError } from '../../kube/errors.ts';
-import { renderTemplate } from './secret-template.ts';
+import { acceptedBrokerUrls, unusableBrokerUrls } from '../../../../test/support/broker-urls.ts';
+import { TerminalError } from '../../../kube/errors.ts';
+import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 const render = (url: string) => renderTemplate([{ secret: 'mq', key: 'transport_url', encoding: 'broker' }], () => url);
 

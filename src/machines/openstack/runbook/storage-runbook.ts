@@ -1,4 +1,4 @@
-import { editSpecCommand, previousLogsCommand, type RunbookEntry } from './runbook-entry.ts';
+import { editSpecCommand, previousLogsCommand, type RunbookEntry } from '../../engine/status/runbook-entry.ts';
 
 const docsPage = 'configure/ceph.md';
 

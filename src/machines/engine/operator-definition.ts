@@ -1,0 +1,128 @@
+import { annotationKeys } from './annotations.ts';
+import type { KubeObject } from '../../kube/object.ts';
+import { commonSecretEncodings, type SecretEncodings } from './secret-template.ts';
+import { commonRunbook } from './status/runbook.ts';
+import type { Runbook } from './status/runbook-entry.ts';
+
+/** The settings of one installation of an operator. They apply to every custom resource. */
+export interface OperatorConfig {
+  /** The registry and path of the default images, such as `registry.example.com/app`. */
+  readonly imagePrefix: string;
+  /** Additional image prefixes that are allowed to run. Each includes its registry. */
+  readonly allowedImages: readonly string[];
+  /** The Linux distribution of the default images, such as `ubuntu-noble`. Kinds can use it in image tags. */
+  readonly distro: string;
+  /** The release of the application for new custom resources. If undefined, the kind selects a release. */
+  readonly release: string | undefined;
+  readonly pullSecret: string | undefined;
+  readonly jobDeadlineSeconds: number;
+  /** True if privileged node agents may run. The namespace must also allow them. */
+  readonly allowPrivileged: boolean;
+}
+
+/** The input of `defineOperator`. */
+export interface OperatorDeclaration<Annotations> {
+  /**
+   * The name of the operator, such as `guestbook-operator`. It is the value of the `managed-by` label, the field
+   * manager and the name of the leader Lease. Metric names start with it.
+   */
+  readonly name: string;
+  /** The name of the software that the operator manages, such as `Guestbook`. In lowercase, it is the CRD category. */
+  readonly application: string;
+  /** The API group of all kinds. It is also the prefix of the operator's annotations, labels and finalizer. */
+  readonly group: string;
+  readonly version: string;
+  /** The default settings. */
+  readonly settings: Pick<OperatorConfig, 'imagePrefix'> & Partial<OperatorConfig>;
+  /** The keys of the annotations that the kinds read. The cache drops all annotations that it does not know. */
+  readonly annotations?: Annotations;
+  /** The valid values of annotations that users set. An invalid value causes a warning Event. */
+  readonly annotationFormats?: readonly AnnotationFormat[];
+  /** Troubleshooting advice by condition reason. It extends and overrides the common advice. */
+  readonly runbook?: Runbook;
+  /**
+   * The formats of the output of successful Jobs. The operator copies matching output into the status without
+   * redaction. A format must therefore never match a value in an operator-managed Secret.
+   */
+  readonly jobOutputs?: readonly RegExp[];
+  /** Additional ways to escape a Secret value in a configuration file. */
+  readonly secretEncodings?: Partial<SecretEncodings>;
+  /** The generated Secrets whose certificates the cache parses, by managed resource ID. */
+  readonly certificateSecrets?: ReadonlyMap<string, CertificateSecret>;
+  /** The types of kind-specific conditions that are exported as metrics. */
+  readonly conditionsInMetrics?: readonly string[];
+  /** The command of a kubectl plugin with the subcommands `adopt` and `resume`. Messages recommend it. */
+  readonly plugin?: string;
+  /** Explains why a custom resource is paused. Returns undefined if a user paused it. */
+  readonly explainPause?: (cr: KubeObject) => PauseCause | undefined;
+}
+
+export interface PauseCause {
+  readonly reason: string;
+  readonly message: string;
+  readonly involvedObject: { readonly kind: string; readonly name: string };
+}
+
+/** The required format of an annotation, and the advice that is shown for an invalid value. */
+export type AnnotationFormat = readonly [key: string, pattern: RegExp, advice: string];
+
+export interface CertificateSecret {
+  /** Set if the Pods need no restart when the certificate changes. */
+  readonly needsNoRestart?: true;
+  /** The size limit of `tls.crt`. Defaults to 8 KiB. */
+  readonly maxBytes?: number;
+}
+
+/** The names and conventions that all kinds of one operator share. */
+export interface OperatorDefinition<Annotations = object> extends OperatorDeclaration<object> {
+  readonly settings: OperatorConfig;
+  readonly annotations: ReturnType<typeof annotationKeys<Annotations>>;
+  readonly labels: {
+    /** On the Pod of a node agent: the name of its node group. */
+    readonly nodeGroup: string;
+    /** Marks the Pods of database migration Jobs. */
+    readonly migration: string;
+  };
+  /** The finalizer that the operator adds to every custom resource. */
+  readonly finalizer: string;
+  /** The Secret in the operator's namespace that holds the key for digests and signatures. */
+  readonly digestKeySecret: string;
+  readonly runbook: Runbook;
+  readonly secretEncodings: Partial<SecretEncodings>;
+}
+
+/** Defines an operator. Pass the result to `defineKind` for each of its kinds. */
+export function defineOperator<Annotations extends Readonly<Record<string, string>> = Record<never, string>>(
+  declaration: OperatorDeclaration<Annotations>,
+): OperatorDefinition<Annotations> {
+  const { name, group, settings, annotations = {} as Annotations, runbook, secretEncodings } = declaration;
+  return {
+    ...declaration,
+    settings: {
+      allowedImages: [],
+      distro: '',
+      release: undefined,
+      pullSecret: undefined,
+      jobDeadlineSeconds: 3600,
+      allowPrivileged: false,
+      ...settings,
+    },
+    annotations: annotationKeys(group, annotations),
+    labels: { nodeGroup: `${group}/node-group`, migration: `${group}/migration` },
+    finalizer: `${group}/cleanup`,
+    digestKeySecret: `${name}-digest-key`,
+    runbook: { ...commonRunbook(group), ...runbook },
+    secretEncodings: { ...commonSecretEncodings, ...secretEncodings },
+  };
+}
+
+/**
+ * Returns the operator that the kinds belong to.
+ *
+ * @throws Error if the list is empty or has kinds of several operators.
+ */
+export function getOperatorOf(kinds: readonly { readonly operator: OperatorDefinition }[]): OperatorDefinition {
+  const [operator, ...others] = new Set(kinds.map((kind) => kind.operator));
+  if (operator === undefined || others.length > 0) throw new Error('The kinds must belong to exactly one operator');
+  return operator;
+}

@@ -1,0 +1,90 @@
+import { defineOperator } from '../engine/operator-definition.ts';
+import { certificateSecrets } from '../tls/certificate-secrets.ts';
+import { secretEncodings } from './config/secret-encodings.ts';
+import { jobOutputPatterns } from './job-outputs.ts';
+import { runbook } from './runbook/runbook.ts';
+
+export const API_GROUP = 'openstack.k8s.io';
+export const API_VERSION = 'v1alpha1';
+
+const annotations = {
+  /**
+   * On a Glance, Cinder or Nova: confirms a spec change that stops using a storage location, such as a Ceph pool. The
+   * value must equal the current `metadata.generation`.
+   */
+  acceptStorageChange: `${API_GROUP}/accept-storage-change`,
+  /**
+   * On a MariaDB: the UUID of a Galera cluster whose data may be discarded. A Pod with that data may then drop it and
+   * join the running cluster.
+   */
+  discardClusterData: `${API_GROUP}/discard-cluster-data`,
+  /** On a MariaDB: the time of the last backup of all databases (RFC 3339). The backup tool sets it. */
+  backedUpAt: `${API_GROUP}/backed-up-at`,
+  /** On a MariaDB or a service: the name of the OpenStackRestore that has locked or paused it. */
+  restore: `${API_GROUP}/restore`,
+  /** On an OpenStackRestore whose data and keys are restored: the creation time of its import Job (RFC 3339). */
+  importedAt: `${API_GROUP}/imported-at`,
+  /** On a finished OpenStackBackup or OpenStackRestore: the ID of the backup. */
+  completed: `${API_GROUP}/completed`,
+  /**
+   * On an HTTPRoute, Ingress or public Service: the exposure settings at the time of creation. When those settings
+   * change, the operator creates a new object instead of updating this one.
+   */
+  exposure: `${API_GROUP}/exposure`,
+  /**
+   * On a service of a control plane: the TLS changes that are being rolled out, such as `enable,remove-ca`. In the last
+   * stage of a change, the service's spec already has its final value. Only this annotation then shows that the running
+   * rollout belongs to the TLS change.
+   */
+  tlsChange: `${API_GROUP}/tls-change`,
+} as const;
+
+/** The operator that all OpenStack kinds belong to. */
+export const openStackOperator = defineOperator({
+  name: 'openstack-operator',
+  application: 'OpenStack',
+  group: API_GROUP,
+  version: API_VERSION,
+  settings: { imagePrefix: 'quay.io/openstack.kolla', distro: 'ubuntu-noble' },
+  annotations,
+  annotationFormats: [
+    [
+      annotations.acceptStorageChange,
+      /^[1-9][0-9]*$/,
+      `Set ${annotations.acceptStorageChange} to the number in the status condition whose reason is StorageChangeUnconfirmed`,
+    ],
+    [
+      annotations.discardClusterData,
+      /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
+      `Set ${annotations.discardClusterData} to the UUID of the Galera cluster whose data you want to discard. The MariaDB Pod that holds this data reports the UUID`,
+    ],
+  ],
+  runbook,
+  jobOutputs: Object.values(jobOutputPatterns),
+  secretEncodings,
+  certificateSecrets,
+  conditionsInMetrics: [
+    'ComputesAvailable',
+    'NodesDrainable',
+    'ChassisAvailable',
+    'CertificateExpiring',
+    'RotationPending',
+    'BackedUp',
+    'HousekeepingSucceeded',
+  ],
+  plugin: 'kubectl openstack',
+  explainPause: ({ metadata }) => {
+    const name = metadata.annotations?.[annotations.restore];
+    if (name === undefined) return undefined;
+    const message = `OpenStackRestore/${name} has stopped the service to restore its database`;
+    return { reason: 'RestoreInProgress', message, involvedObject: { kind: 'OpenStackRestore', name } };
+  },
+});
+
+/** Shorthands for the code that serves only this operator. */
+export const {
+  annotations: Annotation,
+  finalizer: FINALIZER,
+  name: MANAGED_BY,
+  settings: defaultOperatorConfig,
+} = openStackOperator;

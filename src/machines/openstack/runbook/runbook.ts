@@ -1,0 +1,185 @@
+import {
+  describeObjectCommand,
+  describeResourceCommand,
+  editSpecCommand,
+  logsCommand,
+  type Runbook,
+} from '../../engine/status/runbook-entry.ts';
+import { backupRunbook } from './backup-runbook.ts';
+import { identityRunbook } from './identity-runbook.ts';
+import { storageRunbook } from './storage-runbook.ts';
+
+const retryJobCommand = 'kubectl openstack retry -n $NS $RESOURCE';
+
+/** Troubleshooting advice for OpenStack. With the common advice, it covers every reason that a user can act on. */
+export const runbook: Runbook = {
+  ...storageRunbook,
+  ...backupRunbook,
+  ...identityRunbook,
+  NodePodStuckTerminating: {
+    requiresUserAction: true,
+    description:
+      'An old Pod is stuck in Terminating and blocks a DaemonSet rollout on its node. If the node is Ready, check the finalizers of the Pod and the kubelet log. If the node is permanently lost, evacuate its instances and delete the Node.',
+    commands: ['kubectl get nodes', describeObjectCommand],
+    docsPage: 'operate/node-maintenance.md',
+  },
+  NodeUnreachable: {
+    requiresUserAction: true,
+    description:
+      'A node is unreachable. Rollouts skip the node, and its Pods are updated when it returns. If the node stays down, power it off and evacuate its instances with `kubectl openstack evacuate`. To remove the node permanently, delete the Node object.',
+    commands: ['kubectl get nodes'],
+    docsPage: 'operate/node-maintenance.md',
+  },
+  PolicyInvalid: {
+    requiresUserAction: true,
+    description:
+      'A rule in `policyOverrides` is invalid for the release of the service. The condition message names the rule and the problem. The Pods keep their previous policy, and the operator postpones other changes to them. Correct or remove the rule.',
+    commands: [logsCommand, editSpecCommand],
+    docsPage: 'configure/policy.md',
+  },
+  HousekeepingFailed: {
+    description:
+      'The Job that purges deleted database rows has failed. The service keeps working, and the operator retries the Job. The condition message names the Job and the cause. Check the log of the Job.',
+    commands: ['kubectl -n $NS logs -l app.kubernetes.io/component=housekeeping --prefix --tail=50'],
+    docsPage: 'operate/housekeeping.md',
+  },
+  NodeGroupOverlap: {
+    requiresUserAction: true,
+    description:
+      'The selectors of two node groups match the same node. The node keeps the settings of the group that reached it first, and the Pod of the other group stays Pending. Change a selector in `spec.nodeGroups`, or change the labels of the node.',
+    commands: ['kubectl get nodes --show-labels', editSpecCommand],
+    docsPage: 'configure/node-groups.md',
+  },
+  NodeNetworkInvalid: {
+    requiresUserAction: true,
+    description:
+      'A node cannot use the uplink interface or the tunnel interface of its node group. The condition message names the node and the cause. The node keeps its previous network settings. Correct `spec.nodeGroups` or the interface. The node retries at least every five minutes.',
+    commands: [editSpecCommand],
+    docsPage: 'configure/provider-networks.md',
+  },
+  NoGatewayNodes: {
+    requiresUserAction: true,
+    description:
+      'No node is an OVN gateway chassis, so routers and floating IPs carry no external traffic. Add a node group with the role `gateway` and a network mapping, and check that its selector matches a network node.',
+    commands: ['kubectl get nodes --show-labels', editSpecCommand],
+    docsPage: 'configure/provider-networks.md',
+  },
+  DrainBlocked: {
+    requiresUserAction: true,
+    description:
+      'The drain of a compute node is waiting for an instance that cannot be migrated. The condition message names the instance and the cause. Free capacity on another node, or stop the instance so that the operator cold-migrates it. To cancel the drain, uncordon the node.',
+    commands: ['openstack server event list INSTANCE', 'kubectl uncordon NODE'],
+    docsPage: 'operate/node-maintenance.md',
+  },
+  DrainGuardMissing: {
+    requiresUserAction: true,
+    description:
+      'A compute node has fewer than two ready `drain-guard` Pods, so `kubectl drain` may finish while the node still has instances. Find out why the Pods do not start. Common causes are a ResourceQuota and a taint that `spec.tolerations` does not name. The Pods cannot start on a cordoned node, so check that such a node has no instances before you reboot it.',
+    commands: ['kubectl -n $NS get deployments,pods -l app.kubernetes.io/name=nova', 'kubectl -n $NS get events'],
+    docsPage: 'operate/node-maintenance.md',
+  },
+  ZoneChangeBlocked: {
+    requiresUserAction: true,
+    description:
+      'A compute host is not in the availability zone of its node group, because Nova refuses to change the zone of a host that has instances. A new host can receive an instance before its zone is set. Move or delete the instances, and then retry.',
+    commands: ['openstack server list --all-projects --host NODE', 'kubectl openstack retry -n $NS nova/NAME'],
+    docsPage: 'configure/node-groups.md',
+  },
+  NetworkLabelMissing: {
+    requiresUserAction: true,
+    description:
+      'Instances on a compute node cannot get a network port, because the node lacks the `openstack.k8s.io/network` label that schedules the OVN Pods on it. Add this label to the node, with the value that the condition message shows.',
+    commands: ['kubectl get nodes -L openstack.k8s.io/compute,openstack.k8s.io/network'],
+    docsPage: 'configure/nodes.md',
+  },
+  BackendUnavailable: {
+    description:
+      'The public URL of an OpenStack API is unavailable, because the API Pods cannot accept its requests yet. This is expected while the API Pods start, or while TLS is being enabled or disabled.',
+    commands: [describeObjectCommand],
+    docsPage: 'configure/expose-apis.md',
+  },
+  PolicyNotAccepted: {
+    description:
+      'The Gateway has not accepted the BackendTLSPolicy that configures TLS from the Gateway to the OpenStack API. If the Gateway controller does not support BackendTLSPolicy, set `backendTLS: false` in the `gateway` section of the spec.',
+    commands: [describeObjectCommand, editSpecCommand],
+    docsPage: 'secure/tls.md',
+  },
+  MigrationIncomplete: {
+    requiresUserAction: true,
+    description:
+      'The database schema may be partly upgraded, because an OpenStack upgrade was rolled back during its database migration. To finish the upgrade, set `spec.release` to the newer release again. To stay on the older release, restore a database backup from before the upgrade.',
+    docsPage: 'operate/upgrade.md',
+    commands: [editSpecCommand],
+  },
+  IncompatibleRelease: {
+    requiresUserAction: true,
+    description:
+      'The operator cannot deploy the requested OpenStack release. The release is unknown, older than the current release, or too many releases ahead. Alternatively, the previous upgrade is still in progress. Set `spec.release` to the release that the condition message recommends.',
+    docsPage: 'operate/upgrade.md',
+    commands: [editSpecCommand],
+  },
+  DataReplaced: {
+    requiresUserAction: true,
+    description:
+      'The database volume was replaced and may not contain the original data. The operator waits for your confirmation. Restore a backup, and then set the annotation `openstack.k8s.io/accept-data` on the MariaDB custom resource to `ID=restored`. To continue with empty databases instead, set it to `ID=empty`. Replace `ID` with the volume ID from the condition message.',
+    commands: [describeResourceCommand],
+    docsPage: 'operate/restore.md',
+  },
+  VolumeReplaced: {
+    requiresUserAction: true,
+    description:
+      'A volume was replaced and may not contain the original data. The operator waits for your confirmation. Restore the data, and then set the annotation `openstack.k8s.io/accept-data` on the custom resource to `ID=restored`. To continue without the old data instead, set it to `ID=empty`. Replace `ID` with the volume ID from the condition message.',
+    commands: [describeResourceCommand],
+  },
+  ComputeRemovalBlocked: {
+    requiresUserAction: true,
+    description:
+      'A compute node was removed, but Nova cannot deregister it. If the host still has instances, evacuate or delete them. If nova-compute is still running on the host, stop it.',
+    commands: ['openstack server list --all-projects --host NODE', retryJobCommand],
+  },
+  SecretUnreadable: {
+    description:
+      "The operator has not read the Secret yet, or lacks RBAC permission to read it. If this persists, check the operator's logs.",
+    commands: ['kubectl -n $OPERATOR logs deployment/openstack-operator --tail=50'],
+  },
+
+  // These entries replace the common advice.
+  RolloutBlocked: {
+    description:
+      'A requested credential rotation is waiting for a custom resource that is not Ready. The Pods of that custom resource could otherwise miss the new credential. The rotation starts automatically when all custom resources that use the credential are Ready. To rotate without waiting, run `kubectl openstack rotate` again with `--force`.',
+    commands: ['kubectl openstack why -n $NS'],
+    docsPage: 'secure/rotate-credentials.md',
+  },
+  JobFailed: {
+    description:
+      'A Job failed. The operator retries it with increasing delays. Check the logs of the Job and fix the cause. To retry the Job immediately, run `kubectl openstack retry`.',
+    commands: [logsCommand, retryJobCommand],
+  },
+  JobDeadlineExceeded: {
+    description: 'A Job exceeded its deadline, and the operator will retry it. Check its logs to see where it stopped.',
+    commands: [logsCommand, retryJobCommand],
+  },
+  DependencyNotReady: {
+    description:
+      'A dependency of this custom resource, such as its MariaDB or Keystone, does not exist or is not Ready. Create or repair the dependency, or change the reference in the spec.',
+    commands: ['kubectl -n $NS get openstack', editSpecCommand],
+  },
+  Paused: {
+    requiresUserAction: true,
+    description:
+      'Reconciliation of the custom resource is paused. The operator makes no changes to it until you resume it.',
+    commands: ['kubectl openstack resume -n $NS $RESOURCE'],
+  },
+  SecretLost: {
+    description:
+      'A Secret with a password or an encryption key was deleted, and the operator cannot safely regenerate it. Restore the Secret from a backup. If you have no backup, the data that Barbican, Heat or Keystone encrypted with the deleted key is lost. In that case, create the Secret yourself, with new values for the entries that the condition message lists. To generate a Keystone or Barbican key, run `openssl rand -base64 32 | tr -- +/ -_`. For Heat, run `openssl rand -hex 16`. Then run `kubectl openstack adopt` so that the operator accepts your Secret and applies any new passwords.',
+    commands: ['kubectl -n $NS get secrets', 'kubectl openstack adopt -n $NS $RESOURCE'],
+  },
+  NameConflict: {
+    requiresUserAction: true,
+    description:
+      'The operator cannot create a Kubernetes object, because an object with the same name exists and does not belong to this custom resource. Inspect the existing object. To let the operator manage it, run `kubectl openstack adopt`. Otherwise, delete the object or give the custom resource a different name.',
+    commands: ['kubectl openstack adopt -n $NS $RESOURCE'],
+    docsPage: 'operate/adopt.md',
+  },
+};
