@@ -2,10 +2,9 @@
  * The entry point of the operator. The sandbox uses a separate entry point, `sandbox-main.ts`, which keeps its code out
  * of the operator's bundle.
  */
-import { hostname } from 'node:os';
 import { operatorConfigFromFlags, parseOperatorFlags, reportFatalError } from './flags.ts';
 import { kinds } from './machines/index.ts';
-import { runOperatorProcess, type WebUiOptions } from './runtime/main.ts';
+import { runOperator, type WebUiOptions } from './runtime/main.ts';
 import { disableWasmOptimizer } from './runtime/system.ts';
 
 // The bundle is not an ES module, so it cannot use a top-level `await`.
@@ -21,10 +20,9 @@ async function run(): Promise<number> {
     // The web UI is imported on demand, so that it uses no memory until its first request.
     mount: async (...args) => (await import('./web/access/in-cluster.ts')).mountInClusterWebUi(...args),
   };
-  return runOperatorProcess({
+  return runOperator({
     kinds,
     settings: operatorConfigFromFlags(flags),
-    identity: `${hostname()}_${process.pid}_${Date.now().toString(36)}`,
     kubeconfig: flags.kubeconfig,
     namespace: flags.namespace,
     ownNamespace: flags.operatorNamespace,
@@ -34,6 +32,6 @@ async function run(): Promise<number> {
     httpHost: flags.httpHost,
     httpPort: flags.httpPort,
     logLevel: flags.logLevel,
-    logFormat: flags.logFormat ?? (process.stdout.isTTY ? 'text' : 'json'),
+    ...(flags.logFormat && { logFormat: flags.logFormat }),
   });
 }

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { listTransitions } from '../../test/model/graph.ts';
+import { listTransitions } from '../testing/model/graph.ts';
 import { descendantStates, transitionsOf } from '../machines/engine/machine/machine.ts';
 import { getCompiledMachine } from '../machines/engine/machine/next-state.ts';
 import type { Workflow } from '../machines/engine/workflow.ts';

@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import type { Express } from 'express';
 import { Builtin } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
@@ -30,9 +31,9 @@ export interface RunOperatorOptions {
   readonly kinds: readonly KindDefinition[];
   readonly settings: OperatorConfig;
   readonly identity: string;
-  readonly kubeconfig: string | undefined;
-  readonly namespace: string | undefined;
-  readonly ownNamespace: string | undefined;
+  readonly kubeconfig?: string | undefined;
+  readonly namespace?: string | undefined;
+  readonly ownNamespace?: string | undefined;
   readonly workers: number;
   readonly leaderElect: boolean;
   readonly httpHost: string;
@@ -63,7 +64,23 @@ interface MountedWebUi {
 }
 
 /** Runs the operator until SIGTERM, SIGINT or the loss of leadership. Resolves to the process exit code. */
-export async function runOperatorProcess(options: RunOperatorOptions): Promise<number> {
+export function runOperator(
+  overrides: Pick<RunOperatorOptions, 'kinds'> & Partial<RunOperatorOptions>,
+): Promise<number> {
+  return runProcess({
+    settings: getOperatorOf(overrides.kinds).settings,
+    identity: `${hostname()}_${process.pid}_${systemClock.now().toString(36)}`,
+    workers: 16,
+    leaderElect: true,
+    httpHost: '127.0.0.1',
+    httpPort: 8080,
+    logLevel: 'info',
+    logFormat: process.stdout.isTTY ? 'text' : 'json',
+    ...overrides,
+  });
+}
+
+async function runProcess(options: RunOperatorOptions): Promise<number> {
   const definition = getOperatorOf(options.kinds);
   const { name } = definition;
   const clock = systemClock;

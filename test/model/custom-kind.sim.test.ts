@@ -8,9 +8,8 @@ import { jobResource } from '../../src/machines/resources/jobs/job.ts';
 import { restrictedPodSpec } from '../../src/machines/resources/pods/pod-spec.ts';
 import { deploymentResource } from '../../src/machines/resources/workloads/workload.ts';
 import { deletionPolicyField, imageField } from '../../src/machines/openstack/config/spec-fields.ts';
-import { openSandboxCluster } from './cluster.ts';
-import { runModelTest } from './report.ts';
-import { unreachableWithoutCleanUp } from './unreachable.ts';
+import { openSandboxCluster } from '../../src/testing/model/cluster.ts';
+import { runModelTest, unreachableWithoutCleanUp } from '../../src/testing/model/report.ts';
 import { imageFor } from '../../src/machines/openstack/pods/images.ts';
 import { openStackOperator } from '../../src/machines/openstack/operator.ts';
 
@@ -81,7 +80,12 @@ describe('the model test of a new kind', () => {
       transition: 'Ready → Cold',
     },
   ])('fails if the reviewed list $problem', async ({ unreachable, transition }) => {
-    const report = await runModelTest(kettle, { ...options, transitionsOnly: true, every: 100, unreachable });
+    const report = await runModelTest(kettle, {
+      ...options,
+      transitionsOnly: true,
+      sample: (paths) => paths.slice(0, 1),
+      unreachable,
+    });
     expect(report.coverageErrors).toEqual([expect.stringContaining(transition)]);
   });
 });

@@ -11,9 +11,8 @@ import type { OperatorOptions } from '../../src/runtime/operator.ts';
 import { buildStateMachineGraph } from '../../src/diagram/graph.ts';
 import { renderMermaid } from '../../src/diagram/mermaid.ts';
 import { createTestCluster, isReady, namespace } from '../support/test-cluster.ts';
-import { openSandboxCluster } from './cluster.ts';
-import { runModelTest } from './report.ts';
-import { unreachableWithoutCleanUp } from './unreachable.ts';
+import { openSandboxCluster } from '../../src/testing/model/cluster.ts';
+import { runModelTest, unreachableWithoutCleanUp } from '../../src/testing/model/report.ts';
 
 /** Starts an operator that knows only the example kind, and creates the Guestbook `book`. */
 async function deployGuestbook(options: Partial<OperatorOptions> = {}) {

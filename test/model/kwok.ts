@@ -13,8 +13,13 @@ import { createOperator, type Operator } from '../../src/runtime/operator.ts';
 import { systemClock as clock, systemRandom as random } from '../../src/runtime/system.ts';
 import { silentLogger } from '../support/test-cluster.ts';
 import type { RealCluster } from '../support/real-cluster.ts';
-import { hasLabels, type ModelCluster, type ComponentSelector, type PodFault } from './cluster.ts';
-import { ignoreNotFound } from './tampering.ts';
+import {
+  hasLabels,
+  type ModelCluster,
+  type ComponentSelector,
+  type PodFault,
+} from '../../src/testing/model/cluster.ts';
+import { ignoreNotFound } from '../../src/testing/model/tampering.ts';
 import { defaultOperatorConfig, MANAGED_BY, openStackOperator } from '../../src/machines/openstack/operator.ts';
 
 const timeoutMs = 180_000;

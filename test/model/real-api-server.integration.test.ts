@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, it } from 'vitest';
 import { startRealCluster, stopRealCluster } from '../support/real-cluster.ts';
 import { byTier } from '../support/tier.ts';
 import { realClusterOpener } from './kwok.ts';
-import type { ModelOptions } from './report.ts';
+import type { ModelOptions } from '../../src/testing/model/report.ts';
 import { assertModelPasses, getKindByName } from './suite.ts';
 
 const clusterName = 'test-model';

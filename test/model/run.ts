@@ -12,10 +12,8 @@ import { hashTransitions, type TransitionCoverage } from '../../src/web/coverage
 import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 import { startRealCluster } from '../support/real-cluster.ts';
 import { parseScriptArgs } from '../support/script-args.ts';
-import { openSandboxCluster } from './cluster.ts';
 import { realClusterOpener } from './kwok.ts';
-import { runModelTest } from './report.ts';
-import { threeMemberSpec } from './specs.ts';
+import { runOpenStackModel } from './suite.ts';
 
 const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
@@ -45,19 +43,16 @@ const selected = cloudKinds.filter(
     (positionals.length === 0 || positionals.some((name) => name.toLowerCase() === kind.toLowerCase())),
 );
 const real = values.real ? startRealCluster('test-model', { nodes: 3 }) : undefined;
-const clusterOptions =
-  real === undefined ? { open: openSandboxCluster } : { open: await realClusterOpener(real), concurrency: 6 };
+const opener = real && (await realClusterOpener(real));
 const coverage: Record<string, TransitionCoverage> = {};
 let passed = 0;
 let failed = 0;
 for (const kind of selected) {
-  const spec = values.members ? threeMemberSpec(kind) : {};
-  const report = await runModelTest(kind, {
-    kinds: cloudKinds,
-    ...clusterOptions,
+  const report = await runOpenStackModel(kind, {
+    real: opener,
     transitionsOnly: values.transitions,
     every,
-    spec,
+    members: values.members,
   });
   const printList = (title: string, lines: readonly string[]) =>
     lines.forEach((line) => console.log(`  ${title}: ${line}`));

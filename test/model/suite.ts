@@ -1,11 +1,14 @@
 import { expect } from 'vitest';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { openSandboxCluster } from './cluster.ts';
-import { runModelTest, type ModelOptions } from './report.ts';
-import { threeMemberSpec } from './specs.ts';
+import { runModelTest, type ModelOptions, type ModelReport } from '../../src/testing/model/report.ts';
+import { threeMemberSpec, withFixture } from './fixtures.ts';
+import { everyNth } from '../support/tier.ts';
+import { reviewedUnreachableTransitions } from './unreachable.ts';
 
-export interface ModelRunOptions extends Pick<ModelOptions, 'transitionsOnly' | 'every'> {
+export interface ModelRunOptions extends Pick<ModelOptions, 'transitionsOnly'> {
+  /** Replays only every Nth test path. Defaults to 1, which replays all. */
+  readonly every?: number;
   /** If true, tests a database or broker kind as a cluster of three Pods. */
   readonly members?: boolean;
   /**
@@ -22,17 +25,23 @@ export function getKindByName(name: string): KindDefinition {
   return kind;
 }
 
+/** Runs the model test of an OpenStack kind, with the specs of the samples. */
+export function runOpenStackModel(kind: KindDefinition, run: ModelRunOptions): Promise<ModelReport> {
+  const { transitionsOnly = false, every = 1, members = false, real } = run;
+  return runModelTest(withFixture(kind), {
+    kinds: kinds.map(withFixture),
+    ...(real && { open: real, concurrency: 6 }),
+    transitionsOnly,
+    sample: (paths) => everyNth(every, paths),
+    spec: members ? threeMemberSpec(kind) : {},
+    unreachable: reviewedUnreachableTransitions[kind.declaration.kind] ?? [],
+  });
+}
+
 /** Runs the model test of a kind. A failure includes the replay command. */
 export async function assertModelPasses(kind: KindDefinition, run: ModelRunOptions): Promise<void> {
   const { transitionsOnly = false, every = 1, members = false, real } = run;
-  const clusterOptions = real === undefined ? { open: openSandboxCluster } : { open: real, concurrency: 6 };
-  const report = await runModelTest(kind, {
-    kinds,
-    ...clusterOptions,
-    transitionsOnly,
-    every,
-    spec: members ? threeMemberSpec(kind) : {},
-  });
+  const report = await runOpenStackModel(kind, run);
   const flags = Object.entries({ '--transitions': transitionsOnly, '--members': members, '--real': real !== undefined })
     .filter(([, isSet]) => isSet)
     .map(([flag]) => flag);

@@ -4,7 +4,7 @@ import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { selectorLabels } from '../../src/machines/engine/ownership.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { hasLabels } from '../model/cluster.ts';
+import { hasLabels } from '../../src/testing/model/cluster.ts';
 import { conditionOf, isReady, createTestCluster } from '../support/test-cluster.ts';
 import { byTier } from '../support/tier.ts';
 

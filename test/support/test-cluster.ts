@@ -1,73 +1,32 @@
-import { pino } from 'pino';
-import type { StoredResource } from '../../src/machines/engine/status/stored-status.ts';
 import { loadX509 } from '../../src/effects/certificate.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
-import {
-  Builtin,
-  type KubeObject,
-  type ResourceType,
-  ofType,
-  type Condition,
-  apiVersionOf,
-} from '../../src/kube/object.ts';
-import type { Random } from '../../src/kube/clock.ts';
-import { memoizeByIdentity } from '../../src/kube/memoize.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { VirtualClock } from '../../src/kube/virtual-clock.ts';
-import { buildCrd } from '../../src/codegen/crd.ts';
-import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { kinds as allKinds } from '../../src/machines/index.ts';
-import { createOperator, type Operator, type OperatorOptions } from '../../src/runtime/operator.ts';
-import { storageKeyFor } from '../../src/sandbox/api/identity.ts';
-import { cloneJson, deepFreeze } from '../../src/sandbox/json.ts';
 import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
-import {
-  startSimulatedCluster,
-  type SimulatedCluster,
-  type SimulatedClusterOptions,
-} from '../../src/sandbox/cluster.ts';
-import { type OperatorConfig, getOperatorOf } from '../../src/machines/engine/operator-definition.ts';
+import { startSimulatedCluster, type SimulatedClusterOptions } from '../../src/sandbox/cluster.ts';
+import type { OperatorConfig } from '../../src/machines/engine/operator-definition.ts';
 import { defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
+import {
+  cachedCrdFor,
+  conditionOf,
+  createTestCluster as createCluster,
+  isReady,
+  namespace,
+  silentLogger,
+  wrapSandbox,
+  type TestCluster,
+  type TestClusterOptions,
+} from '../../src/testing/test-cluster.ts';
+
+export { cachedCrdFor, conditionOf, isReady, namespace, silentLogger, type TestCluster };
 
 await loadX509();
 
-export const silentLogger = pino({ level: 'silent' });
-
-/** A simulated cluster on virtual time with the CRDs installed. Tests can start, kill and restart operators in it. */
-export interface TestCluster {
-  readonly world: SimulatedCluster;
-  readonly clock: VirtualClock;
-  readonly random: Random;
-  /** A client with admin permissions and no watch lag. */
-  readonly admin: KubeClient;
-  readonly start: (options?: Partial<OperatorOptions>) => Promise<Operator>;
-  readonly apply: (kind: string, name: string, spec?: object, metadata?: object) => Promise<KubeObject>;
-  readonly get: <T extends KubeObject>(type: ResourceType<T>, name: string) => T | undefined;
-  readonly cr: (kind: string, name: string) => StoredResource | undefined;
-  readonly typeOf: (kind: string) => ResourceType;
+/** Creates a simulated cluster that has the OpenStack kinds by default. No operator is running in it: call `start`. */
+export function createTestCluster(options: Partial<TestClusterOptions> = {}): Promise<TestCluster> {
+  return createCluster({ kinds: allKinds, ...options });
 }
-
-/** The namespace in which tests create their resources. */
-export const namespace = 'default';
-
-/** Creates a simulated cluster with the CRDs installed. No operator is running in it: call `start`. */
-export async function createTestCluster(
-  options: Partial<SimulatedClusterOptions> & { seed?: number; kinds?: readonly KindDefinition[] } = {},
-): Promise<TestCluster> {
-  const clock = new VirtualClock();
-  const random = seededRandom(options.seed ?? 1);
-  const kinds = options.kinds ?? allKinds;
-  const world = startSimulatedCluster({ clock, random, ...options });
-  const cluster = wrapSandbox(world, clock, random, kinds);
-  const { admin } = cluster;
-  await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'operator' } });
-  for (const kind of kinds) await admin.create(Builtin.CustomResourceDefinition, cachedCrdFor(kind));
-  return cluster;
-}
-
-/** Returns the CRD of a kind. It is frozen, so that all clusters share it and its compiled schema. */
-export const cachedCrdFor = memoizeByIdentity((kind: KindDefinition): KubeObject =>
-  deepFreeze(cloneJson(buildCrd(kind))),
-);
 
 /** A custom resource to apply. */
 export type ResourceManifest = readonly [kind: string, name: string, spec?: object | undefined];
@@ -149,70 +108,6 @@ async function bringUp(resources: readonly ResourceManifest[], options: ReadyClu
   world.stop();
   if (!areReady) throw new Error(`the resources did not become Ready: ${JSON.stringify(resources)}`);
   return { snapshot: world.snapshot(), now: clock.now() };
-}
-
-function wrapSandbox(
-  world: SimulatedCluster,
-  clock: VirtualClock,
-  random: Random,
-  kinds: readonly KindDefinition[],
-): TestCluster {
-  const admin = world.client({ manager: 'kubectl' });
-  const { name: manager, settings } = getOperatorOf(kinds);
-  const typeOf = (name: string): ResourceType => {
-    const kind = kinds.find((candidate) => candidate.declaration.kind === name);
-    if (kind === undefined) throw new Error(`unknown kind ${name}`);
-    return kind.type;
-  };
-  return {
-    world,
-    clock,
-    random,
-    admin,
-    start: async (overrides = {}) => {
-      const operator = await createOperator({
-        client: world.client({ manager }),
-        clock,
-        random,
-        kinds,
-        settings,
-        identity: 'test',
-        ownNamespace: 'operator',
-        log: silentLogger,
-        ...overrides,
-      });
-      void operator.runAsLeader();
-      return operator;
-    },
-    apply: (kind, name, spec = {}, metadata = {}) =>
-      admin.apply(typeOf(kind), {
-        apiVersion: apiVersionOf(typeOf(kind)),
-        kind,
-        metadata: { namespace, name, ...metadata },
-        spec,
-      }),
-    get: (type, name) => readFromStore(world, type, name),
-    cr: (kind, name) => readFromStore(world, typeOf(kind), name),
-    typeOf,
-  };
-}
-
-function readFromStore<T extends KubeObject>(
-  world: SimulatedCluster,
-  type: ResourceType<T>,
-  name: string,
-): T | undefined {
-  return ofType(type, world.api.store.get(type, storageKeyFor(type, type.namespaced ? { namespace, name } : { name })));
-}
-
-export function isReady(cr: KubeObject | undefined): boolean {
-  return conditionOf(cr, 'Ready')?.status === 'True';
-}
-
-/** Returns the status condition of the given type, or undefined if the object has none. */
-export function conditionOf(object: KubeObject | undefined, type: string): Condition | undefined {
-  const resource: StoredResource | undefined = object;
-  return resource?.status?.conditions?.find((condition) => condition.type === type);
 }
 
 /** Patches a CRD to accept any spec. This simulates a CRD that is newer than the operator. */

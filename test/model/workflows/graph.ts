@@ -14,7 +14,7 @@ import {
 import { getCompiledMachine, nextWorkflowState } from '../../../src/machines/engine/machine/next-state.ts';
 import type { MachineValue } from '../../../src/machines/engine/machine/state-value.ts';
 import type { Workflow } from '../../../src/machines/engine/workflow.ts';
-import { transitionName } from '../graph.ts';
+import { transitionName } from '../../../src/testing/model/graph.ts';
 
 /** Lists the workflow's paths from the initial state. Each path is given as the guards that must be true along it. */
 export function guardsOfPaths({ states }: Workflow<never>): string[][] {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Workflow } from '../../../src/machines/engine/workflow.ts';
-import { transitionName } from '../graph.ts';
+import { transitionName } from '../../../src/testing/model/graph.ts';
 import { runReplay, type Replay, type WorkflowReport, type WorkflowUnderTest } from './replay.ts';
 
 /** A workflow in which one declared transition, or the guard of that transition, is removed. */

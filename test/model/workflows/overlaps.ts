@@ -1,5 +1,5 @@
 import { stateCategory } from '../../../src/machines/engine/workflow.ts';
-import { mergeSpecs } from '../specs.ts';
+import { mergeSpecs } from '../../../src/testing/model/specs.ts';
 import { runReplay, startReplay, stopInNewStates, type WorkflowUnderTest } from './replay.ts';
 import type { WorkflowScenario } from './scenario.ts';
 import { defaultTimeoutMs, type RunSnapshot } from './workflow-run.ts';

@@ -3,12 +3,18 @@ import type { Workflow } from '../../../src/machines/engine/workflow.ts';
 import { getPath } from '../../simulation/invariant-context.ts';
 import { namespace } from '../../support/test-cluster.ts';
 import { firstSeed, isOnDemand } from '../../support/tier.ts';
-import { defaultDependenciesOf, kindOfManagedResource, mergeSpecs, testResourceName } from '../specs.ts';
+import {
+  defaultDependenciesOf,
+  kindOfManagedResource,
+  mergeSpecs,
+  testResourceName,
+} from '../../../src/testing/model/specs.ts';
 import { generatePaths } from './graph.ts';
 import type { ScenarioAction, WorkflowScenario } from './scenario.ts';
 import { interruptions, WorkflowRun, type Interruption, type RunOptions, type RunSnapshot } from './workflow-run.ts';
 import { testCeph } from '../../support/ceph.ts';
 import { API_GROUP, API_VERSION } from '../../../src/machines/openstack/operator.ts';
+import { withFixture } from '../fixtures.ts';
 
 /** A workflow of a kind, with its scenarios. */
 export interface WorkflowUnderTest {
@@ -77,7 +83,8 @@ export async function startReplay(scenario: WorkflowScenario, allKinds: readonly
   const names = new Map<KindDefinition, string>();
   const add = (definition: KindDefinition, name = testResourceName(definition)): void => {
     names.set(definition, name);
-    for (const dependency of defaultDependenciesOf(definition, allKinds)) add(dependency.kind, dependency.name);
+    for (const dependency of defaultDependenciesOf(withFixture(definition), allKinds))
+      add(dependency.kind, dependency.name);
   };
   for (const each of allKinds) if (each.type.kind === kind || each.type.kind in specs) add(each);
   const children = [...names.keys()].flatMap(({ managedResources }) =>

@@ -1,9 +1,5 @@
-import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import {
-  deletionSteps,
-  stepProgressValues,
-  type StepProgress,
-} from '../../src/machines/engine/machine/machine-input.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { deletionSteps, stepProgressValues, type StepProgress } from '../../machines/engine/machine/machine-input.ts';
 import { deletionStepBlocker, deletionFaults, explainMissingDeletionFault } from './deletion-faults.ts';
 import type { FaultCapabilities, StepChange, FaultTiming } from './graph.ts';
 import { describeManagedResource, type StepBlocker, type InjectableFault } from './faults.ts';

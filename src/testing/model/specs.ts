@@ -1,46 +1,31 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { parse as parseYaml } from 'yaml';
 import * as z from 'zod';
-import { type KubeObject, apiVersionOf } from '../../src/kube/object.ts';
-import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
-import { defineKind, type KindDefinition } from '../../src/machines/engine/kind.ts';
-import { parseCustomResource } from '../../src/runtime/controller/snapshot.ts';
-import { clusteredSpecByKind } from '../support/clustered-specs.ts';
+import { type KubeObject, apiVersionOf } from '../../kube/object.ts';
+import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
+import { defineKind, type KindDefinition } from '../../machines/engine/kind.ts';
+import { parseCustomResource } from '../../runtime/controller/snapshot.ts';
 import { emptyRenderContext } from './observed.ts';
 
 type Spec = Readonly<Record<string, unknown>>;
 
-/**
- * Builds a custom resource from the kind's sample, or from its minimal spec if it has no sample. `spec` is merged on
- * top.
- */
-export function buildCustomResource(
-  kind: KindDefinition,
-  namespace: string,
-  name: string,
-  spec: Spec = {},
-): KubeObject {
-  const minimalSpec = readSampleSpec(kind) ?? kind.declaration.minimalSpec ?? {};
-  const base = mergeSpecs(minimalSpec, statefulSpecs[kind.declaration.kind] ?? {});
+/** A kind, with the data that its custom resources need in a model test. */
+export interface ModelKind extends KindDefinition {
+  readonly fixture?: {
+    /** The spec of the custom resource. Defaults to the kind's minimal spec. */
+    readonly spec?: object;
+    /** The Secrets that the spec refers to, without a namespace. */
+    readonly secrets?: readonly KubeObject[];
+  };
+}
+
+/** Builds a custom resource from the kind's fixture or minimal spec. `spec` is merged on top. */
+export function buildCustomResource(kind: ModelKind, namespace: string, name: string, spec: Spec = {}): KubeObject {
+  const base = kind.fixture?.spec ?? kind.declaration.minimalSpec ?? {};
   return {
     apiVersion: apiVersionOf(kind.type),
     kind: kind.declaration.kind,
     metadata: { namespace, name },
     spec: mergeSpecs(base, spec),
   };
-}
-
-/** Extra spec fields that make a kind store data, so that the effect of the deletion policy is observable. */
-const statefulSpecs: Readonly<Record<string, object>> = { OpenStackControlPlane: { tls: { enabled: true } } };
-
-const samplesDir = join(import.meta.dirname, '..', '..', 'samples');
-
-/** Returns the spec of `samples/<kind>.yaml`, or undefined if the file does not exist. */
-function readSampleSpec(kind: KindDefinition): Spec | undefined {
-  const file = join(samplesDir, `${kind.declaration.kind.toLowerCase()}.yaml`);
-  if (!existsSync(file)) return undefined;
-  return (parseYaml(readFileSync(file, 'utf8')) as { spec?: Spec }).spec ?? {};
 }
 
 /** Returns the custom resources that a kind depends on with its default spec. */
@@ -61,7 +46,7 @@ export function defaultDependenciesOf(
 }
 
 /**
- * Returns the kind definition of a child custom resource, such as a control plane's Keystone. Returns undefined if
+ * Returns the kind definition of a child custom resource. Returns undefined if
  * `resource` is not a custom resource.
  */
 export function kindOfManagedResource(
@@ -148,9 +133,4 @@ export function defineReferrerKind(kind: KindDefinition): KindDefinition {
     },
     { version: 1, dependencies: { target: { kind: kind.declaration.kind, ref: (spec) => spec.target } }, steps: {} },
   );
-}
-
-/** Returns the spec fields for a three-Pod database or broker cluster. The Pods may share a node. */
-export function threeMemberSpec(kind: KindDefinition): object {
-  return { ...clusteredSpecByKind[kind.declaration.kind]?.(3), spread: 'Preferred' };
 }

@@ -1,11 +1,11 @@
-import type { KubeClient } from '../../src/kube/client.ts';
-import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
-import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { loadDigestFunction } from '../../src/runtime/digest.ts';
-import type { Operator } from '../../src/runtime/operator.ts';
-import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
-import { namespace, createTestCluster } from '../support/test-cluster.ts';
-import { type OperatorConfig, getOperatorOf } from '../../src/machines/engine/operator-definition.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import type { KubeObject, ResourceType } from '../../kube/object.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { loadDigestFunction } from '../../runtime/digest.ts';
+import type { Operator } from '../../runtime/operator.ts';
+import type { PodBehavior } from '../../sandbox/nodes/behavior.ts';
+import { type OperatorConfig, getOperatorOf } from '../../machines/engine/operator-definition.ts';
+import { namespace, createTestCluster } from '../test-cluster.ts';
 
 /** A failure mode that a test can inject into Pods. */
 export type PodFault = 'hang' | 'fail' | 'neverReady';

@@ -1,8 +1,6 @@
-import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
-import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import type { StepProgress } from '../../src/machines/engine/machine/machine-input.ts';
-import { kinds as allKinds } from '../../src/machines/index.ts';
-import { isReady } from '../support/test-cluster.ts';
+import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { StepProgress } from '../../machines/engine/machine/machine-input.ts';
 import type { ModelCluster } from './cluster.ts';
 import type { FaultTiming } from './graph.ts';
 import * as tampering from './tampering.ts';
@@ -24,10 +22,12 @@ import {
 } from './faults.ts';
 import { emptyRenderContext } from './observed.ts';
 import { buildCustomResource, kindOfManagedResource, findReferencePatch, defaultDependenciesOf } from './specs.ts';
+import { isReady } from '../test-cluster.ts';
 
 /** A step, with the managed resources and dependencies that faults can target. */
 export interface StepFaultTargets {
   readonly kind: KindDefinition;
+  readonly kinds: readonly KindDefinition[];
   readonly step: string;
   readonly resources: readonly ManagedResource<unknown>[];
   /** One fault per custom resource that the step depends on. Each fault makes that dependency unready. */
@@ -58,6 +58,7 @@ export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindD
     const resources = apply.flatMap((resource) => resource.instances?.(scope) ?? [resource]).filter(isRequired);
     return {
       kind,
+      kinds,
       step,
       resources,
       outages: dependencies.flatMap((dependency) => outageOf(dependency) ?? []),
@@ -118,6 +119,7 @@ export function blockerForStep({ kind, resources, stallable }: StepFaultTargets)
 /** Returns the faults that a test can inject into an unfinished step, such as a failing Job. */
 export function faultsBeforeCompletion({
   kind,
+  kinds,
   step,
   resources,
   outages,
@@ -142,7 +144,7 @@ export function faultsBeforeCompletion({
     ...created
       .filter(({ verb }) => verb === 'apply' || verb === 'generate')
       .map((resource) => foreignOwnerFault(defineFault, resource)),
-    ...(stallable !== undefined && hasNoJobs && !isShared(kind, stallable)
+    ...(stallable !== undefined && hasNoJobs && !isShared(kind, kinds, stallable)
       ? [stuckTerminatingFault(defineFault, stallable)]
       : []),
     ...outages.map((outage) =>
@@ -157,6 +159,7 @@ export function faultsBeforeCompletion({
 /** Returns the faults that make a completed step incomplete again. */
 export function faultsAfterCompletion({
   kind,
+  kinds,
   step,
   resources,
   outages,
@@ -221,7 +224,7 @@ export function faultsAfterCompletion({
             foreignOwnerFault(defineFault, resource),
             // Add the deletion faults only if no other child resource depends on this one. A resource with dependents
             // cannot be deleted until a user deletes the dependents.
-            ...(isShared(kind, resource)
+            ...(isShared(kind, kinds, resource)
               ? []
               : [
                   stuckTerminatingFault(defineFault, resource),
@@ -248,13 +251,10 @@ export function faultsAfterCompletion({
   ];
 }
 
-/**
- * Returns true if `resource` is a child custom resource that a sibling depends on. An example is the MariaDB of a
- * control plane.
- */
-function isShared(kind: KindDefinition, resource: ManagedResource<unknown>): boolean {
+/** Returns true if `resource` is a child custom resource that a sibling depends on. */
+function isShared(kind: KindDefinition, kinds: readonly KindDefinition[], resource: ManagedResource<unknown>): boolean {
   if (!isCustomResource(kind, resource)) return false;
-  const nestedKinds = kind.managedResources.flatMap((other) => kindOfManagedResource(other, allKinds) ?? []);
+  const nestedKinds = kind.managedResources.flatMap((other) => kindOfManagedResource(other, kinds) ?? []);
   return nestedKinds.some(({ plan }) =>
     Object.values(plan.dependencies ?? {}).some((dependency) => dependency.kind === resource.type.kind),
   );

@@ -1,4 +1,4 @@
-import { isApiError } from '../../src/kube/errors.ts';
+import { isApiError } from '../../kube/errors.ts';
 import {
   apiVersionOf,
   Builtin,
@@ -6,15 +6,15 @@ import {
   type KubeObject,
   type ObjectMeta,
   type ResourceType,
-} from '../../src/kube/object.ts';
-import { toMachineValue, type PersistedState } from '../../src/machines/engine/machine/state-value.ts';
-import { Label } from '../../src/machines/engine/annotations.ts';
-import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
-import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { serializeCheckpoint, readCheckpoint, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
-import { selectorLabels } from '../../src/machines/engine/ownership.ts';
-import type { RenderContext } from '../../src/machines/engine/render-context.ts';
-import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
+} from '../../kube/object.ts';
+import { toMachineValue, type PersistedState } from '../../machines/engine/machine/state-value.ts';
+import { Label } from '../../machines/engine/annotations.ts';
+import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { serializeCheckpoint, readCheckpoint, type Checkpoint } from '../../machines/engine/checkpoint.ts';
+import { selectorLabels } from '../../machines/engine/ownership.ts';
+import type { RenderContext } from '../../machines/engine/render-context.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { ModelCluster } from './cluster.ts';
 import { getCheckpointSecret, liveRenderContext } from './observed.ts';
 

@@ -1,7 +1,7 @@
-import { Builtin } from '../../src/kube/object.ts';
-import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
-import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import type { DeletionStep, StepProgress } from '../../src/machines/engine/machine/machine-input.ts';
+import { Builtin } from '../../kube/object.ts';
+import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { DeletionStep, StepProgress } from '../../machines/engine/machine/machine-input.ts';
 import type { PodFault } from './cluster.ts';
 import type { FaultTiming } from './graph.ts';
 import * as tampering from './tampering.ts';

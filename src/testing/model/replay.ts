@@ -1,18 +1,17 @@
-import type { KubeObject } from '../../src/kube/object.ts';
-import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { nextState } from '../../src/machines/engine/machine/next-state.ts';
+import { type KubeObject, Builtin } from '../../kube/object.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { nextState } from '../../machines/engine/machine/next-state.ts';
 import {
   deletionSteps,
   findFault,
   findPlannedChange,
   type StepProgress,
-} from '../../src/machines/engine/machine/machine-input.ts';
-import type { MachineTransition } from '../../src/machines/engine/machine/machine.ts';
-import type { ObservedState } from '../../src/machines/engine/observe.ts';
-import { isOperatingState } from '../../src/machines/engine/machine/state-value.ts';
-import { isOutageTransition } from '../../src/machines/engine/status/status.ts';
-import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
-import { isReady } from '../support/test-cluster.ts';
+} from '../../machines/engine/machine/machine-input.ts';
+import type { MachineTransition } from '../../machines/engine/machine/machine.ts';
+import type { ObservedState } from '../../machines/engine/observe.ts';
+import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
+import { isOutageTransition } from '../../machines/engine/status/status.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { ModelCluster } from './cluster.ts';
 import { isSameStepChange, type FaultCatalog } from './fault-catalog.ts';
 import {
@@ -47,8 +46,9 @@ import {
   mergeSpecs,
   testResourceName,
   defaultDependenciesOf,
+  type ModelKind,
 } from './specs.ts';
-import { createCephKeySecrets } from '../support/ceph.ts';
+import { isReady } from '../test-cluster.ts';
 
 export interface ReplayResult {
   readonly path: ModelPath;
@@ -314,9 +314,13 @@ class PathReplayer {
     this.#undoByStep.set(step, [...(this.#undoByStep.get(step) ?? []), undo]);
   }
 
-  async #createDependencies(kind: KindDefinition): Promise<void> {
+  async #createDependencies(kind: ModelKind): Promise<void> {
     const { cluster } = this.#target;
-    if ('ceph' in (kind.declaration.minimalSpec ?? {})) await createCephKeySecrets(cluster.client, cluster.namespace);
+    for (const secret of kind.fixture?.secrets ?? [])
+      await cluster.client.create(Builtin.Secret, {
+        ...secret,
+        metadata: { ...secret.metadata, namespace: cluster.namespace },
+      });
     for (const dependency of defaultDependenciesOf(kind, cluster.kinds)) {
       await this.#createDependencies(dependency.kind);
       await ignoreNotFound(

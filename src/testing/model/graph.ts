@@ -1,6 +1,6 @@
 import { getShortestPaths } from 'xstate/graph';
-import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { getCompiledMachine, getGuards, nextState } from '../../src/machines/engine/machine/next-state.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { getCompiledMachine, getGuards, nextState } from '../../machines/engine/machine/next-state.ts';
 import {
   type DeletionStep,
   deletionSteps,
@@ -10,16 +10,16 @@ import {
   lifecyclePhases,
   type StepProgress,
   stepProgressValues,
-} from '../../src/machines/engine/machine/machine-input.ts';
+} from '../../machines/engine/machine/machine-input.ts';
 import {
   descendantStates,
   transitionsOf,
   type MachineTransition,
   type KindMachine,
   type ObservedEvent,
-} from '../../src/machines/engine/machine/machine.ts';
-import { notBeingDeleted } from '../../src/machines/engine/machine/guards.ts';
-import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts';
+} from '../../machines/engine/machine/machine.ts';
+import { notBeingDeleted } from '../../machines/engine/machine/guards.ts';
+import { toMachineValue } from '../../machines/engine/machine/state-value.ts';
 
 /**
  * One change that a model test makes. Most variants change one field of the state machine's input. The `stored` variant

@@ -1,10 +1,9 @@
-import { Builtin } from '../../src/kube/object.ts';
-import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
-import { applyCheckpointPatches, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
-import type { StepProgress } from '../../src/machines/engine/machine/machine-input.ts';
-import { selectorLabels } from '../../src/machines/engine/ownership.ts';
-import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { cephCheckId } from '../../src/machines/openstack/ceph/check.ts';
+import { Builtin } from '../../kube/object.ts';
+import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
+import { applyCheckpointPatches, type Checkpoint } from '../../machines/engine/checkpoint.ts';
+import type { StepProgress } from '../../machines/engine/machine/machine-input.ts';
+import { selectorLabels } from '../../machines/engine/ownership.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { PodFault } from './cluster.ts';
 import type { StepChange, FaultTiming } from './graph.ts';
 import type { FaultTarget, UndoFault } from './tampering.ts';
@@ -60,9 +59,10 @@ export function isWorkload(resource: ManagedResource<unknown>): boolean {
   return resource.verb === 'apply' && workloadKinds.includes(resource.type.kind);
 }
 
-/** Returns the first workload of a kind. It skips the Ceph check, which does not exist with most specs. */
+/** Returns the first workload of a kind. It skips workloads that the default spec disables. */
 export function findFirstWorkload(kind: KindDefinition): ManagedResource<unknown> | undefined {
-  return kind.managedResources.find((resource) => isWorkload(resource) && resource.id !== cephCheckId);
+  const scope = emptyRenderContext(kind, buildCustomResource(kind, 'default', 'probe'));
+  return kind.managedResources.find((resource) => isWorkload(resource) && !resource.observe(scope).completed);
 }
 
 /** Returns true if the managed resource is itself a custom resource of this operator. */

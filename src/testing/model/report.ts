@@ -1,13 +1,20 @@
-import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import type { MachineTransition } from '../../src/machines/engine/machine/machine.ts';
-import type { ModelCluster } from './cluster.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { MachineTransition } from '../../machines/engine/machine/machine.ts';
+import { type ModelCluster, openSandboxCluster } from './cluster.ts';
 import { buildFaultCatalog } from './fault-catalog.ts';
 import { transitionName, describeModelTransition, buildPathModel, type ModelPath } from './graph.ts';
 import type { InjectableFault } from './faults.ts';
-import { everyNth } from '../support/tier.ts';
 import { replayPath, type ReplayResult } from './replay.ts';
-import { kindOfManagedResource, defaultDependenciesOf, defineReferrerKind } from './specs.ts';
-import { reviewedUnreachableTransitions } from './unreachable.ts';
+import { kindOfManagedResource, defaultDependenciesOf, defineReferrerKind, type ModelKind } from './specs.ts';
+
+/**
+ * Transitions that are unreachable if a kind has no clean-up Jobs. The `CleanedUp` deletion step of such a kind is
+ * always done.
+ */
+export const unreachableWithoutCleanUp = [
+  'Deleting.CleanedUp → Deleting.Stopped',
+  'Deleting.Removed → Deleting.Stopped',
+];
 
 /** The coverage and the failures of one kind's model test. */
 export interface ModelReport {
@@ -21,7 +28,7 @@ export interface ModelReport {
   readonly restoredOnly: readonly string[];
   readonly unreachable: readonly string[];
   /**
-   * One error for each untaken transition that is missing from `reviewedUnreachableTransitions`. Outdated entries in
+   * One error for each untaken transition that is missing from the option `unreachable`. Outdated entries in
    * that list are also errors.
    */
   readonly coverageErrors: readonly string[];
@@ -43,9 +50,10 @@ interface ReplayPlan {
 }
 
 export interface ModelOptions {
-  /** All registered kinds. The dependencies of the kind under test are looked up here. */
-  readonly kinds: readonly KindDefinition[];
-  readonly open: (kinds: readonly KindDefinition[]) => Promise<ModelCluster>;
+  /** The kinds that the kind under test depends on or creates. Other kinds in the list are ignored. */
+  readonly kinds?: readonly ModelKind[];
+  /** Opens the cluster for one path. Defaults to a simulated cluster. */
+  readonly open?: (kinds: readonly KindDefinition[]) => Promise<ModelCluster>;
   /** The number of paths to replay concurrently, each in its own cluster. Defaults to 1. */
   readonly concurrency?: number;
   /**
@@ -56,13 +64,13 @@ export interface ModelOptions {
   /** Additional spec fields for the custom resource under test. */
   readonly spec?: object;
   /**
-   * Replays only every Nth test path. Defaults to 1, which replays all. The coverage check ignores transitions that
-   * occur only on skipped paths.
+   * Selects the test paths to replay. Defaults to all. The coverage check ignores transitions that occur only on
+   * skipped paths.
    */
-  readonly every?: number;
+  readonly sample?: <Path>(paths: readonly Path[]) => readonly Path[];
   /**
-   * The transitions that are expected to be unreachable, as `from → to`. Defaults to the kind's entry in
-   * `reviewedUnreachableTransitions`.
+   * The transitions that are expected to be unreachable, as `from → to`. For a kind without clean-up Jobs, defaults
+   * to `unreachableWithoutCleanUp`.
    */
   readonly unreachable?: readonly string[];
 }
@@ -71,9 +79,9 @@ export interface ModelOptions {
  * Tests a kind's state machine against a cluster. Covers every transition, input change and fault at least once. The
  * test is derived entirely from the kind's definition.
  */
-export async function runModelTest(kind: KindDefinition, options: ModelOptions): Promise<ModelReport> {
-  const { kinds, open, concurrency = 1, transitionsOnly = false, spec = {}, every = 1 } = options;
-  const { unreachable = reviewedUnreachableTransitions[kind.declaration.kind] ?? [] } = options;
+export async function runModelTest(kind: ModelKind, options: ModelOptions = {}): Promise<ModelReport> {
+  const { kinds = [kind], open = openSandboxCluster, concurrency = 1, transitionsOnly = false, spec = {} } = options;
+  const { unreachable = kind.plan.cleanUp === undefined ? unreachableWithoutCleanUp : [] } = options;
   const involved = [...requiredKinds(kind, kinds), defineReferrerKind(kind)];
   const faultCatalog = buildFaultCatalog(kind, kinds);
   const model = buildPathModel(kind, faultCatalog);
@@ -81,7 +89,7 @@ export async function runModelTest(kind: KindDefinition, options: ModelOptions):
   const replays: ReplayResult[] = [];
   const skipped: ModelPath[] = [];
   const replayAll = async (plans: readonly ReplayPlan[]): Promise<void> => {
-    const sample = everyNth(every, plans);
+    const sample = options.sample?.(plans) ?? plans;
     skipped.push(...plans.filter((plan) => !sample.includes(plan)).map(({ path }) => path));
     const queue = sample.values();
     const runWorker = async (): Promise<void> => {

@@ -1,19 +1,19 @@
-import { Builtin, type KubeObject, type ResourceType, type ObjectRef } from '../../src/kube/object.ts';
-import { Label } from '../../src/machines/engine/annotations.ts';
-import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { emptyCheckpoint, readCheckpoint } from '../../src/machines/engine/checkpoint.ts';
-import { observeCustomResource, createRenderContext, type ObservedState } from '../../src/machines/engine/observe.ts';
-import type { CustomResource } from '../../src/machines/engine/custom-resource.ts';
+import { Builtin, type KubeObject, type ResourceType, type ObjectRef } from '../../kube/object.ts';
+import { Label } from '../../machines/engine/annotations.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { emptyCheckpoint, readCheckpoint } from '../../machines/engine/checkpoint.ts';
+import { observeCustomResource, createRenderContext, type ObservedState } from '../../machines/engine/observe.ts';
+import type { CustomResource } from '../../machines/engine/custom-resource.ts';
 import {
   managedResourceName,
   type CacheReader,
   type RenderContext,
   type Cached,
-} from '../../src/machines/engine/render-context.ts';
-import { readStatusCheckpoint, readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
-import type { ClusterSnapshot } from '../../src/machines/engine/cluster-snapshot.ts';
-import { cacheTransform } from '../../src/runtime/cache/transform.ts';
-import { parseCustomResource } from '../../src/runtime/controller/snapshot.ts';
+} from '../../machines/engine/render-context.ts';
+import { readStatusCheckpoint, readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import type { ClusterSnapshot } from '../../machines/engine/cluster-snapshot.ts';
+import { cacheTransform } from '../../runtime/cache/transform.ts';
+import { parseCustomResource } from '../../runtime/controller/snapshot.ts';
 import type { ModelCluster } from './cluster.ts';
 
 /**

@@ -1,0 +1,23 @@
+/**
+ * The entry point `openstack-operator`: defines custom resource kinds and runs them as an operator. See
+ * docs/reference/library.md.
+ */
+export * as z from 'zod';
+
+export { defineOperator, type OperatorConfig, type OperatorDefinition } from './machines/engine/operator-definition.ts';
+export { defineKind, type KindDefinition } from './machines/engine/kind.ts';
+export { defineWorkflow } from './machines/engine/workflow.ts';
+export type { ManagedResource } from './machines/engine/managed-resource.ts';
+export type { RenderContext } from './machines/engine/render-context.ts';
+
+export { generatedSecret, passwordGenerator } from './machines/resources/data/secret.ts';
+export { jobResource } from './machines/resources/jobs/job.ts';
+export { deploymentResource } from './machines/resources/workloads/workload.ts';
+export { serviceResource } from './machines/resources/network/service.ts';
+export { optionalResource } from './machines/resources/optional-resource.ts';
+export { restrictedPodSpec } from './machines/resources/pods/pod-spec.ts';
+export { listComponentPods } from './machines/resources/pods/pods.ts';
+
+export { buildCrd } from './codegen/crd.ts';
+export { buildRbacRules, operatorNamespaceRules } from './codegen/rbac.ts';
+export { runOperator, type RunOperatorOptions } from './runtime/main.ts';

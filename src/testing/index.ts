@@ -1,0 +1,8 @@
+/**
+ * The entry point `openstack-operator/testing`: tests custom resource kinds on a simulated cluster. See
+ * docs/reference/library.md.
+ */
+export { Builtin } from '../kube/object.ts';
+export { runModelTest, unreachableWithoutCleanUp, type ModelOptions, type ModelReport } from './model/report.ts';
+export { runSandbox, type SandboxOptions } from './run-sandbox.ts';
+export { conditionOf, createTestCluster, isReady, type TestCluster } from './test-cluster.ts';
