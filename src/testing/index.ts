@@ -3,6 +3,13 @@
  * docs/reference/library.md.
  */
 export { Builtin } from '../kube/object.ts';
-export { runModelTest, unreachableWithoutCleanUp, type ModelOptions, type ModelReport } from './model/report.ts';
+export type { Invariant } from './model/replay.ts';
+export {
+  assertModel,
+  runModelTest,
+  unreachableWithoutCleanUp,
+  type ModelOptions,
+  type ModelReport,
+} from './model/report.ts';
 export { runSandbox, type SandboxOptions } from './run-sandbox.ts';
 export { conditionOf, createTestCluster, isReady, type TestCluster } from './test-cluster.ts';

@@ -13,7 +13,9 @@ import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 import { startRealCluster } from '../support/real-cluster.ts';
 import { parseScriptArgs } from '../support/script-args.ts';
 import { realClusterOpener } from './kwok.ts';
-import { runOpenStackModel } from './suite.ts';
+import { modelOptionsFor } from './suite.ts';
+import { runModelTest } from '../../src/testing/model/report.ts';
+import { withFixture } from './fixtures.ts';
 
 const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
@@ -33,8 +35,8 @@ if (unknown.length > 0) {
   process.exit(2);
 }
 const every = Number(values.every);
-if (values.write && (every !== 1 || values.members)) {
-  console.error('--write cannot be combined with --every or --members');
+if (values.write && (every !== 1 || values.members || process.env['MODEL_PATH'] !== undefined)) {
+  console.error('--write cannot be combined with --every, --members or MODEL_PATH');
   process.exit(2);
 }
 const selected = cloudKinds.filter(
@@ -48,12 +50,13 @@ const coverage: Record<string, TransitionCoverage> = {};
 let passed = 0;
 let failed = 0;
 for (const kind of selected) {
-  const report = await runOpenStackModel(kind, {
+  const run = {
     real: opener,
     transitionsOnly: values.transitions,
     every,
     members: values.members,
-  });
+  };
+  const report = await runModelTest(withFixture(kind), modelOptionsFor(kind, run));
   const printList = (title: string, lines: readonly string[]) =>
     lines.forEach((line) => console.log(`  ${title}: ${line}`));
   console.log(
@@ -65,6 +68,7 @@ for (const kind of selected) {
   if (values.verbose) printList('unsupported fault', report.unsupportedFaults);
   printList('NOT COVERED', report.coverageErrors);
   printList('FAILED', report.failures);
+  if (report.shortestFailure !== undefined) console.log(report.shortestFailure);
   const graph = buildStateMachineGraph(kind);
   coverage[report.kind] = {
     hash: graph.hash,

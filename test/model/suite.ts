@@ -1,7 +1,6 @@
-import { expect } from 'vitest';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { runModelTest, type ModelOptions, type ModelReport } from '../../src/testing/model/report.ts';
+import { type ModelOptions, assertModel } from '../../src/testing/model/report.ts';
 import { threeMemberSpec, withFixture } from './fixtures.ts';
 import { everyNth } from '../support/tier.ts';
 import { reviewedUnreachableTransitions } from './unreachable.ts';
@@ -25,26 +24,22 @@ export function getKindByName(name: string): KindDefinition {
   return kind;
 }
 
-/** Runs the model test of an OpenStack kind, with the specs of the samples. */
-export function runOpenStackModel(kind: KindDefinition, run: ModelRunOptions): Promise<ModelReport> {
+/** Returns the options for the model test of an OpenStack kind, which uses the specs of the samples. */
+export function modelOptionsFor(kind: KindDefinition, run: ModelRunOptions): ModelOptions {
   const { transitionsOnly = false, every = 1, members = false, real } = run;
-  return runModelTest(withFixture(kind), {
+  const flags = [...(members ? ['--members'] : []), ...(real === undefined ? [] : ['--real'])];
+  return {
     kinds: kinds.map(withFixture),
     ...(real && { open: real, concurrency: 6 }),
     transitionsOnly,
     sample: (paths) => everyNth(every, paths),
     spec: members ? threeMemberSpec(kind) : {},
     unreachable: reviewedUnreachableTransitions[kind.declaration.kind] ?? [],
-  });
+    command: ['npx node test/model/run.ts', kind.declaration.kind, ...flags].join(' '),
+  };
 }
 
 /** Runs the model test of a kind. A failure includes the replay command. */
-export async function assertModelPasses(kind: KindDefinition, run: ModelRunOptions): Promise<void> {
-  const { transitionsOnly = false, every = 1, members = false, real } = run;
-  const report = await runOpenStackModel(kind, run);
-  const flags = Object.entries({ '--transitions': transitionsOnly, '--members': members, '--real': real !== undefined })
-    .filter(([, isSet]) => isSet)
-    .map(([flag]) => flag);
-  const replayCommand = ['npx node test/model/run.ts', kind.declaration.kind, '--every', every, ...flags].join(' ');
-  expect([...report.failures, ...report.coverageErrors], `Replay: ${replayCommand}`).toEqual([]);
+export function assertModelPasses(kind: KindDefinition, run: ModelRunOptions): Promise<void> {
+  return assertModel(withFixture(kind), modelOptionsFor(kind, run));
 }

@@ -30,6 +30,7 @@ import {
   rewriteCheckpoint,
   type FaultTarget,
   type UndoFault,
+  patchTargetSpec,
 } from './tampering.ts';
 import {
   injectResourcePodFault,
@@ -50,11 +51,25 @@ import {
 } from './specs.ts';
 import { isReady } from '../test-cluster.ts';
 
-export interface ReplayResult {
+/** One run of a model test. */
+export interface ReplayPlan {
   readonly path: ModelPath;
+  /** The fault to inject if several faults can cause a change of the path. */
+  readonly preferredFault?: InjectableFault;
+  /** A merge patch for the spec. It is applied after the path, while the path's faults are still active. */
+  readonly specChange?: object;
+}
+
+/** Returns true if the objects in the cluster are in an allowed state. */
+export type Invariant = (cluster: Pick<ModelCluster, 'get' | 'list'>) => boolean;
+
+export interface ReplayResult {
+  readonly plan: ReplayPlan;
   /** The names of the transitions that the operator took. */
   readonly takenTransitions: ReadonlySet<string>;
   readonly injectedFaults: readonly InjectableFault[];
+  /** Describes the actions of the test, in order. If the replay failed, the last action caused the failure. */
+  readonly actions: readonly string[];
   /** The failure message, or undefined if the operator behaved as the model predicts. */
   readonly failure: string | undefined;
 }
@@ -64,7 +79,11 @@ export interface ReplaySubject {
   readonly faultCatalog: FaultCatalog;
   /** Additional spec fields for the custom resource under test. */
   readonly spec: object;
+  readonly invariants: Readonly<Record<string, Invariant>>;
 }
+
+/** The time for which the operator can act on a changed spec before the test removes the faults. */
+const specChangeHoldMs = 60_000;
 
 /**
  * Replays one test path (a sequence of input changes) in a new cluster, and then closes the cluster.
@@ -74,22 +93,24 @@ export interface ReplaySubject {
  */
 export async function replayPath(
   subject: ReplaySubject,
-  path: ModelPath,
+  plan: ReplayPlan,
   cluster: ModelCluster,
-  preferredFault?: InjectableFault,
 ): Promise<ReplayResult> {
+  const { path, preferredFault, specChange } = plan;
   const replayer = new PathReplayer(subject, cluster, preferredFault);
   let failure: string | undefined;
   try {
     await replayer.setUp(path);
     for (const segment of path.segments) await replayer.replaySegment(segment);
+    if (specChange !== undefined) await replayer.changeSpec(specChange);
     await replayer.removeFaultsAndConverge();
   } catch (error) {
-    failure = `${replayer.log.join(', then ')}: ${error instanceof Error ? error.message : String(error)}`;
+    failure = error instanceof Error ? error.message : String(error);
   }
   await cluster.close();
   return {
-    path,
+    plan,
+    actions: replayer.log,
     takenTransitions: new Set(replayer.transitionsSince(0)),
     injectedFaults: replayer.injectedFaults,
     failure,
@@ -133,7 +154,7 @@ class PathReplayer {
   async setUp(path: ModelPath): Promise<void> {
     const { cluster, kind, name } = this.#target;
     const { faultCatalog } = this.#subject;
-    this.log.push('created');
+    this.log.push('the custom resource is created, with a fault that blocks each step');
     await cluster.startOperator();
     await this.#createDependencies(kind);
     for (const step of kind.stepNames) await this.#blockStep(step);
@@ -188,6 +209,14 @@ class PathReplayer {
     }
   }
 
+  async changeSpec(patch: object): Promise<void> {
+    const { cluster } = this.#target;
+    this.log.push(`the spec is patched with ${JSON.stringify(patch)}`);
+    await patchTargetSpec(this.#target, patch);
+    const end = cluster.now() + specChangeHoldMs;
+    await this.#runUntil(() => cluster.now() >= end);
+  }
+
   /** Waits for the effect of a change that repeats a step. The resource must not return to the state of a step. */
   async #awaitRepeatedStep(change: InputChange, isPersistent: boolean, before: number): Promise<void> {
     // A stalled Pod or deletion is planned at first and becomes a fault at its deadline, so both states are valid.
@@ -211,7 +240,7 @@ class PathReplayer {
    */
   async removeFaultsAndConverge(): Promise<void> {
     const { cluster, kind, name } = this.#target;
-    this.log.push('all faults removed');
+    this.log.push('all faults are removed');
     const cr = this.#cr();
     for (const undo of [...this.#undoByStep.values()].flat().toReversed()) await undo();
     this.#undoByStep.clear();
@@ -282,7 +311,7 @@ class PathReplayer {
         );
         const fault = candidates.find((candidate) => candidate === this.#preferredFault) ?? candidates[0];
         if (fault === undefined) throw new Error('no fault causes this change');
-        this.log.push(`because ${fault.description}`);
+        this.log.push(`${this.log.pop()}, because ${fault.description}`);
         this.injectedFaults.push(fault);
         const { undo, isPersistent, releasesBlocker = false } = await fault.inject(this.#target);
         if (releasesBlocker) await this.#releaseStep(change.step);
@@ -351,8 +380,20 @@ class PathReplayer {
     return predicate(observedState) && nextState(kind, persisted, observedState.machineInput).state === state;
   }
 
+  /** Runs the cluster until `predicate` is true. Resolves to false on timeout, and throws if an invariant is violated. */
+  async #runUntil(predicate: () => boolean): Promise<boolean> {
+    const { cluster } = this.#target;
+    let violated: string | undefined;
+    const isDone = await cluster.waitFor(() => {
+      violated ??= Object.entries(this.#subject.invariants).find(([, holds]) => !holds(cluster))?.[0];
+      return violated !== undefined || predicate();
+    });
+    if (violated !== undefined) throw new Error(`the invariant '${violated}' is violated`);
+    return isDone;
+  }
+
   async #waitFor(expectation: string, predicate: () => boolean): Promise<void> {
-    if (await this.#target.cluster.waitFor(predicate)) return;
+    if (await this.#runUntil(predicate)) return;
     const cr = this.#cr();
     if (cr === undefined) throw new Error(`the resource never ${expectation}: it does not exist`);
     const { machineInput } = observeLiveCluster(this.#target.cluster, this.#subject.kind, cr);

@@ -3,9 +3,9 @@ import type { MachineTransition } from '../../machines/engine/machine/machine.ts
 import { type ModelCluster, openSandboxCluster } from './cluster.ts';
 import { buildFaultCatalog } from './fault-catalog.ts';
 import { transitionName, describeModelTransition, buildPathModel, type ModelPath } from './graph.ts';
-import type { InjectableFault } from './faults.ts';
-import { replayPath, type ReplayResult } from './replay.ts';
+import { replayPath, type ReplayResult, type Invariant, type ReplayPlan } from './replay.ts';
 import { kindOfManagedResource, defaultDependenciesOf, defineReferrerKind, type ModelKind } from './specs.ts';
+import { findShortestFailure, formatFailure, planId, withPrefixes } from './plans.ts';
 
 /**
  * Transitions that are unreachable if a kind has no clean-up Jobs. The `CleanedUp` deletion step of such a kind is
@@ -33,6 +33,8 @@ export interface ModelReport {
    */
   readonly coverageErrors: readonly string[];
   readonly failures: readonly string[];
+  /** Describes the shortest failing path, with the command that replays it. Undefined if no path failed. */
+  readonly shortestFailure: string | undefined;
   /**
    * The covered transitions, as `from>to`. Those in `byClusterChange` were triggered by a change in the cluster. Those
    * in `byStatusRestore` were triggered only by restoring an old status.
@@ -42,11 +44,6 @@ export interface ModelReport {
   readonly faults: { readonly used: number; readonly all: number };
   /** The step progress changes that no fault can cause. Each entry gives the reason. */
   readonly unsupportedFaults: readonly string[];
-}
-
-interface ReplayPlan {
-  readonly path: ModelPath;
-  readonly preferredFault?: InjectableFault;
 }
 
 export interface ModelOptions {
@@ -73,6 +70,17 @@ export interface ModelOptions {
    * to `unreachableWithoutCleanUp`.
    */
   readonly unreachable?: readonly string[];
+  /** Conditions that must always be true, by name. The test checks them while it waits for the result of an action. */
+  readonly invariants?: Readonly<Record<string, Invariant>>;
+  /**
+   * Merge patches for the spec, such as a new version. The test applies each of them at every point of the generated
+   * paths before a deletion. The custom resource must become Ready afterwards.
+   */
+  readonly specChanges?: readonly object[];
+  /** The command that runs this test. A failure prints it. Defaults to `npx vitest run`. */
+  readonly command?: string;
+  /** The ID of the only path to replay, as a failure prints it. Defaults to the environment variable `MODEL_PATH`. */
+  readonly only?: string | undefined;
 }
 
 /**
@@ -85,32 +93,37 @@ export async function runModelTest(kind: ModelKind, options: ModelOptions = {}):
   const involved = [...requiredKinds(kind, kinds), defineReferrerKind(kind)];
   const faultCatalog = buildFaultCatalog(kind, kinds);
   const model = buildPathModel(kind, faultCatalog);
-  const subject = { kind, faultCatalog, spec };
-  const replays: ReplayResult[] = [];
+  const subject = { kind, faultCatalog, spec, invariants: options.invariants ?? {} };
+  const replay = async (plan: ReplayPlan) => await replayPath(subject, plan, await open(involved));
+  const pathPlans = model.paths.map((path) => ({ path }));
+  const restorePlans = model.restorePaths.map((path) => ({ path }));
+  const faultPlans = faultCatalog.faults.flatMap((preferredFault) => {
+    const path = model.pathTo(preferredFault.change, preferredFault.timing);
+    return path === undefined ? [] : [{ path, preferredFault }];
+  });
+  const changePlans = withPrefixes(kind, pathPlans)
+    .filter(({ path }) => path.segments.every(({ change }) => change.value !== 'deleting'))
+    .flatMap((plan) => (options.specChanges ?? []).map((specChange) => ({ ...plan, specChange })));
+  const only = findSelectedPlan(kind, [...pathPlans, ...faultPlans, ...changePlans, ...restorePlans], options);
+  const replays: ReplayResult[] = only === undefined ? [] : [await replay(only)];
   const skipped: ModelPath[] = [];
   const replayAll = async (plans: readonly ReplayPlan[]): Promise<void> => {
-    const sample = options.sample?.(plans) ?? plans;
+    const sample = only === undefined ? (options.sample?.(plans) ?? plans) : [];
     skipped.push(...plans.filter((plan) => !sample.includes(plan)).map(({ path }) => path));
     const queue = sample.values();
     const runWorker = async (): Promise<void> => {
-      for (const { path, preferredFault } of queue)
-        replays.push(await replayPath(subject, path, await open(involved), preferredFault));
+      for (const plan of queue) replays.push(await replay(plan));
     };
     await Promise.all(Array.from({ length: concurrency }, runWorker));
   };
-  await replayAll(model.paths.map((path) => ({ path })));
+  await replayAll(pathPlans);
   const covered = transitionsTakenIn(replays);
   const used = new Set(replays.flatMap((item) => item.injectedFaults));
-  const usable = faultCatalog.faults.filter((fault) => model.pathTo(fault.change, fault.timing) !== undefined);
-  const unused = transitionsOnly ? [] : usable.filter((fault) => !used.has(fault));
-  await replayAll(
-    unused.flatMap((preferredFault) => {
-      const path = model.pathTo(preferredFault.change, preferredFault.timing);
-      return path === undefined ? [] : [{ path, preferredFault }];
-    }),
-  );
+  await replayAll(transitionsOnly ? [] : faultPlans.filter(({ preferredFault }) => !used.has(preferredFault)));
+  await replayAll(changePlans);
   const inputReplayCount = replays.length;
-  await replayAll(model.restorePaths.map((path) => ({ path })));
+  await replayAll(restorePlans);
+  const shortest = await findShortestFailure(kind, replays, replay);
   const takenAfterRestore = transitionsTakenIn(replays.slice(inputReplayCount));
   const describeUncovered = (isRestored: boolean) =>
     model.uncovered
@@ -126,7 +139,7 @@ export async function runModelTest(kind: ModelKind, options: ModelOptions = {}):
   return {
     kind: kind.declaration.kind,
     paths: replays.length,
-    events: replays.reduce((sum, { path }) => sum + path.segments.length, 0),
+    events: replays.reduce((sum, { plan }) => sum + plan.path.segments.length, 0),
     transitions: model.transitions.length,
     covered: model.transitions.filter((transition) => covered.has(transitionName(transition))).length,
     restoredOnly: describeUncovered(true),
@@ -139,8 +152,11 @@ export async function runModelTest(kind: ModelKind, options: ModelOptions = {}):
         .filter((name) => reachable.has(name) || !existing.has(name))
         .map((name) => `${name} is listed as unreachable, but it is reachable or does not exist`),
     ],
-    failures: replays.flatMap(({ failure }) => failure ?? []),
-    faults: { used: new Set(replays.flatMap((item) => item.injectedFaults)).size, all: usable.length },
+    failures: replays.flatMap(({ actions, failure }) =>
+      failure === undefined ? [] : `${actions.join(', then ')}: ${failure}`,
+    ),
+    shortestFailure: shortest && formatFailure(kind, shortest, options.command ?? 'npx vitest run'),
+    faults: { used: new Set(replays.flatMap((item) => item.injectedFaults)).size, all: faultPlans.length },
     unsupportedFaults: faultCatalog.unsupportedFaults,
     coverage: {
       byClusterChange: toCoverageKeys(
@@ -153,6 +169,29 @@ export async function runModelTest(kind: ModelKind, options: ModelOptions = {}):
       ),
     },
   };
+}
+
+/**
+ * Runs the model test of a kind.
+ *
+ * @throws Error that shows the shortest failing path, or else the coverage errors.
+ */
+export async function assertModel(kind: ModelKind, options: ModelOptions = {}): Promise<void> {
+  const { paths, failures, shortestFailure, coverageErrors } = await runModelTest(kind, options);
+  if (shortestFailure !== undefined) throw new Error(`${failures.length} of ${paths} paths failed. ${shortestFailure}`);
+  if (coverageErrors.length > 0) throw new Error(coverageErrors.join('\n'));
+}
+
+/** Returns the plan that the option `only` selects. Returns undefined if the option does not name this kind. */
+function findSelectedPlan(
+  kind: KindDefinition,
+  plans: readonly ReplayPlan[],
+  { only = process.env['MODEL_PATH'] }: ModelOptions,
+): ReplayPlan | undefined {
+  if (only?.startsWith(`${kind.declaration.kind}:`) !== true) return undefined;
+  const found = withPrefixes(kind, plans).find((plan) => planId(kind, plan) === only);
+  if (found === undefined) throw new Error(`The model has no path ${only}. The kind or the test has changed`);
+  return found;
 }
 
 function transitionsOn(paths: readonly ModelPath[]): string[] {
