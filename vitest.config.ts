@@ -32,7 +32,10 @@ const execArgv = [
 const unit: ProjectOptions[] = [
   {
     name: 'unit',
-    include: ['{src,scripts}/**/*.test.ts', 'test/{diagnostics,model,sandbox-conformance,scenarios}/**/*.test.ts'],
+    include: [
+      '{src,scripts,examples}/**/*.test.ts',
+      'test/{diagnostics,model,sandbox-conformance,scenarios}/**/*.test.ts',
+    ],
     exclude: ['**/*.sim.test.ts', '**/*.mutation.test.ts', '**/*.integration.test.ts'],
     // Test files share their worker, so that modules are loaded and optimized once.
     isolate: false,

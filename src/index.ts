@@ -4,6 +4,7 @@
  */
 export * as z from 'zod';
 
+export { Builtin } from './kube/object.ts';
 export { defineOperator, type OperatorConfig, type OperatorDefinition } from './machines/engine/operator-definition.ts';
 export { defineKind, type KindDefinition } from './machines/engine/kind.ts';
 export { defineWorkflow } from './machines/engine/workflow.ts';

@@ -2,14 +2,7 @@
  * The entry point `openstack-operator/testing`: tests custom resource kinds on a simulated cluster. See
  * docs/reference/library.md.
  */
-export { Builtin } from '../kube/object.ts';
 export type { Invariant } from './model/replay.ts';
-export {
-  assertModel,
-  runModelTest,
-  unreachableWithoutCleanUp,
-  type ModelOptions,
-  type ModelReport,
-} from './model/report.ts';
+export { assertModel, runModelTest, type ModelOptions, type ModelReport } from './model/report.ts';
 export { runSandbox, type SandboxOptions } from './run-sandbox.ts';
 export { conditionOf, createTestCluster, isReady, type TestCluster } from './test-cluster.ts';

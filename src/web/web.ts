@@ -20,6 +20,7 @@ import { renderOverviewPage } from './pages/overview.ts';
 import { renderHtmlDocument, type NavLink, type PageQuery, type WebPage } from './pages/page.ts';
 import { sendTextResponse } from './send.ts';
 import { ResourceChangeStream } from './stream.ts';
+import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 
 type PageRenderer = (authorizer: Authorizer, query: PageQuery, request: Request) => WebPage | Promise<WebPage>;
 
@@ -54,6 +55,7 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
   const assets = mountAssets(app);
   const sendPage = (request: Request, response: Response, page: WebPage, namespaces: string[] = []): Promise<void> => {
     const document = renderHtmlDocument(page, {
+      operator: getOperatorOf(view.kinds),
       assets,
       namespaces,
       extension,

@@ -9,9 +9,10 @@ import { restrictedPodSpec } from '../../src/machines/resources/pods/pod-spec.ts
 import { deploymentResource } from '../../src/machines/resources/workloads/workload.ts';
 import { deletionPolicyField, imageField } from '../../src/machines/openstack/config/spec-fields.ts';
 import { openSandboxCluster } from '../../src/testing/model/cluster.ts';
-import { runModelTest, unreachableWithoutCleanUp } from '../../src/testing/model/report.ts';
+import { runModelTest } from '../../src/testing/model/report.ts';
 import { imageFor } from '../../src/machines/openstack/pods/images.ts';
 import { openStackOperator } from '../../src/machines/openstack/operator.ts';
+import { unreachableWithoutCleanUp } from './unreachable.ts';
 
 const spec = z.strictObject({ image: imageField, deletionPolicy: deletionPolicyField });
 type Spec = z.output<typeof spec>;

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import manifest from '../../package.json' with { type: 'json' };
 import { guestbook } from '../../examples/guestbook.ts';
 import { buildCrd } from '../../src/codegen/crd.ts';
 import { effectActor } from '../../src/effects/actors.ts';
@@ -11,8 +12,7 @@ import type { OperatorOptions } from '../../src/runtime/operator.ts';
 import { buildStateMachineGraph } from '../../src/diagram/graph.ts';
 import { renderMermaid } from '../../src/diagram/mermaid.ts';
 import { createTestCluster, isReady, namespace } from '../support/test-cluster.ts';
-import { openSandboxCluster } from '../../src/testing/model/cluster.ts';
-import { runModelTest, unreachableWithoutCleanUp } from '../../src/testing/model/report.ts';
+import { globSync, readFileSync } from 'node:fs';
 
 /** Starts an operator that knows only the example kind, and creates the Guestbook `book`. */
 async function deployGuestbook(options: Partial<OperatorOptions> = {}) {
@@ -35,10 +35,10 @@ async function deployGuestbook(options: Partial<OperatorOptions> = {}) {
 }
 
 describe('the example kind', () => {
-  it('needs no OpenStack module, and neither do the controller and the generators', async () => {
+  it('and the library need no OpenStack module, and only packages that npm installs for a user', async () => {
     const { metafile } = await build({
       absWorkingDir: join(import.meta.dirname, '../..'),
-      entryPoints: ['examples/guestbook.ts', 'src/runtime/operator.ts', 'src/codegen/crd.ts', 'src/diagram/graph.ts'],
+      entryPoints: ['examples/guestbook.ts', 'src/index.ts', 'src/testing/index.ts'],
       bundle: true,
       format: 'esm',
       platform: 'node',
@@ -49,7 +49,18 @@ describe('the example kind', () => {
     });
     const modules = Object.keys(metafile.inputs);
     expect(modules).toContain('src/machines/engine/machine/machine.ts');
-    expect(modules.filter((path) => /^src\/machines\/(openstack|kinds|index)/.test(path))).toEqual([]);
+    expect(modules.filter((path) => /^src\/machines\/(openstack|tls|kinds|index)/.test(path))).toEqual([]);
+    const installed = Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies });
+    const packages = Object.values(metafile.outputs).flatMap(({ imports }) => imports.map(({ path }) => path));
+    expect(
+      packages.filter(
+        (path) => !path.startsWith('node:') && !installed.some((name) => `${path}/`.startsWith(`${name}/`)),
+      ),
+    ).toEqual([]);
+  });
+
+  it.each(globSync('examples/*.ts'))('%s imports the library only through its entry points', (file) => {
+    expect(readFileSync(file, 'utf8')).not.toMatch(/from '\.\.\/(?!src\/(testing\/)?index\.ts')/);
   });
 
   it('gets a CRD', () => {
@@ -63,17 +74,6 @@ describe('the example kind', () => {
     const lines = renderMermaid(buildStateMachineGraph(guestbook)).split('\n');
     expect(lines).toContain('  Pending --> Migrated : Job succeeded');
     expect(lines).toContain('  Upgrade_Stopping --> Upgrade_Migrating : server stopped');
-  });
-
-  it('passes the generated model tests', async () => {
-    const report = await runModelTest(guestbook, {
-      kinds: [guestbook],
-      open: openSandboxCluster,
-      transitionsOnly: true,
-      unreachable: unreachableWithoutCleanUp,
-    });
-    expect([...report.coverageErrors, ...report.failures]).toEqual([]);
-    expect(report.covered).toBeGreaterThan(report.transitions / 2);
   });
 });
 

@@ -157,14 +157,14 @@ class NamespacedCluster implements ModelCluster {
     return this.#digest(text);
   }
 
-  get(type: ResourceType, name: string): KubeObject | undefined {
-    return this.#store(type).get(type.namespaced ? { namespace: this.namespace, name } : { name });
+  get<T extends KubeObject>(type: ResourceType<T>, name: string): T | undefined {
+    return this.#store(type).get(type.namespaced ? { namespace: this.namespace, name } : { name }) as T | undefined;
   }
 
-  list(type: ResourceType, labels: Readonly<Record<string, string>>): readonly KubeObject[] {
+  list<T extends KubeObject>(type: ResourceType<T>, labels: Readonly<Record<string, string>>): readonly T[] {
     return this.#store(type)
       .list()
-      .filter((object) => hasLabels(object, labels));
+      .filter((object) => hasLabels(object, labels)) as T[];
   }
 
   async injectPodFault(component: ComponentSelector, fault: PodFault): Promise<() => Promise<void>> {

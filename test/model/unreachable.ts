@@ -3,7 +3,14 @@
  * other transition is not covered.
  */
 
-import { unreachableWithoutCleanUp } from '../../src/testing/model/report.ts';
+/**
+ * Transitions that are unreachable if a kind has no clean-up Jobs. The `CleanedUp` deletion step of such a kind is
+ * always done.
+ */
+export const unreachableWithoutCleanUp = [
+  'Deleting.CleanedUp → Deleting.Stopped',
+  'Deleting.Removed → Deleting.Stopped',
+];
 
 /**
  * The unreachable transitions, as `from → to`, by kind. `runModelTest` fails if an entry does not exist or has become

@@ -51,7 +51,7 @@ export interface OperatorDeclaration<Annotations> {
   readonly certificateSecrets?: ReadonlyMap<string, CertificateSecret>;
   /** The types of kind-specific conditions that are exported as metrics. */
   readonly conditionsInMetrics?: readonly string[];
-  /** The command of a kubectl plugin with the subcommands `adopt` and `resume`. Messages recommend it. */
+  /** The command of a kubectl plugin with the subcommands `adopt`, `resume` and `why`. Messages recommend it. */
   readonly plugin?: string;
   /** Explains why a custom resource is paused. Returns undefined if a user paused it. */
   readonly explainPause?: (cr: KubeObject) => PauseCause | undefined;

@@ -1,5 +1,5 @@
 import type { KubeClient } from '../../kube/client.ts';
-import type { KubeObject, ResourceType } from '../../kube/object.ts';
+import { type KubeObject, type ResourceType, ofType } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { loadDigestFunction } from '../../runtime/digest.ts';
 import type { Operator } from '../../runtime/operator.ts';
@@ -31,8 +31,8 @@ export interface ModelCluster {
    */
   digest(text: string): string;
   /** Returns the latest cached version of an object, as an informer would. */
-  get(type: ResourceType, name: string): KubeObject | undefined;
-  list(type: ResourceType, labels: Readonly<Record<string, string>>): readonly KubeObject[];
+  get<T extends KubeObject>(type: ResourceType<T>, name: string): T | undefined;
+  list<T extends KubeObject>(type: ResourceType<T>, labels: Readonly<Record<string, string>>): readonly T[];
   /**
    * Injects a fault into the current and future Pods of a component. Returns a function that removes the fault. If
    * several faults match a Pod, the most recent one applies.
@@ -81,7 +81,10 @@ export async function openSandboxCluster(kinds: readonly KindDefinition[]): Prom
       return digest(text);
     },
     get: (type, name) => cluster.get(type, name),
-    list: (type, labels) => world.api.store.list(type, namespace).filter((object) => hasLabels(object, labels)),
+    list: (type, labels) =>
+      world.api.store
+        .list(type, namespace)
+        .flatMap((object) => (hasLabels(object, labels) ? (ofType(type, object) ?? []) : [])),
     injectPodFault: (component, fault) => {
       const removeFault = world.overridePodBehavior((pod) => hasLabels(pod, component), podBehaviors[fault]);
       return Promise.resolve(() => Promise.resolve(removeFault()));

@@ -7,15 +7,6 @@ import { replayPath, type ReplayResult, type Invariant, type ReplayPlan } from '
 import { kindOfManagedResource, defaultDependenciesOf, defineReferrerKind, type ModelKind } from './specs.ts';
 import { findShortestFailure, formatFailure, planId, withPrefixes } from './plans.ts';
 
-/**
- * Transitions that are unreachable if a kind has no clean-up Jobs. The `CleanedUp` deletion step of such a kind is
- * always done.
- */
-export const unreachableWithoutCleanUp = [
-  'Deleting.CleanedUp → Deleting.Stopped',
-  'Deleting.Removed → Deleting.Stopped',
-];
-
 /** The coverage and the failures of one kind's model test. */
 export interface ModelReport {
   readonly kind: string;
@@ -66,8 +57,8 @@ export interface ModelOptions {
    */
   readonly sample?: <Path>(paths: readonly Path[]) => readonly Path[];
   /**
-   * The transitions that are expected to be unreachable, as `from → to`. For a kind without clean-up Jobs, defaults
-   * to `unreachableWithoutCleanUp`.
+   * The transitions that are expected to be unreachable, as `from → to`. Defaults to the transitions between deletion
+   * steps that no path takes, for example because the kind has no clean-up Jobs.
    */
   readonly unreachable?: readonly string[];
   /** Conditions that must always be true, by name. The test checks them while it waits for the result of an action. */
@@ -89,7 +80,6 @@ export interface ModelOptions {
  */
 export async function runModelTest(kind: ModelKind, options: ModelOptions = {}): Promise<ModelReport> {
   const { kinds = [kind], open = openSandboxCluster, concurrency = 1, transitionsOnly = false, spec = {} } = options;
-  const { unreachable = kind.plan.cleanUp === undefined ? unreachableWithoutCleanUp : [] } = options;
   const involved = [...requiredKinds(kind, kinds), defineReferrerKind(kind)];
   const faultCatalog = buildFaultCatalog(kind, kinds);
   const model = buildPathModel(kind, faultCatalog);
@@ -134,6 +124,12 @@ export async function runModelTest(kind: ModelKind, options: ModelOptions = {}):
       .map(({ transition, reason }) => `${describeModelTransition(transition)}: ${reason}`);
   const taken = new Set([...covered, ...takenAfterRestore]);
   const reachable = new Set([...taken, ...transitionsOn([...model.paths, ...model.restorePaths])]);
+  const unreachable =
+    options.unreachable ??
+    model.transitions
+      .filter(({ from }) => from.startsWith('Deleting.'))
+      .map(transitionName)
+      .filter((name) => !reachable.has(name));
   const accountedFor = new Set([...taken, ...transitionsOn(skipped), ...unreachable]);
   const existing = new Set(model.transitions.map(transitionName));
   return {

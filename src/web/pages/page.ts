@@ -2,6 +2,7 @@ import { html, unescapedHtml, type Html } from '../../markup/html.ts';
 import { renderHiddenFields, renderIcon, renderSelect, withQuery } from './components.ts';
 import { logoSvg } from './logo.ts';
 import type { IconName } from './icon-shapes.ts';
+import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 
 export interface WebPage {
   readonly title: string;
@@ -38,6 +39,7 @@ export interface NavLink {
 
 /** The data for rendering the sidebar, the top bar and the other parts that all pages share. */
 interface Shell {
+  readonly operator: OperatorDefinition;
   readonly assets: AssetPaths;
   /** The namespaces that the user can select in the namespace filter. */
   readonly namespaces: readonly string[];
@@ -66,17 +68,17 @@ const maxNamespaceOptions = 200;
 /** Wraps the body of a page in a complete HTML document, including the sidebar and the top bar. */
 export function renderHtmlDocument(page: WebPage, shell: Shell): string {
   const { title, path, streamQuery, body } = page;
-  const { assets, theme, extension } = shell;
+  const { operator, assets, theme, extension } = shell;
   const links = [...navLinks, ...(extension === undefined ? [] : [extension.link]), helpLink];
   const section = links.find(({ href }) => href === path);
   const isSignIn = path === '/sign-in';
-  const brand = html`<a class="brand" href="/">${unescapedHtml(logoSvg)}OpenStack Operator</a>`;
+  const brand = html`<a class="brand" href="/">${unescapedHtml(logoSvg)}${operator.application} Operator</a>`;
   return html`<!doctype html>
     <html lang="en" ${theme !== undefined && html` data-theme="${theme}"`}>
       <head>
         <meta charset="utf-8" />
         <meta name="viewport" content="width=device-width, initial-scale=1" />
-        <title>${title} · openstack-operator</title>
+        <title>${title} · ${operator.name}</title>
         <link rel="icon" href="${assets.logo}" />
         <link rel="stylesheet" href="${assets.style}" />
         <script type="module" src="${assets.script}"></script>

@@ -21,6 +21,7 @@ import type { ResourceTabContext } from './tab.ts';
 /** Renders the suggested action, the deployment steps, the main status fields and the conditions of a resource. */
 export function renderSummaryTab(tab: ResourceTabContext): Html {
   const { context, authorizer, kind, cr, summary, diagnosis } = tab;
+  const { plugin } = kind.operator;
   const target = `${summary.kind.toLowerCase()}/${summary.name} -n ${summary.namespace}`;
   return html`${diagnosis.advice && renderCard('Suggested action', renderSuggestedAction(diagnosis.advice))}
     ${renderOwnedResourcesSection(context, authorizer, kind, cr)}
@@ -29,7 +30,7 @@ export function renderSummaryTab(tab: ResourceTabContext): Html {
       ${renderCard('Steps', renderSteps(tab))}
       <div>
         ${renderCard('Details', renderDetails(tab))}
-        ${renderCard('Commands', renderCommands([`kubectl openstack why ${target}`, `kubectl describe ${target}`]))}
+        ${renderCard('Commands', renderCommands([...(plugin === undefined ? [] : [`${plugin} why ${target}`]), `kubectl describe ${target}`]))}
       </div>
     </div>
     <details class="card" id="conditions">
