@@ -56,6 +56,7 @@ export default defineConfig({
           page('Deploy your first control plane', '/tutorials/first-control-plane'),
           page('Launch an instance', '/tutorials/launch-an-instance'),
           page('Diagnose a failure', '/tutorials/diagnose-a-failure'),
+          page('Build your own operator', '/tutorials/build-an-operator'),
         ],
       },
       {
@@ -164,6 +165,7 @@ export default defineConfig({
           page('Labels and annotations', '/reference/annotations'),
           page('Ports', '/reference/ports'),
           page('HTTP API', '/reference/http-api'),
+          page('Library', '/reference/library'),
           page('Image requirements', '/reference/image-requirements'),
           page('Sandbox (simulated cluster)', '/reference/sandbox'),
           page('Fault injection', '/reference/faults'),
