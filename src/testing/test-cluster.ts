@@ -67,7 +67,6 @@ export function wrapSandbox(
   kinds: readonly KindDefinition[],
 ): TestCluster {
   const admin = world.client({ manager: 'kubectl' });
-  const { name: manager, settings } = getOperatorOf(kinds);
   const typeOf = (name: string): ResourceType => {
     const kind = kinds.find((candidate) => candidate.declaration.kind === name);
     if (kind === undefined) throw new Error(`unknown kind ${name}`);
@@ -79,6 +78,7 @@ export function wrapSandbox(
     random,
     admin,
     start: async (overrides = {}) => {
+      const { name: manager, settings } = getOperatorOf(kinds);
       const operator = await createOperator({
         client: world.client({ manager }),
         clock,

@@ -20,7 +20,7 @@ export function withPrefixes(kind: KindDefinition, plans: readonly ReplayPlan[])
   return [...distinct.values()].sort((a, b) => a.path.segments.length - b.path.segments.length);
 }
 
-/** Takes the replay that failed after the fewest actions, and returns the shortest prefix of its path that also fails. */
+/** Takes the replay that failed after the fewest actions, and returns the shortest failing prefix of its path. */
 export async function findShortestFailure(
   kind: KindDefinition,
   replays: readonly ReplayResult[],

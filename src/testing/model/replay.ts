@@ -11,7 +11,7 @@ import type { MachineTransition } from '../../machines/engine/machine/machine.ts
 import type { ObservedState } from '../../machines/engine/observe.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
 import { isOutageTransition } from '../../machines/engine/status/status.ts';
-import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
 import type { ModelCluster } from './cluster.ts';
 import { isSameStepChange, type FaultCatalog } from './fault-catalog.ts';
 import {
@@ -261,9 +261,9 @@ class PathReplayer {
    * Checks the effect of the deletion policy. `Retain` must have kept every object that holds data, and `Delete` must
    * have removed them all.
    */
-  #checkData(cr: KubeObject): void {
+  #checkData(cr: StoredResource): void {
     const { cluster } = this.#target;
-    const shouldDelete = (cr['spec'] as { deletionPolicy?: string } | undefined)?.deletionPolicy === 'Delete';
+    const shouldDelete = cr.spec?.deletionPolicy === 'Delete';
     for (const [id, backup] of this.#target.backups) {
       const resource = this.#subject.kind.managedResources.find((candidate) => candidate.id === id);
       if (resource?.retain !== true || resource.verb === 'require') continue;
@@ -380,7 +380,7 @@ class PathReplayer {
     return predicate(observedState) && nextState(kind, persisted, observedState.machineInput).state === state;
   }
 
-  /** Runs the cluster until `predicate` is true. Resolves to false on timeout, and throws if an invariant is violated. */
+  /** Runs the cluster until `predicate` is true. Resolves to false on timeout. Throws if an invariant fails. */
   async #runUntil(predicate: () => boolean): Promise<boolean> {
     const { cluster } = this.#target;
     let violated: string | undefined;

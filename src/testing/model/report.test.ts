@@ -12,9 +12,8 @@ describe('a failed model test', () => {
   const options = { sample, transitionsOnly: true, invariants: { 'never deployed': isNeverDeployed } };
 
   it('prints the shortest failing path and its replay command', async () => {
-    await expect(
-      assertModel(guestbook, { ...options, command: 'npm test' }),
-    ).rejects.toThrowErrorMatchingInlineSnapshot(`
+    await expect(assertModel(guestbook, { ...options, command: 'npm test' })).rejects
+      .toThrowErrorMatchingInlineSnapshot(`
       [Error: 2 of 2 paths failed. The shortest failing path of Guestbook:
         1. the custom resource is created, with a fault that blocks each step
         2. all faults are removed

@@ -6,15 +6,17 @@ import {
   type KubeObject,
   type ObjectMeta,
   type ResourceType,
+  ofType,
+  type Job,
 } from '../../kube/object.ts';
-import { toMachineValue, type PersistedState } from '../../machines/engine/machine/state-value.ts';
+import { toMachineValue } from '../../machines/engine/machine/state-value.ts';
 import { Label } from '../../machines/engine/annotations.ts';
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { serializeCheckpoint, readCheckpoint, type Checkpoint } from '../../machines/engine/checkpoint.ts';
 import { selectorLabels } from '../../machines/engine/ownership.ts';
 import type { RenderContext } from '../../machines/engine/render-context.ts';
-import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
 import type { ModelCluster } from './cluster.ts';
 import { getCheckpointSecret, liveRenderContext } from './observed.ts';
 
@@ -33,7 +35,7 @@ export interface FaultTarget {
   readonly backups: Map<string, KubeObject>;
 }
 
-export function getCustomResource({ cluster, kind, name }: FaultTarget): KubeObject {
+export function getCustomResource({ cluster, kind, name }: FaultTarget): StoredResource {
   const cr = cluster.get(kind.type, name);
   if (cr === undefined) throw new Error(`${kind.declaration.kind}/${name} does not exist`);
   return cr;
@@ -162,23 +164,24 @@ export function toBackupManifest(live: KubeObject): KubeObject {
   const { name, namespace, labels = {}, annotations = {}, ownerReferences = [] } = live.metadata;
   const metadata = { name, ...(namespace === undefined ? {} : { namespace }), labels, annotations, ownerReferences };
   const backup = { ...rest, apiVersion: live.apiVersion, kind: live.kind, metadata };
-  return live.kind === 'Job' ? withoutJobControllerLabels(backup) : backup;
+  const job = ofType(Builtin.Job, backup);
+  return job === undefined ? backup : withoutJobControllerLabels(job);
 }
 
 /**
  * Removes the selector and labels that tie a Job's Pods to its UID. The API server rejects them on a Job with a
  * different UID.
  */
-function withoutJobControllerLabels(job: KubeObject): KubeObject {
-  const { selector: _, template, ...spec } = job['spec'] as { selector?: object; template: { metadata?: ObjectMeta } };
+function withoutJobControllerLabels(job: Job): KubeObject {
+  const { selector: _, template, ...spec } = job.spec ?? {};
   const isUserLabel = ([label]: [string, string]): boolean => !/(^|\/)(controller-uid|job-name)$/.test(label);
-  const metadata = (source: ObjectMeta): ObjectMeta => ({
+  const clean = <Metadata extends Pick<ObjectMeta, 'labels'>>(source: Metadata): Metadata => ({
     ...source,
     labels: Object.fromEntries(Object.entries(source.labels ?? {}).filter(isUserLabel)),
   });
   const cleanTemplate =
-    template.metadata === undefined ? template : { ...template, metadata: metadata(template.metadata) };
-  return { ...job, metadata: metadata(job.metadata), spec: { ...spec, template: cleanTemplate } };
+    template?.metadata === undefined ? template : { ...template, metadata: clean(template.metadata) };
+  return { ...job, metadata: clean(job.metadata), spec: { ...spec, template: cleanTemplate } };
 }
 
 /**
@@ -198,7 +201,7 @@ export async function rewriteCheckpoint(
   const checkpoint = edit(
     readCheckpoint(checkpointSecret?.metadata.annotations?.[kind.operator.annotations.record], machine?.checkpoint),
   );
-  const status = { ...(cr['status'] as object), machine: { ...machine, checkpoint } };
+  const status = { ...cr.status, machine: { ...machine, checkpoint } };
   await cluster.client.replace(kind.type, { ...cr, status }, { subresource: 'status' });
   if (checkpointSecret !== undefined) {
     const annotations = { [kind.operator.annotations.record]: serializeCheckpoint(checkpoint) };
@@ -230,7 +233,7 @@ export async function restoreStoredState(target: FaultTarget, state: string): Pr
   const { cluster, kind } = target;
   await cluster.stopOperator();
   const cr = getCustomResource(target);
-  const status = cr['status'] as { machine?: PersistedState };
+  const { status = {} } = cr;
   const restored = { ...status, machine: { ...status.machine, value: toMachineValue(state, status.machine?.value) } };
   await cluster.client.replace(kind.type, { ...cr, status: restored }, { subresource: 'status' });
   await cluster.startOperator();
