@@ -37,6 +37,16 @@ die() { echo "error: $*" >&2; exit 1; }
 require_root() { [ "$(id -u)" = 0 ] || die "$(basename "$0") must be run as root"; }
 print_log_tail() { [ ! -f "$1" ] || { echo "--- last lines of $1" >&2; tail -n "${2:-25}" "$1" >&2; }; }
 
+# add_bridge NAME ADDRESS: creates a bridge with an IPv4 /24 address, unless it exists. The MAC address is fixed, because
+# a bridge otherwise takes that of one port. Removing that port would cut off the others until their ARP entries expire.
+add_bridge() {
+  local a b c d
+  IFS=. read -r a b c d <<<"$2"
+  ip link show "$1" >/dev/null 2>&1 || ip link add "$1" type bridge
+  ip link set "$1" address "$(printf '02:00:%02x:%02x:%02x:%02x' "$a" "$b" "$c" "$d")" up
+  ip addr replace "$2/24" dev "$1"
+}
+
 # cluster_dir NAME: validates the name and prints the state directory of the cluster.
 cluster_dir() {
   [[ $1 =~ ^[a-z0-9][-a-z0-9]{0,30}$ ]] || die "the cluster name must consist of lowercase letters, digits and '-': '$1'"

@@ -10,7 +10,7 @@ run_node() {   # runs inside the node's namespaces
   ip addr add "10.89.0.$node_number/24" dev eth0; ip link set eth0 up
   ip route add default via 10.89.0.1
   for peer in {1..9}; do [ "$peer" = "$node_number" ] || ip route add "10.88.$((peer - 1)).0/24" via "10.89.0.$peer"; done
-  ip link add "$bridge" type bridge; ip addr add "$node_ip/24" dev "$bridge"; ip link set "$bridge" up
+  add_bridge "$bridge" "$node_ip"
   mount --make-rshared /run
   [ ! -d /var/lib/kubelet ] || mount -t tmpfs tmpfs /var/lib/kubelet
   rm -rf "${node_home:?}"/{ipam,daemons/run}
@@ -30,9 +30,7 @@ done
 ! $off || exit 0
 is_running "$dir/run/kubelet.pid" || die "the node is not running: run node-start.sh first"
 export KUBECONFIG=$dir/kubeconfigs/admin.kubeconfig
-if ! ip link show "$lan" >/dev/null 2>&1; then
-  ip link add "$lan" type bridge; ip addr add 10.89.0.1/24 dev "$lan"; ip link set "$lan" up
-fi
+add_bridge "$lan" 10.89.0.1
 for number in "$@"; do
   is_running "$dir/run/node$number.pid" && continue
   home=$node_home-$number

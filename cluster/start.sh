@@ -36,9 +36,7 @@ base=$(cat "$dir/ports")
 etcd_port=$((base + 1)) peer_port=$((base + 2)) server_port=$((base + 3)) manager_port=$((base + 4)) scheduler_port=$((base + 5)) kwok_port=$((base + 6))
 server=https://$address:$server_port
 
-if $for_node && ! ip link show "$bridge" >/dev/null 2>&1; then
-  ip link add "$bridge" type bridge; ip addr add "$node_ip/24" dev "$bridge"; ip link set "$bridge" up
-fi
+! $for_node || add_bridge "$bridge" "$node_ip"
 
 etcd=http://127.0.0.1:$etcd_port
 spawn etcd "$bin/etcd" --name "$name" --data-dir "$dir/etcd" --log-level warn --unsafe-no-fsync \
