@@ -952,6 +952,28 @@ spec:
                         type: string
                         maxLength: 32768
                         description: Human-readable description of the current step.
+                locks:
+                  type: array
+                  maxItems: 8
+                  description: Locks that this resource holds or waits for.
+                  items:
+                    type: object
+                    properties:
+                      lock:
+                        type: string
+                        maxLength: 1024
+                        description: Object that the lock protects, such as MariaDB/cloud-mariadb.
+                      mode:
+                        type: string
+                        maxLength: 1024
+                        description: Type of work that needs the lock, such as upgrade.
+                      phase:
+                        type: string
+                        enum:
+                          - Waiting
+                          - Requested
+                          - Held
+                        description: Progress of the claim. The work proceeds only in the phase Held.
                 apiEndpoint:
                   description: URL of the API inside the cluster.
                   type: string

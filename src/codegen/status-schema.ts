@@ -83,6 +83,16 @@ const workflow = object({
   message: text(MAX_MESSAGE_LENGTH, 'Human-readable description of the current step.'),
 });
 
+const lock = object({
+  lock: text(MAX_NAME_LENGTH, 'Object that the lock protects, such as MariaDB/cloud-mariadb.'),
+  mode: text(MAX_NAME_LENGTH, 'Type of work that needs the lock, such as upgrade.'),
+  phase: {
+    type: 'string',
+    enum: ['Waiting', 'Requested', 'Held'],
+    description: 'Progress of the claim. The work proceeds only in the phase Held.',
+  },
+});
+
 const attempt = object({
   key: internal(
     string(MAX_JOB_INPUT_LENGTH),
@@ -253,6 +263,7 @@ export function buildStatusSchema(application: string, kindFields: Properties): 
           'Multi-step operations that are in progress, such as an upgrade or a credential rotation. Idle workflows are omitted.',
         items: workflow,
       },
+      locks: { type: 'array', maxItems: 8, description: 'Locks that this resource holds or waits for.', items: lock },
       ...kindFields,
       machine: internal(
         machine(application),

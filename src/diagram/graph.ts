@@ -1,7 +1,13 @@
 import { createHash } from 'node:crypto';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getCompiledMachine, getGuards } from '../machines/engine/machine/next-state.ts';
-import { descendantStates, effectsOf, statePath, transitionsOf } from '../machines/engine/machine/machine.ts';
+import {
+  descendantStates,
+  effectsOf,
+  statePath,
+  transitionsOf,
+  type StateMeta,
+} from '../machines/engine/machine/machine.ts';
 import { stateCategory } from '../machines/engine/workflow.ts';
 import type { WorkflowStateCategory } from '../machines/engine/status/workflow-status.ts';
 
@@ -31,7 +37,7 @@ export interface GraphNode {
   /** Whether a workflow state is idle, part of a requested change or a fault. Omitted for nodes outside workflows. */
   readonly category?: WorkflowStateCategory;
   readonly description: string;
-  /** The side effects that the state performs, each as a verb and its target, such as `apply api`. */
+  /** The lock, the side effects and the holds of the state, each as a verb and its target, such as `apply api`. */
   readonly effects: readonly string[];
 }
 
@@ -92,6 +98,7 @@ function pathOf({ path }: StateNode): string {
 function toGraphNode({ plan }: KindDefinition, state: StateNode): GraphNode {
   const parent = state.tags.includes(liveFrameId) ? liveFrameId : statePath(state.path.slice(0, -1));
   const workflow = plan.workflows?.find(({ name }) => name === parent);
+  const { lock, holds = [] }: StateMeta = state.meta ?? {};
   return {
     id: pathOf(state),
     ...(parent === '' ? {} : { parent }),
@@ -99,7 +106,11 @@ function toGraphNode({ plan }: KindDefinition, state: StateNode): GraphNode {
     isInitial: state.parent?.config.initial === state.key,
     ...(workflow && { category: stateCategory(workflow, state.key) }),
     description: state.description ?? '',
-    effects: effectsOf(state).map(({ verb, resource }) => (resource === undefined ? verb : `${verb} ${resource}`)),
+    effects: [
+      ...(lock === undefined ? [] : [`lock ${lock}`]),
+      ...effectsOf(state).map(({ verb, resource }) => (resource === undefined ? verb : `${verb} ${resource}`)),
+      ...holds.map((name) => `hold ${name}`),
+    ],
   };
 }
 

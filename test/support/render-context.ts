@@ -83,7 +83,7 @@ export function createRenderContext<Spec = object>(
       isServed: () => true,
       nodesRunning: () => [],
       diagnosis: (uid) => overrides.podDiagnoses?.[uid],
-      podsOfDependents: () => [],
+      namespaceResources: () => [],
       listLabeled: listOfType,
       namespacePods: () => objects.filter((object) => object.kind === 'Pod'),
       pods: (_, labels) =>

@@ -7,6 +7,7 @@ import type { CheckpointPatch } from './checkpoint.ts';
 import { definePasswordRotation, type PasswordRotation } from './password-rotation.ts';
 import type { PodDefaults, RenderContext } from './render-context.ts';
 import type { Workflow } from './workflow.ts';
+import type { LockUse } from './lock.ts';
 import type { OperatorDefinition } from './operator-definition.ts';
 
 /** The user-facing API of a kind: its names, fields and printer columns. The CRD is generated from it. */
@@ -158,6 +159,11 @@ export interface ReconcileStep<Spec, DependencyName extends string = string> {
    * - `{ after }`: when the named step is done, in parallel with the steps in between.
    */
   readonly order?: 'sequential' | 'parallel' | 'sticky' | { readonly after: string };
+  /**
+   * The lock that the custom resource claims while this is the first incomplete step. The step runs nothing until the
+   * lock is held.
+   */
+  readonly lock?: LockUse<Spec>;
   readonly resources: readonly ManagedResource<Spec>[];
 }
 

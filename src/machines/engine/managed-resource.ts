@@ -200,6 +200,8 @@ export interface Observation {
    */
   readonly isUnneeded?: boolean;
   readonly action?: Action;
+  /** The workflow whose current state runs `action`. Only the engine sets this field. */
+  readonly workflow?: string;
   /** The time at which to reconcile again even if no object changes, in milliseconds since the epoch. */
   readonly requeueAt?: number;
   readonly checkpointPatch?: CheckpointPatch;
@@ -220,6 +222,22 @@ export interface Observation {
   readonly jobInputs?: string;
   readonly failures?: number;
 }
+
+/** An action that a managed resource wants to run. */
+export interface PendingAction<Spec> {
+  readonly scope: RenderContext<Spec>;
+  /** The ID of the resource's declaration. It differs from `managed.id` if the declaration has `instances`. */
+  readonly declarationId: string;
+  readonly managed: ManagedResource<unknown>;
+  readonly observation: Observation;
+  readonly action: Action;
+}
+
+/** The fields of an observation that change while its action is withheld. They must name the cause of the wait. */
+export type HoldReport = Partial<Omit<Observation, 'action'>>;
+
+/** Returns the status to report if the action must wait, or undefined if it may run. It must be pure. */
+export type Hold<Spec> = (pending: PendingAction<Spec>) => HoldReport | undefined;
 
 /** The observation fields of a resource that has nothing to do for the current spec. */
 export const unneeded = { reason: 'NotNeeded', isUnneeded: true } as const;

@@ -1,4 +1,4 @@
-import type { FailedJobAttempts } from './status/stored-status.ts';
+import type { FailedJobAttempts, LockClaim } from './status/stored-status.ts';
 import { type KubeObject, type WithPodTemplate, Builtin } from '../../kube/object.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
 import {
@@ -23,12 +23,13 @@ import {
   type Checkpoint,
   type CheckpointPatch,
 } from './checkpoint.ts';
-import { JobLocks } from './locks.ts';
+import { JobLocks } from './job-locks.ts';
+import { claimLock, type LockUse } from './lock.ts';
 import {
   deletionNotStarted,
   aggregateStep,
+  lifecycleOf,
   type MachineInput,
-  type LifecyclePhase,
   type StepStatus,
   type WorkflowGuardResults,
 } from './machine/machine-input.ts';
@@ -37,27 +38,35 @@ import { evaluateWorkflowGuards, isUpgrading, listSkippedStates, observeWorkflow
 import { selectorLabels } from './ownership.ts';
 import { completeOwnershipTransfer, trackMissingDependencies } from './recreation.ts';
 import type { CustomResource } from './custom-resource.ts';
-import { gatePasswordRotation } from './password-rotation.ts';
+import { reportPasswordRotation } from './password-rotation.ts';
 import { cachedPerContext, type RenderContext } from './render-context.ts';
 import { findUnreadyDependency, type ServiceAvailability } from './status/dependencies.ts';
 import { createFaultClassifier } from './status/fault-classifier.ts';
 import { computeAvailability } from './status/availability.ts';
 import type { ClusterSnapshot, RenderInputs } from './cluster-snapshot.ts';
-import { collectActions, type ObservedResource } from './action-gates.ts';
+import {
+  applyHold,
+  applyWorkflows,
+  collectActions,
+  holdUntilClaimed,
+  withhold,
+  type ObservedResource,
+} from './holds.ts';
 import type { PauseCause } from './operator-definition.ts';
 
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
 export interface ObservedState {
   readonly machineInput: MachineInput;
   /**
-   * The pending actions, keyed by the ID of their managed resource. While the custom resource is being deleted, the map
-   * also has an entry for each deletion step.
+   * The pending actions, keyed by the effect that runs them (see `effectKey`). While the custom resource is being
+   * deleted, the map also has an entry for each deletion step.
    */
   readonly actions: ReadonlyMap<string, readonly Action[]>;
   readonly checkpoint: Checkpoint;
   readonly attempts: FailedJobAttempts;
   readonly events: readonly EventSpec[];
   readonly requeueAt: number | undefined;
+  readonly locks?: readonly LockClaim[];
   readonly watches: readonly ExternalWatch[];
   readonly pendingDiagnoses: readonly PendingDiagnosis[];
   readonly kindStatus: Readonly<Record<string, unknown>>;
@@ -91,13 +100,13 @@ export function observeCustomResource(
   cluster: ClusterSnapshot,
 ): ObservedState {
   const { snapshot, hasMissingDependency } = trackMissingDependencies(cr, cluster);
-  const lifecycle = lifecycleOf(kind, cr);
+  const lifecycle = lifecycleOf(kind.operator, cr);
   const scope = createPatchedRenderContext(kind, cr, snapshot);
   const checkpoint = scope.checkpoint;
   // A terminating namespace rejects new objects and deletes the existing ones, so there is nothing to reconcile.
   const terminationStatus =
     snapshot.namespaceTerminating && lifecycle !== 'deleting' ? namespaceTerminatingStatus(scope) : undefined;
-  const { observedResources, steps } = observeSteps(kind, scope, terminationStatus);
+  const { observedResources, steps, stepLock } = observeSteps(kind, scope, terminationStatus);
   const observations = observedResources.map(({ observation }) => observation);
   const actions =
     terminationStatus === undefined
@@ -118,7 +127,13 @@ export function observeCustomResource(
     ...observations.flatMap(({ condition }) => condition ?? []),
   ];
   const { hasWorkflowProgress, ...workflowInput } = observeWorkflows(kind, scope, snapshot, nextCheckpoint);
-  const requeueTimes = [...all, ...conditions].flatMap(({ requeueAt }) => requeueAt ?? []);
+  const stateLocks = (kind.plan.workflows ?? []).map(
+    (workflow) => workflow.states[scope.workflowState(workflow)]?.lock,
+  );
+  const lockAttempts = [stepLock, ...stateLocks].flatMap((use) => (use === undefined ? [] : claimLock(scope, use)));
+  const requeueTimes = [...all, ...conditions, ...lockAttempts.flatMap(({ wait }) => wait ?? [])].flatMap(
+    ({ requeueAt }) => requeueAt ?? [],
+  );
   return {
     machineInput: {
       lifecycle,
@@ -130,6 +145,7 @@ export function observeCustomResource(
     hasWorkflowProgress,
     skippedStates: (kind.plan.workflows ?? []).flatMap((workflow) => listSkippedStates(workflow, scope)),
     actions,
+    locks: lockAttempts.map(({ claim }) => claim),
     checkpoint: nextCheckpoint,
     attempts: updateAttempts(observedResources, snapshot.attempts),
     events: [
@@ -218,19 +234,19 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
   const locks = new JobLocks(expandInstances(kind.managedResources, scope), scope);
   const classifyFault = createFaultClassifier(kind, scope);
   let hasIncompleteStep = false;
+  let stepLock: LockUse<unknown> | undefined;
   for (const [name, step] of Object.entries(kind.plan.steps)) {
     const dependencyStatus = findUnreadyDependency(kind.plan.dependencies, scope, step.dependsOn ?? []);
     const isCreationBlocked = dependencyStatus !== undefined || (step.order === 'sticky' && hasIncompleteStep);
+    const lock = hasIncompleteStep ? undefined : step.lock;
     const stepResources = step.resources.flatMap((declared) =>
       expandInstances([declared], scope).map((managed) => {
-        const observed = completeOwnershipTransfer(scope, managed, observeWithImagePolicy(kind, scope, managed));
-        const gated = gatePasswordRotation(
-          kind.passwordRotation,
-          scope,
-          managed,
-          suppressCreation(observed, isCreationBlocked),
-        );
-        const observation = classifyFault(managed, locks.guard(managed, gated));
+        const target = { scope, declarationId: declared.id, managed };
+        let observation = completeOwnershipTransfer(scope, managed, observeWithImagePolicy(kind, scope, managed));
+        observation = reportPasswordRotation(kind.passwordRotation, scope, managed, observation);
+        observation = applyWorkflows(kind.plan.workflows ?? [], target, observation);
+        if (lock !== undefined) observation = applyHold(holdUntilClaimed(lock), target, observation);
+        observation = classifyFault(managed, locks.guard(managed, suppressCreation(observation, isCreationBlocked)));
         return { declarationId: declared.id, managed, observation };
       }),
     );
@@ -241,9 +257,10 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
       terminationStatus,
     );
     hasIncompleteStep ||= stepStatus.progress !== 'done';
+    if (hasIncompleteStep) stepLock ??= lock;
     steps[name] = stepStatus;
   }
-  return { observedResources, steps };
+  return { observedResources, steps, stepLock };
 }
 
 /** Returns `status.replicas` and `status.selector`, which the scale subresource exposes. */
@@ -267,11 +284,6 @@ const noDeletion: DeletionPlan = {
   observations: [],
   events: [],
 };
-
-function lifecycleOf(kind: KindDefinition, cr: KubeObject): LifecyclePhase {
-  if (cr.metadata.deletionTimestamp !== undefined) return 'deleting';
-  return cr.metadata.annotations?.[kind.operator.annotations.paused] === 'true' ? 'paused' : 'live';
-}
 
 /**
  * Builds the context for one custom resource. Its managed resources use the context to render and observe their
@@ -347,9 +359,8 @@ export function createRenderContext(
  * objects are kept.
  */
 function suppressCreation(observation: Observation, isCreationBlocked: boolean): Observation {
-  const { action, ...rest } = observation;
-  const isCreation = action !== undefined && ['create', 'generate'].includes(action.verb);
-  return isCreationBlocked && isCreation ? rest : observation;
+  const isCreation = ['create', 'generate'].includes(observation.action?.verb ?? '');
+  return isCreationBlocked && isCreation ? withhold(observation) : observation;
 }
 
 function namespaceTerminatingStatus({ namespace }: RenderContext<unknown>): StepStatus {

@@ -69,6 +69,7 @@ export function definePasswordRotation<Spec>(
       'all Pods can restart': when(({ isGenerated, blocker }) => isGenerated || blocker === undefined),
       'password replaced': when(({ isGenerated }) => isGenerated),
     },
+    reserves: ({ observation }) => (isRequestedRotation(observation) ? {} : undefined),
     states: {
       Idle: {
         description: 'No password rotation is in progress.',
@@ -83,6 +84,7 @@ export function definePasswordRotation<Spec>(
       },
       GeneratingPassword: {
         description: 'The operator writes a new password to the Secret.',
+        runs: secrets.map(({ id }) => id),
         transitions: [{ guard: 'password replaced', target: 'RestartingPods' }],
       },
       RestartingPods: { description: 'The operator applies the new password and restarts the Pods that use it.' },
@@ -92,11 +94,10 @@ export function definePasswordRotation<Spec>(
 }
 
 /**
- * Postpones a requested password rotation until the `PasswordRotation` workflow is in the state `GeneratingPassword`.
- * In any other state, this function removes the `rotate` action from `observation`, the reconcile result of a Secret.
- * In the state `Pending`, it also adds the `RotationPending` condition, which explains the delay.
+ * Adds the progress of the `PasswordRotation` workflow to the observation of a Secret. In the state `Pending`, that is
+ * the `RotationPending` condition, which explains the delay.
  */
-export function gatePasswordRotation(
+export function reportPasswordRotation(
   passwordRotation: PasswordRotation<unknown> | undefined,
   scope: RenderContext<unknown>,
   managed: ManagedResource<unknown>,
@@ -106,19 +107,17 @@ export function gatePasswordRotation(
   if (passwordRotation === undefined || request === undefined) return observation;
   const state = scope.workflowState(passwordRotation.workflow);
   if (state === 'GeneratingPassword') return observation;
-  const { action: _, ...withoutAction } = observation;
-  const gated = isRequestedRotation(observation) ? withoutAction : observation;
   const { blocker, requeueAt } = passwordRotation.observe(scope) ?? {};
   if (state !== 'Idle') {
     const condition =
       state === 'Pending' ? blocker && pendingCondition(scope.operator.plugin, request, blocker) : undefined;
-    return { ...gated, ...(condition && { condition }), ...(requeueAt !== undefined && { requeueAt }) };
+    return { ...observation, ...(condition && { condition }), ...(requeueAt !== undefined && { requeueAt }) };
   }
-  if (!isGeneratedFor(scope, managed, request)) return gated;
+  if (!isGeneratedFor(scope, managed, request)) return observation;
   // The Pods have restarted with the new password. Record the request as finished, so that a later Pod failure does not
   // move the workflow back to `RestartingPods`.
-  const handledRequests = { ...gated.checkpointPatch?.handledRequests, [ROLLED_OUT]: request };
-  return { ...gated, checkpointPatch: { ...gated.checkpointPatch, handledRequests } };
+  const handledRequests = { ...observation.checkpointPatch?.handledRequests, [ROLLED_OUT]: request };
+  return { ...observation, checkpointPatch: { ...observation.checkpointPatch, handledRequests } };
 }
 
 /**

@@ -133,11 +133,8 @@ export interface CacheReader {
    * this namespace, count.
    */
   nodesRunning(resource: Pick<ResolvedDependency, 'kind' | 'name'>, component: string): readonly string[];
-  /**
-   * Returns the Pods of the custom resources that depend on this one. A change to those Pods does not trigger a
-   * reconcile of this resource. Their status messages are not redacted.
-   */
-  podsOfDependents(): readonly CachedPod[];
+  /** Returns all custom resources in the namespace. A change to them does not trigger a reconcile. */
+  namespaceResources(): readonly StoredResource[];
   /** Returns the Pods that have all of these labels. */
   pods(namespace: string, labels: Readonly<Record<string, string>>): readonly CachedPod[];
   /** The Pods of all custom resources in the namespace. Their status messages are not redacted, so never quote them. */

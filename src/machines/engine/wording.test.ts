@@ -18,7 +18,7 @@ import { buildCrd } from '../../codegen/crd.ts';
 import { observeWithImagePolicy, describeToleratedImage } from './images.ts';
 import { defineKind, type KindDefinition } from './kind.ts';
 import { emptyCheckpoint } from './checkpoint.ts';
-import { JobLocks } from './locks.ts';
+import { JobLocks } from './job-locks.ts';
 import { createStepStatus, type MachineInput } from './machine/machine-input.ts';
 import { notBeingDeleted } from './machine/guards.ts';
 import type { ObservedState } from './observe.ts';

@@ -1,11 +1,14 @@
+import type { Hold } from './managed-resource.ts';
 import type { WorkflowGuardResults } from './machine/machine-input.ts';
 import type { RenderContext } from './render-context.ts';
 import { truncateMessage } from './status/truncate.ts';
 import type { WorkflowProgress, WorkflowStateCategory, WorkflowStatus } from './status/workflow-status.ts';
+import type { LockUse } from './lock.ts';
 
 /**
  * A multi-stage operation on a running resource, such as an upgrade. It is a parallel region of the kind's state
- * machine. Managed resources read its state with `scope.workflowState(workflow)`. See docs/contributing/workflows.md.
+ * machine. Each state declares what it runs and what it holds back. A managed resource can also derive its desired
+ * state from `scope.workflowState(workflow)`. See docs/contributing/workflows.md.
  *
  * Each reconcile starts at the first state and follows the transitions whose guards pass. The current state therefore
  * depends only on the cluster, never on the stored status.
@@ -23,6 +26,11 @@ export interface Workflow<Spec, State extends string = string, GuardName extends
   readonly guards: Readonly<Record<GuardName, WorkflowGuard<Spec>>>;
   /** The workflow's states, by name. The first one is the initial state. */
   readonly states: Readonly<Record<State, WorkflowState<NoInfer<State>, NoInfer<GuardName>, Spec>>>;
+  /**
+   * Selects the actions that may run only in a state that lists their resource in `runs`, such as the update to a new
+   * image. All other actions of those resources, such as the repair of drift, run in any state.
+   */
+  readonly reserves?: Hold<Spec>;
 }
 
 /** `Upgrading` describes a change of the software version, and `Progressing` describes any other planned change. */
@@ -44,6 +52,15 @@ export interface WorkflowState<State extends string, GuardName extends string, S
    * `idle` for the first state, and to `planned` for all others.
    */
   readonly category?: WorkflowStateCategory;
+  /**
+   * The IDs of the managed resources whose actions this state invokes. The order of the reconcile steps still applies,
+   * and a paused custom resource runs nothing.
+   */
+  readonly runs?: readonly string[];
+  /** The holds that apply in this state, keyed by a name for what they hold back, such as `workloads`. */
+  readonly holds?: Readonly<Record<string, Hold<Spec>>>;
+  /** The lock that the custom resource claims in this state. The state runs nothing until the lock is held. */
+  readonly lock?: LockUse<Spec>;
   /**
    * Returns the progress to show in the status while the workflow is in this state, such as step 2 of 5. If omitted,
    * the engine derives the numbers from the state graph (see `positionOf`), and uses `description` as the message.

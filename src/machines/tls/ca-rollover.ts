@@ -81,16 +81,19 @@ export function defineCARollover<Spec>(options: CARolloverOptions<Spec>): CARoll
       },
       DistributingCA: {
         description: `The operator adds the new CA to the trust bundle, and the Pods ${load} it.`,
+        runs: [id],
         progress: progress(1),
         transitions: [{ guard: trusted, target: 'ReplacingCertificates' }],
       },
       ReplacingCertificates: {
         description: `The new CA signs a new certificate, and the Pods ${load} it.`,
+        runs: [id],
         progress: progress(2),
         transitions: [{ guard: unused, target: 'RemovingOldCA' }],
       },
       RemovingOldCA: {
         description: `The operator removes the old CA from the trust bundle, and the Pods ${load} the bundle.`,
+        runs: [id],
         progress: progress(3),
       },
     },

@@ -1,6 +1,7 @@
 import type { EffectInvocation } from '../../effects/actors.ts';
 import { canSkipAddingFinalizer } from '../../effects/finalizer.ts';
 import { Builtin, refOf, type KubeObject } from '../../kube/object.ts';
+import { effectKey, type MachineEffect } from '../../machines/engine/machine/machine.ts';
 import type { Action, EffectVerb, EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { needsPersisting, serializeCheckpoint, type CheckpointPatch } from '../../machines/engine/checkpoint.ts';
@@ -42,7 +43,7 @@ export function planActions(
   const actions = decision.effects.flatMap((effect): PlannedAction[] =>
     effect.resource === undefined
       ? []
-      : (observed.actions.get(effect.resource) ?? [])
+      : (observed.actions.get(effectKey(effect)) ?? [])
           .filter((action) => !('writeAhead' in action && writeAhead.includes(action.writeAhead)))
           .map((action) => ({
             invocation: { verb: effect.verb, work: action },
@@ -54,7 +55,7 @@ export function planActions(
   // Save the checkpoint (the operator's persisted record of progress) if the current state invokes `saveCheckpoint`.
   // Write-ahead entries force a save in any state, because they must be stored before their actions run.
   if (invokes('saveCheckpoint') || writeAhead.length > 0)
-    actions.push(...planCheckpointSave(context, kind, cr, observed, writeAhead));
+    actions.push(...planCheckpointSave(context, kind, cr, observed, decision.effects, writeAhead));
   // Remove the operator's finalizer only if it is present. If it is already gone, no action is planned and the
   // reconcile goes on to update the status.
   if (invokes('removeFinalizer') && cr.metadata.finalizers?.includes(kind.operator.finalizer) === true)
@@ -71,13 +72,16 @@ function planCheckpointSave(
   kind: KindDefinition,
   cr: KubeObject,
   { checkpoint, actions }: ObservedState,
+  effects: readonly MachineEffect[],
   writeAhead: readonly CheckpointPatch[],
 ): PlannedAction[] {
   const { secret: checkpointSecret, durable, needsSigning, sign } = readCheckpointSource(context, kind, cr);
   if (checkpointSecret === undefined || !(needsSigning || needsPersisting(checkpoint, durable))) return [];
   // Postpone the save to the next pass if another action writes to the checkpoint's Secret in this pass. The two writes
   // would conflict.
-  if (writeAhead.length === 0 && (actions.get(kind.plan.checkpointSecret ?? '') ?? []).length > 0) return [];
+  const writesSecret = (effect: MachineEffect): boolean =>
+    effect.resource === kind.plan.checkpointSecret && actions.has(effectKey(effect));
+  if (writeAhead.length === 0 && effects.some(writesSecret)) return [];
   const text = serializeCheckpoint(checkpoint, sign);
   return [{ invocation: { verb: 'saveCheckpoint', work: { secret: checkpointSecret, text } } }];
 }

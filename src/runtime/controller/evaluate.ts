@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { removeFinalizer } from '../../effects/finalizer.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { containsPatch, applyCheckpointPatches, type CheckpointPatch } from '../../machines/engine/checkpoint.ts';
+import { effectKey } from '../../machines/engine/machine/machine.ts';
 import { nextState, type MachineDecision } from '../../machines/engine/machine/next-state.ts';
 import { observeCustomResource, type ObservedState } from '../../machines/engine/observe.ts';
 import type { CustomResource } from '../../machines/engine/custom-resource.ts';
@@ -97,6 +98,6 @@ function findUnsavedEntries(
 /** Returns the write-ahead entries of the pending actions, including those that are already saved. */
 function writeAheadEntries({ actions }: ObservedState, decision: MachineDecision): readonly CheckpointPatch[] {
   return decision.effects
-    .flatMap(({ resource = '' }) => actions.get(resource) ?? [])
+    .flatMap((effect) => actions.get(effectKey(effect)) ?? [])
     .flatMap((action) => ('writeAhead' in action ? [action.writeAhead] : []));
 }

@@ -160,7 +160,7 @@ export async function buildClusterSnapshot(
           .listByOwner(Builtin.Pod, namespace, dependency.kind, dependency.name)
           .filter(({ metadata }) => metadata.labels?.[Label.component] === component),
       ),
-    podsOfDependents: () => podsOfDependents(caches, kinds, cr),
+    namespaceResources: () => kinds.flatMap(({ type }) => caches.inNamespace(type, namespace)),
     namespacePods: () => caches.inNamespace(Builtin.Pod, namespace),
     pods: (_, labels) => {
       const candidates = Label.component in labels ? (podsByComponent.get(labels[Label.component]) ?? []) : pods;
@@ -215,12 +215,6 @@ function isSupersededByStatus(kind: KindDefinition, cr: KubeObject, { secret }: 
   const { owner, digests = {} } = readStatusCheckpoint(cr) ?? {};
   return (
     owner === cr.metadata.uid && Object.keys(digests).some((key) => key.startsWith(`${kind.plan.checkpointSecret}/`))
-  );
-}
-
-function podsOfDependents(caches: Caches, kinds: readonly KindDefinition[], cr: CustomResource<unknown>): KubeObject[] {
-  return dependentsOf(caches, kinds, cr).flatMap(({ kind, metadata: { namespace = '', name } }) =>
-    caches.listByOwner(Builtin.Pod, namespace, kind, name),
   );
 }
 

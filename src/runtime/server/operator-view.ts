@@ -8,6 +8,7 @@ import {
   type KubeEvent,
 } from '../../kube/object.ts';
 import type { Action } from '../../machines/engine/managed-resource.ts';
+import { effectKey } from '../../machines/engine/machine/machine.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { nextState, type MachineDecision } from '../../machines/engine/machine/next-state.ts';
 import type { MachineInput } from '../../machines/engine/machine/machine-input.ts';
@@ -121,7 +122,7 @@ export function createOperatorView(context: ViewContext): {
       const snapshot = await buildClusterSnapshot(context, kind, parsed, undefined, termination, signal);
       const { machineInput, actions, skippedStates = [] } = observeCustomResource(kind, parsed, snapshot);
       const decision = nextState(kind, readStoredStatus(cr)?.machine, machineInput);
-      const activeIds = new Set(decision.effects.map(({ resource }) => resource));
+      const activeIds = new Set(decision.effects.map(effectKey));
       const resourceRefs = Object.values(kind.plan.dependencies ?? {}).flatMap((dependency) => {
         const name = dependency.ref(parsed.spec);
         return name === undefined ? [] : [{ kind: dependency.kind, name }];

@@ -48,7 +48,7 @@ export function emptyRenderContext(kind: KindDefinition, cr: KubeObject): Render
       nodesRunning: () => [],
       diagnosis: () => undefined,
       listLabeled: () => [],
-      podsOfDependents: () => [],
+      namespaceResources: () => [],
       pods: () => [],
     },
     settings: kind.operator.settings,
@@ -140,7 +140,7 @@ function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObj
     isServed: () => true,
     nodesRunning: () => [],
     diagnosis: () => undefined,
-    podsOfDependents: () => [],
+    namespaceResources: () => [],
     listLabeled: <T extends KubeObject>(type: ResourceType<T>) =>
       cluster
         .list(type, { [Label.name]: kind.declaration.kind.toLowerCase(), [Label.instance]: cr.metadata.name })

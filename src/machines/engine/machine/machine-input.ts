@@ -1,3 +1,5 @@
+import type { KubeObject } from '../../../kube/object.ts';
+import type { OperatorDefinition } from '../operator-definition.ts';
 import type { Observation } from '../managed-resource.ts';
 import { isFault } from '../status/faults.ts';
 import type { WorkflowStatus } from '../status/workflow-status.ts';
@@ -48,6 +50,12 @@ export interface StepStatus {
 
 /** Whether a custom resource is being reconciled, is paused or is being deleted. */
 export type LifecyclePhase = 'live' | 'paused' | 'deleting';
+
+/** Returns the lifecycle phase of a custom resource. */
+export function lifecycleOf({ annotations }: OperatorDefinition, { metadata }: KubeObject): LifecyclePhase {
+  if (metadata.deletionTimestamp !== undefined) return 'deleting';
+  return metadata.annotations?.[annotations.paused] === 'true' ? 'paused' : 'live';
+}
 
 export const lifecyclePhases = ['live', 'paused', 'deleting'] as const satisfies LifecyclePhase[];
 

@@ -1,7 +1,7 @@
 import { assign, setup, type AnyActorLogic, type AnyStateNode, type MetaObject, type StateNodeConfig } from 'xstate';
 import type { KindDefinition, ReconcileStep } from '../kind.ts';
 import { effectVerbs, type ManagedResourceVerb } from '../managed-resource.ts';
-import type { Workflow } from '../workflow.ts';
+import type { Workflow, WorkflowState } from '../workflow.ts';
 import {
   allHealthy,
   deletionRequested,
@@ -24,11 +24,17 @@ import { PROVISIONING } from './state-value.ts';
 /**
  * A side effect that a state invokes as an XState actor. The actor runs in each reconcile that has work for it. `verb`
  * selects the actor logic in `src/effects/actors.ts`. `resource` is the ID of the target: a managed object or a
- * deletion step.
+ * deletion step. `workflow` is set if the state belongs to a workflow.
  */
-export type MachineEffect =
+export type MachineEffect = { readonly workflow?: string | undefined } & (
   | { readonly verb: ManagedResourceVerb | 'remove'; readonly resource: string }
-  | { readonly verb: 'addFinalizer' | 'removeFinalizer' | 'saveCheckpoint'; readonly resource?: undefined };
+  | { readonly verb: 'addFinalizer' | 'removeFinalizer' | 'saveCheckpoint'; readonly resource?: undefined }
+);
+
+/** Returns the key under which `ObservedState.actions` lists the actions of an effect, such as `api@Upgrade`. */
+export function effectKey({ resource = '', workflow }: Pick<MachineEffect, 'resource' | 'workflow'>): string {
+  return workflow === undefined ? resource : `${resource}@${workflow}`;
+}
 
 /** A transition of a machine. States are paths such as `DBSynced`, `Deleting.Stopped` or `Upgrade.Migrating`. */
 export interface MachineTransition {
@@ -74,10 +80,28 @@ type StateConfig = StateNodeConfig<
   MetaObject
 >;
 
+/** The `meta` field of a state: the names of its holds, and its lock as `Kind for mode`. */
+export interface StateMeta {
+  readonly holds?: readonly string[];
+  readonly lock?: string;
+}
+
+function describeMeta({ holds, lock }: Pick<WorkflowState<string, string>, 'holds' | 'lock'> = {}): Pick<
+  State,
+  'meta'
+> {
+  const meta = {
+    ...(holds && { holds: Object.keys(holds) }),
+    ...(lock && { lock: `${lock.lock.kind} for ${lock.mode}` }),
+  };
+  return holds || lock ? { meta } : {};
+}
+
 /** The declaration of a state, from which its XState configuration is generated. */
 interface State {
   readonly description: string;
   readonly tags?: string[];
+  readonly meta?: StateMeta;
   /**
    * The side effects that the state invokes as XState actors. An effect with `after` runs only when the listed
    * reconcile steps are done.
@@ -103,12 +127,14 @@ export type KindMachine = CompiledMachine['machine'];
  * @throws Error if two guards have the same name.
  */
 export function buildKindMachine(kind: KindDefinition): CompiledMachine {
-  const workflows = (kind.plan.workflows ?? []).map((workflow) => [workflow.name, workflowRegion(workflow)] as const);
+  const workflows = (kind.plan.workflows ?? []).map(
+    (workflow) => [workflow.name, workflowRegion(workflow, kind)] as const,
+  );
   const regions = { [PROVISIONING]: provisioningRegion(kind), ...Object.fromEntries(workflows) };
   return compile(kind.declaration.kind, kind.plan.version, regions);
 }
 
-/** Builds a machine that has only the region of one workflow. */
+/** Builds a machine that has only the region of one workflow, without its effects. */
 export function buildWorkflowMachine(workflow: Workflow<never>): CompiledMachine {
   return compile(workflow.name, 1, { [workflow.name]: workflowRegion(workflow) });
 }
@@ -127,7 +153,7 @@ function compile(id: string, version: number, regions: Readonly<Record<string, S
         return { target, ...(guard && { guard: guard.name }), actions: { type: 'recordTransition', params } as const };
       });
       const invoke = effects?.map((effect) => ({
-        id: effect.resource === undefined ? effect.verb : `${effect.verb}:${effect.resource}`,
+        id: effect.resource === undefined ? effect.verb : `${effect.verb}:${effectKey(effect)}`,
         src: effect.verb,
         ...(effect.after && { input: { after: effect.after } }),
       }));
@@ -214,7 +240,9 @@ function provisioningRegion(kind: KindDefinition): State {
       ...chain.backward.slice(0, index),
       chain.forward[index] ?? { target: 'Ready' },
     ];
-    return [name, liveState(description, effectsAfter(index), transitions)] as const;
+    // A state works on the step that follows it.
+    const meta = describeMeta(plan.steps[stepNames[index] ?? '']);
+    return [name, { ...liveState(description, effectsAfter(index), transitions), ...meta }] as const;
   });
   const operatingState = (name: string, description: string, effects: State['effects']): State =>
     liveState(description, effects, [
@@ -319,19 +347,29 @@ function resourceEffects({ stepNames, plan }: KindDefinition): NonNullable<State
  * Builds the state machine region of a workflow, such as an upgrade. Every non-initial state gets a guarded transition
  * back to the initial state. The machine checks that transition first.
  */
-function workflowRegion(workflow: Workflow<never>): State {
+function workflowRegion(workflow: Workflow<never>, kind?: KindDefinition): State {
   const [initial = ''] = Object.keys(workflow.states);
   const guards = mapValues(workflow.guards, (_, name) => workflowGuard(workflow.name, name));
   return {
     description: workflow.description,
-    states: mapValues(workflow.states, ({ description, transitions = [] }, name) => ({
+    states: mapValues(workflow.states, ({ description, transitions = [], runs, ...state }, name) => ({
       description,
+      ...(kind && runs && { effects: runs.map((resource) => workflowEffect(kind, workflow, resource)) }),
+      ...describeMeta(state),
       transitions: [
         ...(name === initial ? [] : [{ target: initial, guard: stateNoLongerApplies(workflow, name) }]),
         ...transitions.map(({ target, guard }) => ({ target, guard: guards[guard] ?? unknownGuard(workflow, guard) })),
       ],
     })),
   };
+}
+
+function workflowEffect(kind: KindDefinition, { name }: Workflow<never>, resource: string): MachineEffect {
+  const verb = kind.managedResources.find(({ id }) => id === resource)?.verb;
+  if (verb !== undefined) return { verb, resource, workflow: name };
+  throw new Error(
+    `Invalid kind definition in the operator's source code: the ${name} workflow runs '${resource}', but ${kind.declaration.kind} declares no object with that ID`,
+  );
 }
 
 function unknownGuard({ name }: Workflow<never>, guard: string): never {
@@ -375,7 +413,9 @@ export function effectsOf({ invoke }: AnyStateNode, steps?: MachineInput['steps'
     if (steps !== undefined && after.some((step: string) => steps[step]?.progress !== 'done')) return [];
     const verb = effectVerbs.find((candidate) => candidate === src);
     if (verb === 'addFinalizer' || verb === 'removeFinalizer' || verb === 'saveCheckpoint') return [{ verb }];
-    return verb === undefined ? [] : [{ verb, resource: id.slice(verb.length + 1) }];
+    if (verb === undefined) return [];
+    const [resource = '', workflow] = id.slice(verb.length + 1).split('@');
+    return [{ verb, resource, ...(workflow !== undefined && { workflow }) }];
   });
 }
 

@@ -66,11 +66,18 @@ export function nextWorkflowState(workflow: Workflow<never>, results: WorkflowGu
 export function nextStateFrom(machine: KindMachine, from: MachineValue, input: MachineInput): MachineDecision {
   const start = machine.resolveState({ value: from, context: {} });
   const [{ value, context }] = transition(machine, start, { type: 'OBSERVED', input });
+  const invoked = getStateNodes(machine.root, value).flatMap((state) => effectsOf(state, input.steps));
+  const ofWorkflows = invoked.filter(({ workflow }) => workflow !== undefined);
   return {
     value,
     state: provisioningState(value) ?? '',
     transitions: context.transitions ?? [],
-    effects: getStateNodes(machine.root, value).flatMap((state) => effectsOf(state, input.steps)),
+    // A workflow may change only the resources that the provisioning state may change, and in the same order.
+    effects: invoked.flatMap((effect) =>
+      effect.workflow === undefined
+        ? [effect, ...ofWorkflows.filter(({ resource }) => resource === effect.resource)]
+        : [],
+    ),
   };
 }
 

@@ -100,6 +100,7 @@ export function buildStatus(
       cause,
       outages: omitIfEmpty(outages),
       workflows: omitIfEmpty(workflows),
+      locks: omitIfEmpty(observed.locks ?? []),
     }),
     ...observed.kindStatus,
     machine: {

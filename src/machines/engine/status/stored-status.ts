@@ -67,6 +67,14 @@ export type ReconcileTrigger =
   | { readonly type: 'Watch'; readonly object: string; readonly change: 'Added' | 'Modified' | 'Deleted' }
   | { readonly type: 'Timer' | 'Resync' };
 
+/** An entry of `status.locks`. See `claimLock` for the phases. */
+export interface LockClaim {
+  /** The protected object, as `Kind/name`. */
+  readonly lock: string;
+  readonly mode: string;
+  readonly phase: 'Waiting' | 'Requested' | 'Held';
+}
+
 /** The status fields that all kinds share. Each kind can add more. */
 export interface CustomResourceStatus {
   readonly conditions: readonly Condition[];
@@ -87,6 +95,8 @@ export interface CustomResourceStatus {
   readonly outages?: readonly Outage[];
   /** The workflows that are not idle. Omitted if all workflows are idle. */
   readonly workflows?: readonly WorkflowStatus[];
+  /** The locks that the resource holds or waits for. Omitted if there are none. */
+  readonly locks?: readonly LockClaim[];
   readonly machine: MachineStatus;
   /**
    * Identifies the stored data of a kind such as a database. The value changes when the data is replaced, for example

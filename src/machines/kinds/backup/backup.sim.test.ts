@@ -1,58 +1,19 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { encryptKeyFile, generateBackupKeyPair } from '../../../../test/support/backup-keys.ts';
-import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../test/support/test-cluster.ts';
+import { describe, expect, it } from 'vitest';
+import {
+  backupSpec,
+  checkOutput,
+  keys,
+  readKeys,
+  restoreSpec,
+  services,
+  startCloud,
+  type Cloud,
+} from '../../../../test/support/backup-cloud.ts';
+import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import type { PodBehavior } from '../../../sandbox/nodes/behavior.ts';
-import { Label } from '../../engine/annotations.ts';
 import { Annotation } from '../../openstack/operator.ts';
 
-const keyPair = generateBackupKeyPair();
-const common = { controlPlaneRef: 'c', storage: { claimName: 'backups' } };
-const backupSpec = { ...common, publicKeySecretName: 'keys' };
-const restoreSpec = { ...common, privateKeySecretName: 'keys' };
 const [minute, hour] = [60_000, 3_600_000];
-const cloudSpec = { release: '2025.2', ovnNetwork: {}, nova: { virtType: 'fake' }, barbican: {} };
-
-async function startCloud() {
-  const cluster = await createReadyCluster([['OpenStackControlPlane', 'c', cloudSpec]], { delays: 'realistic' });
-  const { admin, world, clock, cr, typeOf } = cluster;
-  let operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    world.stop();
-  });
-  const data = Object.fromEntries(Object.entries(keyPair).map(([key, pem]) => [key, btoa(pem)]));
-  await admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'keys' }, data });
-  await admin.create(Builtin.PersistentVolumeClaim, {
-    apiVersion: 'v1',
-    kind: 'PersistentVolumeClaim',
-    metadata: { namespace, name: 'backups' },
-    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
-  });
-  const controlPlane = () => cr('OpenStackControlPlane', 'c');
-  return {
-    ...cluster,
-    controlPlane,
-    patch: (kind: string, name: string, body: object) => admin.mergePatch(typeOf(kind), { namespace, name }, body),
-    names: (type: string) => world.api.store.list(typeOf(type)).map(({ metadata }) => metadata.name),
-    job: (name: string) => cluster.get(Builtin.Job, name),
-    override: (component: string, behavior: PodBehavior) =>
-      world.overridePodBehavior(({ metadata }) => metadata.labels?.[Label.component] === component, behavior),
-    until: async (condition: () => boolean) => {
-      if (await clock.advanceUntil(condition)) return;
-      const all = ['OpenStackControlPlane', 'OpenStackBackup', 'OpenStackRestore'].map(typeOf);
-      const messages = all.flatMap((type) => world.api.store.list(type).map((each) => conditionOf(each, 'Ready')));
-      throw new Error(`not reached: ${String(condition)}\n${JSON.stringify(messages, undefined, 1)}`);
-    },
-    restartOperator: async (whileStopped: () => Promise<unknown>) => {
-      operator.kill();
-      await whileStopped();
-      operator = await cluster.start();
-    },
-  };
-}
-
-type Cloud = Awaited<ReturnType<typeof startCloud>>;
 const reasonOf = (resource: KubeObject | undefined) => conditionOf(resource, 'Ready')?.reason;
 
 describe('OpenStackBackup', () => {
@@ -171,21 +132,6 @@ describe('OpenStackBackupSchedule', () => {
 });
 
 describe('OpenStackRestore', () => {
-  const services = ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican'];
-  const keys = {
-    'keystone-credential-keys': { 0: `${'a'.repeat(43)}=`, 7: `${'b'.repeat(43)}=` },
-    'barbican-kek': { kek: 'k' },
-  };
-  const checkOutput = (release = '2025.2', names = services) => ({
-    terminationMessage: `backup b-1 ${names.map((name) => `${name}=${release}`).join()} ${encryptKeyFile(keys, keyPair['public.pem'])}`,
-  });
-  const readKeys = ({ get }: Cloud) =>
-    Object.fromEntries(
-      Object.keys(keys).map((name) => {
-        const entries = Object.entries(get(Builtin.Secret, `c-${name}`)?.data ?? {});
-        return [name, Object.fromEntries(entries.map(([key, value]) => [key, atob(value)]))];
-      }),
-    );
   const listPods = ({ world }: Cloud, pattern: RegExp) =>
     world.api.store.list(Builtin.Pod).flatMap(({ metadata }) => (pattern.test(metadata.name) ? [metadata.uid] : []));
   const databaseClients = /-(api|neutron-server|conductor|scheduler)-/;

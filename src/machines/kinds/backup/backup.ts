@@ -1,6 +1,7 @@
 /** The OpenStackBackup kind, which creates one encrypted backup (ADR 49). */
 
 import * as z from 'zod';
+import { holdForLock, withHold } from '../../engine/holds.ts';
 import { asset } from '../../engine/asset.ts';
 import { isJobRunInvalidated } from '../../engine/checkpoint.ts';
 import { defineKind, type KindDefinition } from '../../engine/kind.ts';
@@ -13,7 +14,7 @@ import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
 import { schemaRelease } from '../../openstack/upgrade/releases.ts';
 import { upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
-import { backupJob, findActiveMigration } from '../../resources/jobs/migration-job.ts';
+import { backupJob, useDatabaseLock } from '../../openstack/database/database-lock.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import {
   annotate,
@@ -24,8 +25,8 @@ import {
   isWaiting,
   listKeySecrets,
   listServices,
+  mariadbName,
   requireAvailableMariaDB,
-  restoreOf,
   waitFor,
   type DataKinds,
 } from './cloud.ts';
@@ -65,18 +66,12 @@ function listMigratedServices(scope: Scope, kinds: DataKinds) {
 }
 
 /**
- * Returns the reason why a database dump must wait, or undefined if it can start. A dump could be empty or inconsistent
- * during a restore, a schema migration, an upgrade or the first deployment.
+ * Returns the reason why the databases cannot be dumped, or undefined if they can. A dump could be empty or
+ * inconsistent after a failed migration or upgrade, or during the first deployment.
  */
 function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
   const mariadb = requireAvailableMariaDB(scope);
   if (isWaiting(mariadb)) return mariadb;
-  const restore = restoreOf(mariadb);
-  if (restore !== undefined)
-    return waitFor(scope, mariadb, `Waiting for OpenStackRestore/${restore} to unlock ${describeObject(mariadb)}`);
-  const migration = findActiveMigration(scope.operator, scope.lookup.namespacePods(), scope.now);
-  if (migration !== undefined)
-    return waitFor(scope, migration, `Waiting for the database migration in ${describeObject(migration)} to finish`);
   const withoutStatus = listServices(scope, kinds).find(({ checkpoint }) => checkpoint === undefined);
   if (withoutStatus !== undefined)
     return waitFor(scope, withoutStatus.live, `Waiting for the status of ${describeObject(withoutStatus.live)}`);
@@ -128,14 +123,11 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
       jobOutputs: { [startTimeKey]: getLiveJob(scope, backupJob.id)?.metadata.creationTimestamp },
     }),
   });
-  return {
-    ...job,
-    observe: (scope) => {
-      const { action, ...observation } = job.observe(scope);
-      const blocker = action?.verb === 'create' ? findDumpBlocker(scope, kinds) : undefined;
-      return { ...observation, ...(blocker ? { ...blocker.blocked, health: 'blocked' } : action && { action }) };
-    },
-  };
+  const lock = useDatabaseLock<Spec>('dump', mariadbName, ({ action }) => action.verb === 'create');
+  return withHold(withHold(job, holdForLock(lock)), ({ scope, action }) => {
+    const blocker = action.verb === 'create' ? findDumpBlocker(scope, kinds) : undefined;
+    return blocker && { ...blocker.blocked, health: 'blocked' };
+  });
 }
 
 function archiveJob(id: 'verify' | 'prune'): ManagedResource<Spec> {
@@ -154,7 +146,7 @@ function recordBackupTime({ mariadb: kind }: DataKinds): ManagedResource<Spec> {
   return task<Spec>({
     id: 'record',
     type: kind.type,
-    name: (scope) => componentName(scope, 'mariadb'),
+    name: mariadbName,
     done: 'The time of the backup is recorded',
     next: (scope) => {
       const [mariadb, time] = [getMariaDB(scope), scope.checkpoint.jobOutputs[startTimeKey]];

@@ -45,8 +45,10 @@ export function getControlPlane(scope: Scope): StoredResource | undefined {
   return scope.getCustomResource('OpenStackControlPlane', scope.cr.spec.controlPlaneRef);
 }
 
+export const mariadbName = (scope: Pick<Scope, 'cr'>): string => componentName(scope, 'mariadb');
+
 export function getMariaDB(scope: Scope): StoredResource | undefined {
-  return scope.getCustomResource('MariaDB', componentName(scope, 'mariadb'));
+  return scope.getCustomResource('MariaDB', mariadbName(scope));
 }
 
 export function listServices(scope: Scope, { services }: DataKinds): CloudService[] {

@@ -9,6 +9,7 @@ import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { isTrustedSecret } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
+import { useDatabaseLock } from '../../openstack/database/database-lock.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
 import { specRelease } from '../../openstack/upgrade/releases.ts';
 import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
@@ -23,6 +24,7 @@ import {
   isWaiting,
   listKeySecrets,
   listServices,
+  mariadbName,
   requireAvailableMariaDB,
   requireMariaDB,
   waitFor,
@@ -207,6 +209,7 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
   const controlPlaneTask = (id: string, done: string, next: (scope: Scope) => TaskProgress) =>
     task<Spec>({ id, type: controlPlaneType, name: (scope) => componentName(scope), done, next });
 
+  const lock = useDatabaseLock<Spec>('restore', mariadbName);
   const untilImported = runOnce<Spec>(type, 'importedAt', (scope) => scope.checkpoint.jobOutputs[importTimeKey] ?? '', {
     SecretsReady: {
       description: 'The Secrets with the private key and the storage credentials exist.',
@@ -238,6 +241,7 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
     ServicesStopped: {
       description: 'The services that use the databases are paused and have no running Pods.',
       completeWhen: 'Pods terminated',
+      lock,
       resources: [
         controlPlaneTask('stop', 'The services are stopped', (scope) => {
           const mariadb = requireAvailableMariaDB(scope);
@@ -248,11 +252,13 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
     Imported: {
       description: 'The databases contain the data of the backup.',
       completeWhen: 'import Job succeeded',
+      lock,
       resources: [importJob],
     },
     KeysRestored: {
       description: 'The Secrets contain the encryption keys of the backup, and the MariaDB has accepted the data.',
       completeWhen: 'keys written',
+      lock,
       resources: [
         ...kinds.services.flatMap((kind) => listKeySecrets(kind).map((suffix) => restoreKeys(kind, suffix))),
         controlPlaneTask('accept', 'The MariaDB has accepted the data', (scope) =>
@@ -266,6 +272,7 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
     ServicesResumed: {
       description: 'The services are resumed. They rerun their setup Jobs and start their Pods.',
       completeWhen: 'pause removed',
+      lock,
       resources: [controlPlaneTask('resume', 'The services are resumed', (scope) => resumeServices(scope, kinds))],
     },
     Completed: {

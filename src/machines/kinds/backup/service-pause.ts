@@ -1,8 +1,8 @@
 /**
  * Stops the services of a control plane for a restore, and resumes them afterwards.
  *
- * The `restore` annotation holds the name of an OpenStackRestore. On the MariaDB resource, it is a lock that blocks
- * backups and other restores. On a service's resource, it records that a restore, and not a user, paused the service.
+ * The `restore` annotation holds the name of an OpenStackRestore. On the MariaDB resource, it keeps the database lock
+ * even if the restore is deleted. On a service's resource, it records that a restore, and not a user, paused it.
  */
 
 import { Builtin, refOf } from '../../../kube/object.ts';
@@ -11,7 +11,6 @@ import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
-import { findActiveBackup } from '../../resources/jobs/migration-job.ts';
 import { hasPodFinished, isPodTerminating } from '../../resources/pods/pods.ts';
 import {
   annotate,
@@ -42,16 +41,8 @@ const cachingComponents = { Memcached: ['server'], Nova: ['compute', 'compute-no
  * request, a reason to wait, or undefined when all services have stopped.
  */
 export function stopServices(scope: Scope, kinds: DataKinds, mariadb: StoredResource): TaskProgress {
-  const holder = restoreOf(mariadb);
-  if (holder !== scope.name) {
-    // If the OpenStackRestore that holds the lock has been deleted, take over its lock. The services that it paused are
-    // still paused.
-    const other = holder === undefined ? undefined : scope.getCustomResource(scope.kind, holder);
-    if (other !== undefined) return waitFor(scope, other, `Waiting for ${describeObject(other)} to finish`);
-    const backup = findActiveBackup(scope.lookup.namespacePods(), scope.now);
-    if (backup !== undefined) return waitFor(scope, backup, `Waiting for the backup in ${describeObject(backup)}`);
+  if (restoreOf(mariadb) !== scope.name)
     return annotate(kinds.mariadb.type, mariadb, { [Annotation.restore]: scope.name }, 'locking the databases');
-  }
   const steps = listServices(scope, kinds).flatMap((service) => stopService(scope, service) ?? []);
   return steps.find((step) => 'verb' in step) ?? steps[0];
 }

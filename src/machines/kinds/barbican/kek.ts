@@ -8,6 +8,7 @@
  */
 
 import { Builtin } from '../../../kube/object.ts';
+import { waitingFor, withHold } from '../../engine/holds.ts';
 import { asset } from '../../engine/asset.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
 import { unneeded, type Action, type ManagedResource, type SecretGenerator } from '../../engine/managed-resource.ts';
@@ -15,7 +16,7 @@ import { managedResourceName, type CachedSecret, type RenderContext } from '../.
 import { databaseJobMutex, describeExistingDatabase, verifyDatabaseDataID } from '../../openstack/database/database.ts';
 import type { BaseServiceSpec as Spec } from '../../openstack/service/define-service-kind.ts';
 import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
-import { findUnsettled, withHold } from '../../resources/hold.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
@@ -89,8 +90,11 @@ export function withKekRotation({ SecretsReady, Deployed }: Steps, container: Ba
   const hasOldPods = (scope: Scope) => findUnsettled(scope, consumers) !== undefined || hasPodWithOldConfig(scope);
   const job = withHold(
     rewrapJob(container),
-    (scope) => !hasOldKey(scope) || hasOldPods(scope),
-    (scope) => `every API Pod to ${hasOldKey(scope) ? 'encrypt with' : 'load'} the new key encryption key`,
+    waitingFor(({ scope }) =>
+      !hasOldKey(scope) || hasOldPods(scope)
+        ? `every API Pod to ${hasOldKey(scope) ? 'encrypt with' : 'load'} the new key encryption key`
+        : undefined,
+    ),
   );
   const isTransitionDue = (scope: Scope) =>
     isRotating(scope) && !hasOldPods(scope) && (!hasOldKey(scope) || job.observe(scope).completed);

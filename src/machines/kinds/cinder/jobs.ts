@@ -1,13 +1,14 @@
 /** The Jobs that keep Cinder's volume types and service records in line with the spec. */
 
 import { asset } from '../../engine/asset.ts';
+import { waitingFor, withHold } from '../../engine/holds.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database/database.ts';
 import { imageFor } from '../../openstack/pods/images.ts';
 import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
-import { findUnsettled, withHold } from '../../resources/hold.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
@@ -76,5 +77,8 @@ export function cleanUpJob(
   const hasOldPods = (scope: Scope): boolean =>
     findUnsettled(scope, workloads) !== undefined ||
     workloads.some(({ id }) => listComponentPods(scope, id).some(isPodTerminating));
-  return withHold(job, hasOldPods, () => 'the rollout of the Cinder Pods');
+  return withHold(
+    job,
+    waitingFor(({ scope }) => (hasOldPods(scope) ? 'the rollout of the Cinder Pods' : undefined)),
+  );
 }

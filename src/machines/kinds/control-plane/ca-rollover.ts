@@ -33,7 +33,7 @@ export interface ApiCARollover {
  * certificate, and they trust the old CA while any API uses it. A service trusts the CAs in both `caBundle` and
  * `nextCABundle`, but serves a new certificate only if its CA is in `caBundle`.
  */
-export function defineApiCARollover(getApis: (scope: Scope) => LiveApis): ApiCARollover {
+export function defineApiCARollover(serviceIds: readonly string[], getApis: (scope: Scope) => LiveApis): ApiCARollover {
   const observe = cachedPerContext((scope: Scope) => observeCAs(Object.values(getApis(scope))));
   const workflow = defineWorkflow({
     name: 'CARollover',
@@ -51,13 +51,15 @@ export function defineApiCARollover(getApis: (scope: Scope) => LiveApis): ApiCAR
       },
       DistributingCA: {
         description: 'The services restart to trust the new CA. The APIs keep their old certificates.',
+        runs: serviceIds,
         transitions: [{ guard: 'all services trust new CA', target: 'ReplacingCertificates' }],
       },
       ReplacingCertificates: {
         description: 'The APIs restart to serve certificates that the new CA signed.',
+        runs: serviceIds,
         transitions: [{ guard: 'no API uses old CA', target: 'RemovingOldCA' }],
       },
-      RemovingOldCA: { description: 'The services restart to stop trusting the old CA.' },
+      RemovingOldCA: { description: 'The services restart to stop trusting the old CA.', runs: serviceIds },
     },
   });
   return {

@@ -63,10 +63,14 @@ function targetRelease(scope: Scope): string {
 /** Defines the workflow that switches the infrastructure components and the given services to high availability. */
 export function haRolloutFor(services: readonly OpenStackServiceKind[]): HaRollout {
   const sections = new Map(listComponentSections(services).map((section) => [section.kind.type.kind, section]));
-  return defineHaRollout(haRolloutOrder(services), (scope, kind) => {
-    const section = sections.get(kind);
-    return section && getComponent(scope, section.kind, section.id);
-  });
+  return defineHaRollout(
+    haRolloutOrder(services),
+    (kind) => sections.get(kind)?.id ?? kind,
+    (scope, kind) => {
+      const section = sections.get(kind);
+      return section && getComponent(scope, section.kind, section.id);
+    },
+  );
 }
 
 /** The workflows that change the TLS settings of the services. */
@@ -79,9 +83,10 @@ interface TlsWorkflows {
 export function tlsWorkflowsFor(services: readonly OpenStackServiceKind[], apis: readonly PublicApi[]): TlsWorkflows {
   const callersFirst = sortCallersFirst(services);
   const getApis = cachedPerContext((scope: RenderContext<unknown>) => getLiveServices(scope, callersFirst));
+  const ids = services.map(({ service }) => service.name);
   return {
-    migration: defineTlsMigration(getApis, (scope) => needsPlainHttpPorts(scope, apis)),
-    caRollover: defineApiCARollover(getApis),
+    migration: defineTlsMigration(ids, getApis, (scope) => needsPlainHttpPorts(scope, apis)),
+    caRollover: defineApiCARollover(ids, getApis),
   };
 }
 

@@ -58,6 +58,7 @@ it('switches the components of a running control plane to HA in order, and stops
 function haSpecOverrides(component: string, configured: object, specs: Record<string, object> = {}): object {
   const { specOverrides } = defineHaRollout(
     haRolloutOrder([nova]),
+    (kind) => kind.toLowerCase(),
     (_, name) => specs[name] && { apiVersion: '', kind: name, metadata: { name }, spec: specs[name] },
   );
   return specOverrides(createRenderContext({ spec: { availability: 'HA' } }), component, configured);

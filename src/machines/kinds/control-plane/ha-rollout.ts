@@ -138,6 +138,7 @@ const switchedGuard = (kind: string): string => `${kind} is HA and Ready`;
  */
 export function defineHaRollout(
   order: HaRolloutOrder,
+  getComponentId: (kind: string) => string,
   getLiveComponent: (scope: Scope, kind: string) => KubeObject | undefined,
 ): HaRollout {
   const kinds = Object.keys(order);
@@ -160,7 +161,8 @@ export function defineHaRollout(
   const switchingStates = kinds.map((kind, index) => {
     const next = kinds[index + 1];
     const transitions = next === undefined ? [] : [{ guard: switchedGuard(kind), target: switchingState(next) }];
-    return [switchingState(kind), { description: `${kind} switches to high availability.`, transitions }] as const;
+    const description = `${kind} switches to high availability.`;
+    return [switchingState(kind), { description, runs: [getComponentId(kind)], transitions }] as const;
   });
   const workflow = defineWorkflow<AvailabilitySpec, string, string>({
     name: 'HARollout',

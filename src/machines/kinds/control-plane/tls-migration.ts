@@ -69,6 +69,7 @@ const stages: Readonly<Record<string, { mode: TlsMode; change: TlsChange; caller
  * Keystone catalog. The HTTP ports then stay open.
  */
 export function defineTlsMigration(
+  serviceIds: readonly string[],
   getApis: (scope: Scope) => LiveApis,
   needsPlainHttp: (scope: Scope) => boolean,
 ): TlsMigration {
@@ -114,28 +115,37 @@ export function defineTlsMigration(
       },
       OpeningTLSPorts: {
         description: 'The APIs restart to serve HTTPS in addition to HTTP.',
+        runs: serviceIds,
         transitions: [{ guard: 'all APIs serve TLS', target: 'AdvertisingTLS' }],
       },
       AdvertisingTLS: {
         description: 'The Keystone catalog switches to the HTTPS endpoints.',
+        runs: serviceIds,
         transitions: [{ guard: 'catalog lists HTTPS', target: 'MovingClientsToTLS' }],
       },
       MovingClientsToTLS: {
         description: 'The services and the Gateway switch to the HTTPS endpoints.',
+        runs: serviceIds,
         transitions: [{ guard: 'all clients use TLS', target: 'ClosingHTTPPorts' }],
       },
-      ClosingHTTPPorts: { description: 'The APIs restart to close their HTTP ports.' },
+      ClosingHTTPPorts: { description: 'The APIs restart to close their HTTP ports.', runs: serviceIds },
       OpeningHTTPPorts: {
         description: 'The APIs restart to serve HTTP in addition to HTTPS.',
+        runs: serviceIds,
         transitions: [{ guard: 'all APIs serve HTTP', target: 'MovingClientsToHTTP' }],
       },
       MovingClientsToHTTP: {
         description: 'The catalog, the services and the Gateway switch to the HTTP endpoints.',
+        runs: serviceIds,
         transitions: [{ guard: 'all clients use HTTP', target: 'ClosingTLSPorts' }],
       },
-      ClosingTLSPorts: { description: 'The APIs close their HTTPS ports one at a time, callers first.' },
+      ClosingTLSPorts: {
+        description: 'The APIs close their HTTPS ports one at a time, callers first.',
+        runs: serviceIds,
+      },
       Canceling: {
         description: 'TLS was disabled before the APIs had certificates, so all APIs return to HTTP at the same time.',
+        runs: serviceIds,
       },
     },
   });

@@ -1,10 +1,12 @@
 /** The `Upgrade` workflow of a control plane, which changes the release of one service at a time (ADR 21, ADR 39). */
 
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { claimLock } from '../../engine/lock.ts';
 import { dependencyNotReady } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
 import { lastBackupTime } from '../../openstack/database/backup-time.ts';
+import { useDatabaseLock } from '../../openstack/database/database-lock.ts';
 import {
   isSchemaCompatible,
   releaseInImageTag,
@@ -74,6 +76,8 @@ interface ServiceProgress {
 
 type Direction = 'upgrade' | 'rollback';
 
+const lock = useDatabaseLock<ControlPlaneSpec>('upgrade', (scope) => managedResourceName(scope, 'mariadb'));
+
 const pointOfNoReturnState = 'PointOfNoReturn';
 const waitingForBackupState = 'WaitingForBackup';
 const rollbackRejectedState = 'RollbackRejected';
@@ -100,7 +104,7 @@ export function defineControlPlaneUpgrade(
   );
   const kinds = services.map(({ type }) => type.kind);
   const irreversibleKind = services.find(({ service }) => service.rollback === 'until-first-pod')?.type.kind;
-  const workflow = buildWorkflow(kinds, irreversibleKind, listProgress, inputs.targetRelease);
+  const workflow = buildWorkflow(services, irreversibleKind, listProgress, inputs.targetRelease);
   const laterKinds = kinds.slice(kinds.findIndex((kind) => kind === irreversibleKind) + 1);
   const irreversibleStates = [pointOfNoReturnState, ...laterKinds.map(upgradingState)];
 
@@ -121,6 +125,13 @@ export function defineControlPlaneUpgrade(
           reason: 'BackupRequired',
           message: `The upgrade to release ${target} is waiting for a backup that is at most ${scope.cr.spec.backupBeforeUpgrade?.maxAgeMinutes} minutes old (spec.backupBeforeUpgrade). Create an OpenStackBackup`,
           involvedObject: { kind: scope.kind, name: scope.name },
+        };
+      const lockWait = workflow.states[state]?.lock && claimLock(scope, lock).wait;
+      if (lockWait !== undefined)
+        return {
+          currentRelease: service.release,
+          message: `${kind}/${service.name} stays at release ${service.release}`,
+          ...lockWait,
         };
       if (state === ownState || skipsWait) return undefined;
       const current = progress.find((other) =>
@@ -250,11 +261,12 @@ function isReplacingPods({ isAtTarget, release, apiRelease, state }: ServiceProg
 }
 
 function buildWorkflow(
-  kinds: readonly string[],
+  services: readonly OpenStackServiceKind[],
   irreversibleKind: string | undefined,
   listProgress: (scope: Scope) => readonly ServiceProgress[],
   targetRelease: (scope: Scope) => string,
 ): Workflow<ControlPlaneSpec> {
+  const kinds = services.map(({ type }) => type.kind);
   const isPending = (direction: Direction) => (scope: Scope) =>
     listProgress(scope).some(({ pending }) => pending === direction);
   const guards: Record<string, WorkflowGuard<ControlPlaneSpec>> = {
@@ -282,21 +294,21 @@ function buildWorkflow(
       const transitions = next === undefined ? [] : [{ guard: finished, target: stateOf(next) }];
       const description = `The operator ${verb} ${kind}, and waits until it is Ready.`;
       const isSkipped = (scope: Scope): boolean => listProgress(scope).every((service) => service.kind !== kind);
-      states[stateOf(kind)] = { description, progress, isSkipped, transitions };
+      const runs = services.flatMap(({ type, service }) => (type.kind === kind ? service.name : []));
+      const common = { runs, lock, progress, isSkipped };
+      states[stateOf(kind)] = { description, ...common, transitions };
       if (!isUpgrade || kind !== irreversibleKind) return;
 
       const started = `first ${kind} Pod upgraded`;
       guards[started] = (scope) => listProgress(scope).every((each) => each.kind !== kind || isReplacingPods(each));
       states[stateOf(kind)] = {
         description: `The operator migrates the database schema of ${kind}. A rollback is still possible.`,
-        progress,
-        isSkipped,
+        ...common,
         transitions: [{ guard: started, target: pointOfNoReturnState }],
       };
       states[pointOfNoReturnState] = {
         description: `The operator replaces the ${kind} Pods. A rollback is no longer possible.`,
-        progress,
-        isSkipped,
+        ...common,
         transitions,
       };
     });

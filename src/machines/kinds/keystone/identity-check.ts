@@ -5,6 +5,7 @@
  */
 
 import { asset } from '../../engine/asset.ts';
+import { waitingFor, withHold } from '../../engine/holds.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { FileTemplates, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
@@ -22,7 +23,7 @@ import {
 import { imageFor } from '../../openstack/pods/images.ts';
 import { withKeystoneClient } from '../../openstack/service/keystone-client-script.ts';
 import { configFileMounts, kollaVenvBinary } from '../../openstack/service/service-container.ts';
-import { findUnsettled, withHold } from '../../resources/hold.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
 import { optionalWorkload } from '../../resources/optional-resource.ts';
 import { minimalResourceRequests, restrictedPodSpec } from '../../resources/pods/pod-spec.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
@@ -74,14 +75,10 @@ export function identityChecks<Spec extends CheckSpec>(checks: readonly Identity
      */
     after: (deployed: readonly ManagedResource<Spec>[], bootstrap: ManagedResource<Spec>): ManagedResource<Spec>[] => {
       const awaited = [...deployed.filter(({ id }) => id === 'api'), bootstrap];
-      return [bootstrap, ...defined.map(({ resource }) => holdUntilSettled(resource, awaited))];
+      const hold = waitingFor<Spec>(({ scope }) => findUnsettled(scope, awaited) && 'the Keystone API');
+      return [bootstrap, ...defined.map(({ resource }) => withHold(resource, hold))];
     },
   };
-}
-
-function holdUntilSettled<Spec>(resource: ManagedResource<Spec>, awaited: readonly ManagedResource<Spec>[]) {
-  const isHeld = (scope: RenderContext<Spec>) => findUnsettled(scope, awaited) !== undefined;
-  return withHold(resource, isHeld, () => 'the Keystone API');
 }
 
 function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {

@@ -6,7 +6,7 @@ import { managedResourceName, type RenderContext } from '../../engine/render-con
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { defineQuorumCluster } from '../../resources/clustering/membership.ts';
 import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
-import { deferUpdatesDuringMigrations } from '../../resources/jobs/migration-job.ts';
+import { lockRestart, useDatabaseLock } from '../../openstack/database/database-lock.ts';
 import { restrictedPodSpec, minimalResourceRequests } from '../../resources/pods/pod-spec.ts';
 import { serviceResource } from '../../resources/network/service.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
@@ -48,6 +48,12 @@ export const mariadbStatefulSetOptions = defineQuorumCluster<GaleraSpec>({
   suffix: '',
   replicas: (cr) => cr.replicas,
   isClustered: isGaleraEnabled,
+  // The holder of the lock may be waiting for an unavailable cluster to recover.
+  lock: useDatabaseLock(
+    'conversion',
+    ({ name }) => name,
+    ({ observation }) => observation.available === true,
+  ),
 });
 
 const certificateDirectory = '/etc/mariadb-transport';
@@ -108,7 +114,7 @@ export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
   }),
   podDisruptionBudget<GaleraSpec>({ workloadId: 'proxy', replicas: proxyReplicas }),
   onlyWithGalera(
-    deferUpdatesDuringMigrations(
+    lockRestart(
       deploymentResource<GaleraSpec>({
         id: 'proxy',
         replicas: proxyReplicas,

@@ -26,7 +26,7 @@ import {
 import { serverCertificateFiles, defineServerCertificate } from '../../tls/server-tls.ts';
 import { findMissingClaim, singleReplicaVolume } from '../../resources/data/volume.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network/network-policy.ts';
-import { deferUpdatesDuringMigrations } from '../../resources/jobs/migration-job.ts';
+import { lockRestart } from '../../openstack/database/database-lock.ts';
 import { serviceResource } from '../../resources/network/service.ts';
 import { singleOrClusteredResource } from '../../resources/for-each.ts';
 import { deletionPolicyField, spreadField } from '../../openstack/config/spec-fields.ts';
@@ -161,7 +161,7 @@ export const mariadb = defineKind(
             // proxy on a failed node until its Pod is deleted.
             publishesOnlyReady: (scope) => selectMariadbServiceTarget(scope) === 'proxy',
           }),
-          preventDowngrade(deferUpdatesDuringMigrations(server.workload), { image }),
+          preventDowngrade(lockRestart(server.workload), { image }),
           singleOrClusteredResource(
             singleReplicaVolume<Spec>({ ...server.volumes, definesDataID: true }),
             replicatedVolumes<Spec>(server.volumes),

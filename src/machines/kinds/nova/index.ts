@@ -264,7 +264,8 @@ export const nova = defineServiceKind({
     ...Object.keys(controlServiceImages).map((of) =>
       podDisruptionBudget<Spec>({ workloadId: of, replicas: (cr) => (isDeployed(cr, of) ? cr.replicas : 0) }),
     ),
-    ...credentialRotation.withGrantJobs(controlServiceWorkloads),
+    ...credentialRotation.grantJobs,
+    ...controlServiceWorkloads,
   ],
   stepDescriptions: { Deployed: 'The Nova APIs, the scheduler and the conductor are running and ready.' },
   steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { url, credentialRotation }) => ({

@@ -97,6 +97,7 @@ export const nodeMaintenance = defineWorkflow({
     },
     Disabling: {
       description: 'A Job disables the compute services of the cordoned nodes.',
+      runs: [jobId],
       transitions: [{ guard: 'compute services disabled', target: 'Cordoned' }],
     },
     Cordoned: {
@@ -106,6 +107,7 @@ export const nodeMaintenance = defineWorkflow({
     },
     Migrating: {
       description: 'A Job migrates the instances to other nodes. The drain waits.',
+      runs: [jobId],
       progress: drainProgress,
       transitions: [
         { guard: 'no instances left', target: 'Drained' },
@@ -115,9 +117,10 @@ export const nodeMaintenance = defineWorkflow({
     Drained: { description: 'The drained nodes have no instances and can be rebooted.', category: 'idle' },
     Blocked: {
       description: 'An instance cannot move. The drain waits, and the Job retries the migration.',
+      runs: [jobId],
       progress: (scope: Scope) => ({ ...drainProgress(scope), message: describeBlockedDrain(scope) }),
     },
-    Enabling: { description: 'A Job enables the compute services that the operator disabled.' },
+    Enabling: { description: 'A Job enables the compute services that the operator disabled.', runs: [jobId] },
   },
 });
 

@@ -9,7 +9,7 @@ import { migrationJobInputs } from '../../openstack/database/db-sync.ts';
 import type { ServiceUpgradeOptions } from '../../openstack/upgrade/service-upgrade.ts';
 import { deploymentRolloutStatus } from '../../resources/workloads/rollout.ts';
 import { jobResource, type BlockedResult } from '../../resources/jobs/job.ts';
-import { withMigrationBudget } from '../../resources/jobs/migration-job.ts';
+import { migrationResources } from '../../openstack/database/database-lock.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../openstack/service/service-container.ts';
 import { novaConfigPath } from './config.ts';
@@ -211,7 +211,7 @@ export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSp
     }),
     checkpointOnSuccess: (scope) => ({ jobOutputs: { [migrationsJobId]: desiredRelease(scope) } }),
   });
-  return withMigrationBudget(migrations);
+  return migrationResources(migrations);
 }
 
 /** Python program that waits until every compute service has the service version of this release. */

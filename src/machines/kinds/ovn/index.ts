@@ -25,7 +25,7 @@ import { serviceResource } from '../../resources/network/service.ts';
 import {
   rollbackStage,
   upgradeStage,
-  withUpgradeWorkflow,
+  defineUpgradeWorkflow,
   type WorkloadGroup,
 } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
@@ -173,7 +173,7 @@ const steps: ReconcilePlan<Spec, never>['steps'] = {
   NodesReady: nodeAgentsStep(nodeResources),
 };
 
-const upgrade = withUpgradeWorkflow<Spec, never>(
+const upgrade = defineUpgradeWorkflow<Spec, never>(
   {
     description: "Replaces the OVN Pods in OVN's rolling upgrade order. A rollback uses the reverse order.",
     stages: workloadGroups.map(upgradeStage),
@@ -250,9 +250,9 @@ export const ovnNetwork = defineKind(
       otherKinds: { Nova: [southboundDb.port] },
       nodes: [southboundDb.port],
     },
-    steps: upgrade.steps,
+    steps,
     conditions: (scope) => [chassisAvailableCondition(scope), ...gatewayConditions(scope)],
-    workflows: [upgrade.workflow, certificate.caRollover, northboundCluster.membership, southboundCluster.membership],
+    workflows: [upgrade, certificate.caRollover, northboundCluster.membership, southboundCluster.membership],
     status: (scope) => ({
       northboundDBEndpoint: `ssl:${managedResourceName(scope, northboundDb.id)}.${scope.namespace}.svc:${northboundDb.port}`,
       southboundDBEndpoint: `ssl:${managedResourceName(scope, southboundDb.id)}.${scope.namespace}.svc:${southboundDb.port}`,

@@ -1,12 +1,12 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
+import { waitingFor, withHold } from '../../engine/holds.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
 import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { wrapWithInstances } from '../../resources/for-each.ts';
-import { withHold } from '../../resources/hold.ts';
 import { optionalWorkload } from '../../resources/optional-resource.ts';
 import type { PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { secretDigest, userSecret } from '../../resources/data/secret.ts';
@@ -168,8 +168,9 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
       wrapWithInstances(resource, (each) =>
         withHold(
           each,
-          (scope) => !hasPassed(scope),
-          (scope) => `Deployment/${check.name(scope)} to verify the Ceph settings`,
+          waitingFor(({ scope }) =>
+            hasPassed(scope) ? undefined : `Deployment/${check.name(scope)} to verify the Ceph settings`,
+          ),
         ),
       ),
   };

@@ -1,10 +1,11 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { Hold, ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import { waitingFor } from '../../engine/holds.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady } from '../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
-import { findUnsettled, withHold } from '../../resources/hold.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { credentialJob, credentialSecret, type RotatableCredential } from './credential.ts';
 
@@ -13,11 +14,8 @@ export interface CredentialRotation<Spec> {
   /** Empty if the service has no rotatable credentials. */
   readonly workflows: readonly Workflow<Spec>[];
   readonly secrets: readonly ManagedResource<Spec>[];
-  /**
-   * Returns `resources`, preceded by one `-grant` Job per credential. The workloads in `resources` are not created or
-   * updated until these Jobs have succeeded.
-   */
-  readonly withGrantJobs: (resources: readonly ManagedResource<Spec>[]) => readonly ManagedResource<Spec>[];
+  /** The Jobs that make new credentials valid. Add them to the first reconcile step whose workloads use these. */
+  readonly grantJobs: readonly ManagedResource<Spec>[];
   /** The Jobs that revoke old credentials. Add them to the last reconcile step whose workloads use the credentials. */
   readonly revokeJobs: readonly ManagedResource<Spec>[];
 }
@@ -34,8 +32,7 @@ export function defineCredentialRotation<Spec>(
   credentials: readonly RotatableCredential<Spec>[],
   users: readonly ManagedResource<Spec>[],
 ): CredentialRotation<Spec> {
-  if (credentials.length === 0)
-    return { workflows: [], secrets: [], withGrantJobs: (resources) => resources, revokeJobs: [] };
+  if (credentials.length === 0) return { workflows: [], secrets: [], grantJobs: [], revokeJobs: [] };
   const secrets = credentials.map((credential) => observedOnce(credentialSecret(credential)));
   const grants = credentials.map((credential) => observedOnce(credentialJob(credential, 'grant')));
   const revokes = credentials.map((credential) => observedOnce(credentialJob(credential, 'revoke')));
@@ -60,6 +57,22 @@ export function defineCredentialRotation<Spec>(
   const when = (holds: (facts: ReturnType<typeof observe>) => boolean) => (scope: RenderContext<Spec>) =>
     holds(observe(scope));
 
+  // Every new Pod reads the latest value of the Secret, and could not authenticate with an invalid credential. A new
+  // credential is therefore written only when the grant Job is able to make it valid.
+  const holdNewCredential: Hold<Spec> = ({ scope, observation }) => {
+    if (!writesSecret(observation)) return undefined;
+    const { reason, message, involvedObject = observation.involvedObject } = observe(scope).blocker ?? observation;
+    return { health: 'blocked', reason, message, involvedObject };
+  };
+  const holdRevocation = waitingFor<Spec>(({ scope, declarationId }) =>
+    idsOf(revokes).includes(declarationId)
+      ? describeCause(observe(scope).pendingGrant ?? observe(scope).outdated)
+      : undefined,
+  );
+  const holdWorkloads = waitingFor<Spec>(({ scope, declarationId }) =>
+    idsOf(workloads).includes(declarationId) ? describeCause(observe(scope).pendingGrant) : undefined,
+  );
+
   const workflow = defineWorkflow({
     name: 'CredentialRotation',
     description:
@@ -74,6 +87,7 @@ export function defineCredentialRotation<Spec>(
       'grant Job succeeded': when(({ pendingGrant }) => pendingGrant === undefined),
       'all reachable Pods replaced': when(({ outdated }) => outdated === undefined),
     },
+    reserves: (pending) => holdNewCredential(pending) ?? holdRevocation(pending),
     states: {
       Idle: {
         description: 'No credential rotation is in progress.',
@@ -85,54 +99,27 @@ export function defineCredentialRotation<Spec>(
       },
       GeneratingCredential: {
         description: 'The operator writes a new credential to the Secret.',
+        runs: idsOf(secrets),
         transitions: [{ guard: 'credential generated', target: 'Granting' }],
       },
       Granting: {
         description: 'The grant Job makes the new credential valid. No workload is updated yet.',
+        runs: idsOf(grants),
+        holds: { workloads: holdWorkloads },
         transitions: [{ guard: 'grant Job succeeded', target: 'ReplacingPods' }],
       },
       ReplacingPods: {
         description: 'The Pods restart with the new credential. The old credential is still valid.',
+        runs: idsOf(workloads),
         transitions: [{ guard: 'all reachable Pods replaced', target: 'Revoking' }],
       },
-      Revoking: { description: 'The revoke Job deletes the old credential.' },
+      Revoking: { description: 'The revoke Job deletes the old credential.', runs: idsOf(revokes) },
     },
   });
-
-  // Write a new credential to the Secret only in `GeneratingCredential`, when the grant Job is able to make it valid.
-  // Every new Pod reads the latest value of the Secret, and could not authenticate with an invalid credential.
-  const gateSecret = (secret: ManagedResource<Spec>): ManagedResource<Spec> => ({
-    ...secret,
-    observe: (scope) => {
-      const observation = secret.observe(scope);
-      if (!writesSecret(observation) || scope.workflowState(workflow) === 'GeneratingCredential') return observation;
-      const { action: _, ...rest } = observation;
-      const { reason, message, involvedObject = rest.involvedObject } = observe(scope).blocker ?? rest;
-      return { ...rest, health: 'blocked', reason, message, involvedObject };
-    },
-  });
-  const gateWorkload = (workload: ManagedResource<Spec>) =>
-    withHold(
-      workload,
-      (scope) => scope.workflowState(workflow) === 'Granting',
-      (scope) => describeCause(observe(scope).pendingGrant),
-    );
-  const gateRevokeJob = (job: ManagedResource<Spec>) =>
-    withHold(
-      job,
-      (scope) => scope.workflowState(workflow) !== 'Revoking',
-      (scope) => describeCause(observe(scope).pendingGrant ?? observe(scope).outdated),
-    );
-  return {
-    workflows: [workflow],
-    secrets: secrets.map(gateSecret),
-    withGrantJobs: (resources) => [
-      ...grants,
-      ...resources.map((each) => (isWorkload(each) ? gateWorkload(each) : each)),
-    ],
-    revokeJobs: revokes.map(gateRevokeJob),
-  };
+  return { workflows: [workflow], secrets, grantJobs: grants, revokeJobs: revokes };
 }
+
+const idsOf = (resources: readonly { readonly id: string }[]): string[] => resources.map(({ id }) => id);
 
 /** Caches the result of `resource.observe`, because both the workflow guards and the reconcile step call it. */
 function observedOnce<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {

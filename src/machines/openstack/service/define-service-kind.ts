@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { CheckpointPatch } from '../../engine/checkpoint.ts';
+import { waitingFor, withHold } from '../../engine/holds.ts';
 import {
   defineKind,
   type ApiEndpoint,
@@ -11,8 +12,8 @@ import {
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { findUnsettled, withHold } from '../../resources/hold.ts';
-import { withMigrationBudget } from '../../resources/jobs/migration-job.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
+import { lockKeyRotation, migrationResources } from '../database/database-lock.ts';
 import { ingressNetworkPolicy } from '../../resources/network/network-policy.ts';
 import { apiCertificateResources, certificateExpiryConditions } from '../../tls/api-certificate.ts';
 import { advertisedUrl, apiEndpointColumn, apiStatusFields, buildApiStatus } from './api.ts';
@@ -52,7 +53,7 @@ import {
 import type { ExtraConfigEntry } from '../config/oslo-config.ts';
 import { policyOverridesField, policyResources, type PolicySpec } from './policy.ts';
 import type { ControlPlaneIntegration, OpenStackServiceKind, ServiceDescriptor } from './service-descriptor.ts';
-import { blockIfRejected, withServiceUpgrade, type ServiceUpgradeOptions } from '../upgrade/service-upgrade.ts';
+import { blockIfRejected, defineServiceUpgrade, type ServiceUpgradeOptions } from '../upgrade/service-upgrade.ts';
 import { commonServiceDependencies, commonServiceFields, databaseServiceRules } from '../config/spec-fields.ts';
 import { servicePodDefaults } from '../config/timeouts.ts';
 import { omitUndefined } from '../../../kube/object.ts';
@@ -90,7 +91,7 @@ type StandardStepName = 'SecretsReady' | 'DBCreated' | 'DBSynced' | 'Deployed' |
 export interface ServiceKindContext<Spec> {
   /** Returns the cluster-internal URL that the catalog lists. */
   readonly url: (scope: RenderContext<Spec>) => string;
-  readonly credentialRotation: Pick<CredentialRotation<Spec>, 'secrets' | 'withGrantJobs' | 'revokeJobs'>;
+  readonly credentialRotation: Pick<CredentialRotation<Spec>, 'secrets' | 'grantJobs' | 'revokeJobs'>;
 }
 
 /** The options that `defineOpenStackService` and `defineServiceKind` share. */
@@ -229,7 +230,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   const credentialRotation = defineCredentialRotation<BaseServiceSpec>(credentials, options.credentialUsers);
   const context = { url, credentialRotation };
   const steps = buildStandardSteps(options, context, { entry, isKeystoneClient, messaging, standardDependencies });
-  const upgrade = withCephCheckAndUpgrade(options, options.steps?.(steps, context) ?? steps);
+  const upgrade = withHoldsAndUpgrade(options, options.steps?.(steps, context) ?? steps);
 
   const spec = z.strictObject({
     ...(isKeystoneClient ? commonServiceFields : identityServiceFields),
@@ -290,24 +291,26 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
 }
 
 /**
- * Returns the `Upgrade` workflow and a copy of `steps`. In the copy, each workload waits for its stage of an upgrade.
- * If the service uses Ceph, the workloads also wait for the Ceph check to pass.
+ * Returns the `Upgrade` workflow and the final steps. In these steps, the rotation of an encryption key waits for the
+ * database lock, and the workloads of a service that uses Ceph wait for the Ceph check.
  */
-function withCephCheckAndUpgrade(
+function withHoldsAndUpgrade(
   { ceph, migration, upgrade, credentialUsers }: ServiceKindOptions<BaseServiceSpec>,
   steps: ReconcilePlan<BaseServiceSpec>['steps'],
 ) {
-  if (ceph === undefined) return withServiceUpgrade(migration, upgrade, steps);
-  const hold = (resource: ManagedResource<BaseServiceSpec>) =>
-    resource.desiredImage !== undefined && credentialUsers.some(({ id }) => id === resource.id)
-      ? ceph.holdUntilChecked(resource)
-      : resource;
-  const held = Object.entries(steps).map(([name, step]) => [name, { ...step, resources: step.resources.map(hold) }]);
+  const hold = (resource: ManagedResource<BaseServiceSpec>) => {
+    if (resource.encryptsData === true) return lockKeyRotation(resource);
+    const isClient = resource.desiredImage !== undefined && credentialUsers.some(({ id }) => id === resource.id);
+    return isClient && ceph !== undefined ? ceph.holdUntilChecked(resource) : resource;
+  };
+  const held = Object.fromEntries(
+    Object.entries(steps).map(([name, step]) => [name, { ...step, resources: step.resources.map(hold) }]),
+  );
   // Upgrade the Ceph check Deployment with the first group, because a workload of any group can be waiting for it.
   const groups = upgrade.groups.map((group, index) =>
-    index === 0 ? { ...group, workloads: [ceph.check.id, ...group.workloads] } : group,
+    index === 0 && ceph !== undefined ? { ...group, workloads: [ceph.check.id, ...group.workloads] } : group,
   );
-  return withServiceUpgrade(migration, { ...upgrade, groups }, Object.fromEntries(held));
+  return { steps: held, workflow: defineServiceUpgrade(migration, { ...upgrade, groups }, held) };
 }
 
 /** Inputs for building a service's standard reconcile steps, such as its catalog entry and its dependencies. */
@@ -345,8 +348,7 @@ function buildStandardSteps(
   // operator would record the new one as registered.
   const registrationJob = withHold(
     catalogRegistrationJob(entry),
-    (scope) => findUnsettled(scope, [config]) !== undefined,
-    (scope) => `Secret/${config.name(scope)} to be updated`,
+    waitingFor(({ scope }) => findUnsettled(scope, [config]) && `Secret/${config.name(scope)} to be updated`),
   );
   return {
     SecretsReady: {
@@ -383,7 +385,7 @@ function buildStandardSteps(
       description: 'The database schema is migrated to the version that the image requires.',
       completeWhen: 'db-sync Job succeeded',
       dependsOn: ['database'],
-      resources: withMigrationBudget(syncJob),
+      resources: migrationResources(syncJob),
     },
     Deployed: {
       description: options.stepDescriptions?.Deployed ?? `The ${kind} API is running and ready.`,

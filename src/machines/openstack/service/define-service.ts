@@ -3,7 +3,7 @@ import type { ApiEndpoint } from '../../engine/kind.ts';
 import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { drainTimeoutSeconds } from '../../resources/pods/connection-draining.ts';
-import { withMigrationBudget } from '../../resources/jobs/migration-job.ts';
+import { migrationResources } from '../database/database-lock.ts';
 import { optionalResource, optionalWorkload } from '../../resources/optional-resource.ts';
 import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
 import { restrictedPodSpec, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
@@ -184,7 +184,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
   const migration = schemaMigration(options);
   const files = (scope: Scope) => renderConfigFiles(scope, options);
   const workloads = [...apiResources(options, files), ...workerResources(options, files)];
-  const contractMigration = options.database.phases ? withMigrationBudget(dbContractJob(migration)) : [];
+  const contractMigration = options.database.phases ? migrationResources(dbContractJob(migration)) : [];
   const databaseClients = listComponents(options);
   const service = defineServiceKind({
     ...options,
@@ -199,8 +199,10 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
       finalStages: options.database.phases ? contractStages(databaseClients) : [],
     },
     credentialUsers: workloads,
-    workloads: ({ credentialRotation: { withGrantJobs, revokeJobs } }) => [
-      ...withGrantJobs([...workloads, ...contractMigration]),
+    workloads: ({ credentialRotation: { grantJobs, revokeJobs } }) => [
+      ...grantJobs,
+      ...workloads,
+      ...contractMigration,
       ...revokeJobs,
     ],
     steps: (standard, context) =>

@@ -5,11 +5,12 @@
 
 import * as z from 'zod';
 import { asset } from '../../engine/asset.ts';
+import { withhold } from '../../engine/holds.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject, isOwned } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady } from '../../engine/status/dependencies.ts';
-import { findUnsettled } from '../../resources/hold.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
 import { deleteJobForRerun } from '../../resources/jobs/job-failure.ts';
 import { getLiveJob, isJobFinished, jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
@@ -171,7 +172,7 @@ function holdUntilSafe<Spec>(
   if (awaited === undefined) return observation;
   const live = getLiveJob(scope, id);
   const holder = job.lock?.holderState(scope);
-  const { action: _, requeueAt: __, ...rest } = observation;
+  const { requeueAt: _, ...rest } = withhold(observation);
   const message = `Job/${job.name(scope)} is postponed until ${awaited}`;
   const postponed = { ...rest, reason: 'Waiting', message };
   if (holder === undefined) return observation.health === 'failed' ? rest : postponed;
@@ -206,7 +207,7 @@ function reportDueRun(scope: Scope, observation: Observation): Observation {
   const type = housekeepingConditionType;
   const run = `run that was scheduled for ${storedRunTime(scope)}`;
   // Report "not started" even if the Job is about to be created, because the database Job mutex or an action gate (see
-  // `action-gates.ts`) can still delay its creation.
+  // `holds.ts`) can still delay its creation.
   const detail = reason === 'NotRun' ? `Job/${involvedObject.name} has not started yet` : observation.message;
   if (health === 'failed' || stalled === true || (jobInputs !== undefined && scope.attempts[id]?.key === jobInputs)) {
     const message = `The ${run} has failed. ${detail}`;

@@ -5,6 +5,7 @@
 
 import * as z from 'zod';
 import { asset } from '../../engine/asset.ts';
+import { waitingFor, withHold, withhold } from '../../engine/holds.ts';
 import {
   expandInstances,
   type FileTemplates,
@@ -14,7 +15,7 @@ import {
 } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { celValidations, patternStringField } from '../../resources/field-validation.ts';
-import { findUnsettled, withHold } from '../../resources/hold.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { listComponentPods } from '../../resources/pods/pods.ts';
@@ -125,8 +126,9 @@ export function policyResources<Spec extends PolicySpec>(options: {
   const check = { ...job, observe: (scope: RenderContext<Spec>) => explainRejection(scope, job.observe(scope)) };
   const secret = withHold(
     configSecret<Spec>({ id: secretId, files: policyFiles }),
-    (scope) => !job.observe(scope).completed,
-    (scope) => `Job/${job.name(scope)} to check spec.policyOverrides`,
+    waitingFor(({ scope }) =>
+      job.observe(scope).completed ? undefined : `Job/${job.name(scope)} to check spec.policyOverrides`,
+    ),
   );
   const whileOverridden = (resource: ManagedResource<Spec>) =>
     optionalResource(resource, (scope) =>
@@ -147,10 +149,10 @@ function explainRejection(scope: Scope, observation: Observation): Observation {
   // Keep the normal retry unless the termination message names a rule. The operator hides the message of a Pod that
   // started before a Secret changed (ADR 33), and a retry produces a message that it can show.
   if (exit?.exitCode !== invalidPolicyExitCode || exit.message?.startsWith("rule '") !== true) return observation;
-  const { action, requeueAt: _, ...rest } = observation;
+  const { requeueAt: _, ...rejected } =
+    scope.pendingRequest('retry') === undefined ? withhold(observation) : observation;
   return {
-    ...rest,
-    ...(action && scope.pendingRequest('retry') !== undefined && { action }),
+    ...rejected,
     reason: 'PolicyInvalid',
     message: `spec.policyOverrides is invalid, so the operator does not update the Pods: ${exit.message.trim()}`,
     stalled: true,
@@ -162,11 +164,8 @@ function keepWhileMounted<Spec>(
   secret: ManagedResource<Spec>,
   workloads: readonly ManagedResource<Spec>[],
 ): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>): Observation => {
-    const observation = secret.observe(scope);
-    const { action, ...rest } = observation;
-    const isRemoval = action?.verb === 'delete' && observation.isUnneeded === true;
-    return isRemoval && findUnsettled(scope, expandInstances(workloads, scope)) !== undefined ? rest : observation;
-  };
-  return { ...secret, observe };
+  return withHold(secret, ({ scope, action, observation }) => {
+    const isRemoval = action.verb === 'delete' && observation.isUnneeded === true;
+    return isRemoval && findUnsettled(scope, expandInstances(workloads, scope)) !== undefined ? {} : undefined;
+  });
 }

@@ -1,5 +1,6 @@
 import { type StatefulSet, Builtin } from '../../../kube/object.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import { withhold } from '../../engine/holds.ts';
 import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
 import { addJobOutputsToObservation, withWriteAheadOutputs } from '../../resources/jobs/checkpoint-outputs.ts';
 import { usesOnDeleteStrategy, isPodUnableToStart, liveReplicas } from '../../resources/clustering/cluster-members.ts';
@@ -76,15 +77,13 @@ function observeWithDowngradeGuard<Spec>(
     `${statefulSet.type.kind}/${name} cannot be ${createdOrUpdated}, because image ${image} is a downgrade to version ${version}. ` +
     `PersistentVolumeClaim/${claimName} may contain data from version ${required}. Older versions cannot read ` +
     `that data. Set spec.image to version ${required} or later, or restore a backup into a new ${scope.kind} resource`;
-  const { action: _, ...rest } = withVersions;
-  return {
-    ...rest,
+  return withhold(withVersions, {
     health: 'blocked',
     completed: live !== undefined,
     stalled: true,
     reason: 'IncompatibleRelease',
     message,
-  };
+  });
 }
 
 /**

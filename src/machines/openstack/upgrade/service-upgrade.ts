@@ -26,7 +26,7 @@ import {
   rollbackStatePrefix,
   upgradeStage,
   upgradeWorkflowName,
-  withUpgradeWorkflow,
+  defineUpgradeWorkflow,
   type UpgradeStage,
   type WorkloadGroup,
 } from './upgrade-workflow.ts';
@@ -42,8 +42,8 @@ export interface ServiceUpgradeOptions<Spec> {
   readonly finalStages?: readonly UpgradeStage<Spec>[];
 }
 
-/** Returns the service's `Upgrade` workflow, and a copy of `steps` in which workloads and Jobs wait for their stage. */
-export function withServiceUpgrade<Spec extends ImageSpec & DatabaseSpec>(
+/** Defines the `Upgrade` workflow of a service, in which the workloads and Jobs of `steps` wait for their stage. */
+export function defineServiceUpgrade<Spec extends ImageSpec & DatabaseSpec>(
   migration: SchemaMigrationOptions<Spec>,
   { groups, finalStages = [] }: ServiceUpgradeOptions<Spec>,
   steps: ReconcilePlan<Spec>['steps'],
@@ -63,7 +63,7 @@ export function withServiceUpgrade<Spec extends ImageSpec & DatabaseSpec>(
   // A service that sets `rollbackGuardImages`, such as Nova, cannot roll back once one of those Deployments has the new
   // image. Its rollback therefore has no Pods to revert, and only cancels the db-sync Job.
   const rollbackStages = migration.rollbackGuardImages === undefined ? groups.map(rollbackStage) : [cancelStage];
-  return withUpgradeWorkflow<Spec, string>(
+  return defineUpgradeWorkflow<Spec, string>(
     {
       description: 'Migrates the database schema, and then replaces the Pods. A rollback keeps the newer schema.',
       stages: [schemaStage, ...groups.map(upgradeStage), ...finalStages],

@@ -5,10 +5,16 @@
 
 import { isSameImage } from '../../../kube/difference.ts';
 import type { ReconcilePlan } from '../../engine/kind.ts';
-import { expandInstances, type ManagedResource, type Observation } from '../../engine/managed-resource.ts';
+import {
+  expandInstances,
+  type Hold,
+  type HoldReport,
+  type ManagedResource,
+  type Observation,
+  type PendingAction,
+} from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
-import { wrapWithInstances } from '../../resources/for-each.ts';
 import { workloadImage } from '../../resources/workloads/rollout.ts';
 import { getLiveWorkload, isRolledOut, runsNewerImage, runsOtherImage } from './workload-images.ts';
 
@@ -89,15 +95,15 @@ interface ResolvedStage<Spec> extends UpgradeStage<Spec> {
 type Branches<Spec> = Readonly<Record<'upgrade' | 'rollback', readonly ResolvedStage<Spec>[]>>;
 
 /**
- * Returns the `Upgrade` workflow and a copy of `steps`. In the copy, each workload and Job that a stage lists is not
- * upgraded until the workflow reaches that stage.
+ * Defines the `Upgrade` workflow. A workload or Job that a stage lists is not upgraded until the workflow reaches that
+ * stage.
  *
  * @throws Error if a stage lists an ID that is not a workload of `steps`.
  */
-export function withUpgradeWorkflow<Spec, DependencyName extends string>(
+export function defineUpgradeWorkflow<Spec, DependencyName extends string>(
   options: UpgradeOptions<Spec>,
   steps: ReconcilePlan<Spec, DependencyName>['steps'],
-): { readonly workflow: Workflow<Spec>; readonly steps: ReconcilePlan<Spec, DependencyName>['steps'] } {
+): Workflow<Spec> {
   const resources = Object.values(steps).flatMap((step) => step.resources);
   const findWorkload = (id: string): ManagedResource<Spec> => {
     const workload = resources.find((resource) => resource.id === id);
@@ -108,22 +114,10 @@ export function withUpgradeWorkflow<Spec, DependencyName extends string>(
   };
   const resolve = (stages: readonly UpgradeStage<Spec>[], isDone: ResolvedStage<Spec>['isDone']) =>
     stages.map((stage) => ({ ...stage, isDone, resources: (stage.workloads ?? []).map(findWorkload) }));
-  const branches = {
+  return buildWorkflow(options, {
     upgrade: resolve(options.stages, isRolledOut),
     rollback: resolve(options.rollbackStages, (scope, workload) => !runsNewerImage(scope, workload)),
-  };
-  const workflow = buildWorkflow(options, branches);
-  const gate = (resource: ManagedResource<Spec>): ManagedResource<Spec> => {
-    if (options.stages.some(({ workloads }) => workloads?.includes(resource.id))) {
-      return wrapWithInstances(resource, (workload) =>
-        gateWorkload(resource.id, workload, workflow, branches, options),
-      );
-    }
-    const stage = options.stages.find(({ job }) => job?.id === resource.id);
-    return stage === undefined ? resource : gateJob(resource, workflow, options.stages, stage);
-  };
-  const gated = Object.entries(steps).map(([name, step]) => [name, { ...step, resources: step.resources.map(gate) }]);
-  return { workflow, steps: Object.fromEntries(gated) };
+  });
 }
 
 /** Expands `declared` into individual workloads. For example, a node agent expands to one DaemonSet per node group. */
@@ -131,28 +125,47 @@ function listWorkloads<Spec>(scope: RenderContext<Spec>, declared: readonly Mana
   return expandInstances(declared, scope).filter(({ desiredImage }) => desiredImage !== undefined);
 }
 
-function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, { upgrade, rollback }: Branches<Spec>): Workflow<Spec> {
+function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<Spec>): Workflow<Spec> {
+  const { upgrade, rollback } = branches;
   const { findRejection, isRollback = (_, isAnyWorkloadNewer) => isAnyWorkloadNewer } = options;
   const declared = upgrade.flatMap(({ resources }) => resources);
   const guards: Record<string, WorkflowGuard<Spec>> = {};
   const states: Record<string, WorkflowState<string, string, Spec>> = {};
   const entries: { guard: string; target: string }[] = [];
 
+  const hold: Hold<Spec> = (pending) => {
+    const state = pending.scope.workflowState(workflow);
+    return holdNewImage(pending, state, branches, options) ?? holdJob(pending, state, upgrade);
+  };
+
   const addBranch = (guard: string, test: Predicate<Spec>, stages: readonly ResolvedStage<Spec>[]): void => {
     if (stages[0] === undefined) return;
     guards[guard] = test;
     entries.unshift({ guard, target: stages[0].state });
-    stages.forEach(({ state, description, completeWhen = '', resources, isDone, isComplete, isNeeded }, index) => {
+    stages.forEach((stage, index) => {
+      const {
+        state,
+        description,
+        completeWhen = '',
+        workloads = [],
+        job,
+        resources,
+        isDone,
+        isComplete,
+        isNeeded,
+      } = stage;
       const next = stages[index + 1];
       if (next !== undefined)
         guards[completeWhen] = (scope) =>
           listWorkloads(scope, resources).every((workload) => isDone(scope, workload)) && isComplete?.(scope) !== false;
       states[state] = {
         description,
+        runs: [...workloads, ...(job ? [job.id] : [])],
+        ...(stages === rollback && { holds: { 'upgrades of workloads': hold } }),
         isSkipped: (scope) => isNeeded?.(scope) === false,
         progress: (scope) => ({
           step: index + 1,
-          total: stages.filter((stage) => stage.isNeeded?.(scope) !== false).length,
+          total: stages.filter((each) => each.isNeeded?.(scope) !== false).length,
         }),
         transitions: next === undefined ? [] : [{ guard: completeWhen, target: next.state }],
       };
@@ -181,13 +194,15 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, { upgrade, rollback 
       category: 'fault',
     };
   }
-  return defineWorkflow<Spec, string, string>({
+  const workflow = defineWorkflow<Spec, string, string>({
     name: upgradeWorkflowName,
     description: options.description,
     activity: 'Upgrading',
     guards,
+    reserves: hold,
     states: { Idle: { description: 'No upgrade or rollback is in progress.', transitions: entries }, ...states },
   });
+  return workflow;
 }
 
 /** Returns the stages from the first one through `state`, or an empty array if `state` is not one of `stages`. */
@@ -195,39 +210,34 @@ function stagesThrough<Stage extends { readonly state: string }>(stages: readonl
   return stages.slice(0, stages.findIndex((stage) => stage.state === state) + 1);
 }
 
-/**
- * If the image of `workload` is about to change, postpones the whole update until the workflow reaches the stage that
- * lists `id`.
- */
-function gateWorkload<Spec>(
-  id: string,
-  workload: ManagedResource<Spec>,
-  workflow: Workflow<Spec>,
+/** If the image of a workload is about to change, postpones the whole update until the workflow reaches its stage. */
+function holdNewImage<Spec>(
+  { scope, declarationId, managed: workload, observation, action }: PendingAction<Spec>,
+  state: string,
   { upgrade, rollback }: Branches<Spec>,
   { skipsWait }: UpgradeOptions<Spec>,
-): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>): Observation => {
-    const observation = workload.observe(scope);
-    const { action, ...rest } = observation;
-    if (action?.verb !== 'apply' || action.cause !== 'desiredState') return observation;
-    const liveImage = workloadImage(getLiveWorkload(scope, workload) ?? action.object);
-    if (isSameImage(workloadImage(action.object) ?? '', liveImage) || skipsWait?.(id, observation) === true)
-      return observation;
+): HoldReport | undefined {
+  const isListed = ({ workloads }: UpgradeStage<Spec>): boolean => workloads?.includes(declarationId) === true;
+  if (action.verb !== 'apply' || action.cause !== 'desiredState' || !upgrade.some(isListed)) return undefined;
+  const liveImage = workloadImage(getLiveWorkload(scope, workload) ?? action.object);
+  if (isSameImage(workloadImage(action.object) ?? '', liveImage) || skipsWait?.(declarationId, observation) === true)
+    return undefined;
+  // Apply the image at once if no upgrade is in progress or needed, as during the initial deployment.
+  if (state === 'Idle' && !runsOtherImage(scope, workload)) return undefined;
+  // An interrupted upgrade can leave both older and newer workloads. A rollback changes only the newer ones.
+  const reached = [
+    ...stagesThrough(upgrade, state),
+    ...(runsNewerImage(scope, workload) ? stagesThrough(rollback, state) : []),
+  ];
+  if (reached.some(isListed)) return undefined;
 
-    const state = scope.workflowState(workflow);
-    // Apply the image at once if no upgrade is in progress or needed, as during the initial deployment.
-    if (state === 'Idle' && !runsOtherImage(scope, workload)) return observation;
-    // An interrupted upgrade can leave both older and newer workloads. A rollback changes only the newer ones.
-    const reached = [
-      ...stagesThrough(upgrade, state),
-      ...(runsNewerImage(scope, workload) ? stagesThrough(rollback, state) : []),
-    ];
-    if (reached.some(({ workloads }) => workloads?.includes(id))) return observation;
-
-    const current = [...upgrade, ...rollback].find((stage) => stage.state === state);
-    return withBlocker(rest, describeWait(scope, workload, state), current && findBlocker(scope, current));
-  };
-  return { ...workload, observe };
+  const message = describeWait(scope, workload, state);
+  const waiting = { health: 'progressing', completed: false } as const;
+  const current = [...upgrade, ...rollback].find((stage) => stage.state === state);
+  const blocker = current && findBlocker(scope, current);
+  if (blocker === undefined) return { ...waiting, reason: 'Waiting', message };
+  const { reason, involvedObject, stalled = false, warning = false } = blocker;
+  return { ...waiting, reason, message: `${message}: ${blocker.message}`, involvedObject, stalled, warning };
 }
 
 /** Returns the state of the first workload that the stage is still waiting for, or undefined if there is none. */
@@ -241,40 +251,21 @@ function findBlocker<Spec>(
 }
 
 /**
- * Reports a workload whose update is postponed as still progressing. `blocker` is the state of the workload that delays
- * the upgrade. If it is given, its reason and message are reported as the cause.
- */
-function withBlocker(observation: Observation, message: string, blocker: Observation | undefined): Observation {
-  const waiting = { ...observation, health: 'progressing', completed: false } as const;
-  if (blocker === undefined) return { ...waiting, reason: 'Waiting', message };
-  const { reason, involvedObject, stalled = false, warning = false } = blocker;
-  return { ...waiting, reason, message: `${message}: ${blocker.message}`, involvedObject, stalled, warning };
-}
-
-/**
  * Postpones the creation of a Job until the workflow reaches its stage. A rerun that is not part of an upgrade starts
  * as usual.
  */
-function gateJob<Spec>(
-  job: ManagedResource<Spec>,
-  workflow: Workflow<Spec>,
+function holdJob<Spec>(
+  { scope, declarationId, managed, action }: PendingAction<Spec>,
+  state: string,
   stages: readonly UpgradeStage<Spec>[],
-  stage: UpgradeStage<Spec>,
-): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>): Observation => {
-    const observation = job.observe(scope);
-    const { action, ...rest } = observation;
-    if (action?.verb !== 'create') return observation;
-    const state = scope.workflowState(workflow);
-    const isIdleOrPast = state === 'Idle' || stagesThrough(stages, state).includes(stage);
-    const mayStart = state === stage.state || (isIdleOrPast && stage.job?.isOutdated(scope) === false);
-    // Report the postponed Job as `absent`. Other problems rank higher in the status, so it shows the object that
-    // delays the upgrade instead of this Job.
-    return mayStart
-      ? observation
-      : { ...rest, health: 'absent', reason: 'Waiting', message: describeWait(scope, job, state) };
-  };
-  return { ...job, observe };
+): HoldReport | undefined {
+  const stage = stages.find(({ job }) => job?.id === declarationId);
+  if (stage === undefined || action.verb !== 'create') return undefined;
+  const isIdleOrPast = state === 'Idle' || stagesThrough(stages, state).includes(stage);
+  if (isIdleOrPast && stage.job?.isOutdated(scope) === false) return undefined;
+  // Report the postponed Job as `absent`. Other problems rank higher in the status, so it shows the object that delays
+  // the upgrade instead of this Job.
+  return { health: 'absent', reason: 'Waiting', message: describeWait(scope, managed, state) };
 }
 
 function describeWait<Spec>(scope: RenderContext<Spec>, resource: ManagedResource<Spec>, state: string): string {

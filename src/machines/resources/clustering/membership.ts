@@ -5,6 +5,7 @@ import {
   type CachedPod,
   type RenderContext,
 } from '../../engine/render-context.ts';
+import type { LockUse } from '../../engine/lock.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
 import {
   canAddMembers,
@@ -33,6 +34,8 @@ interface QuorumClusterOptions<Spec> {
   readonly scaleDownMode?: 'selfRemoval';
   /** A CamelCase prefix for the names of the workflow and its guards. Required if a kind runs several clusters. */
   readonly label?: string;
+  /** The lock that the cluster needs to add, remove or replace a member. */
+  readonly lock?: LockUse<Spec>;
 }
 
 /** A StatefulSet whose Pods can form a quorum-based cluster, with the workflow that changes its members. */
@@ -65,6 +68,8 @@ export function defineQuorumCluster<Spec>(options: QuorumClusterOptions<Spec>): 
     },
     ...rest,
   });
+  const runs = [options.id];
+  const change = { runs, ...(options.lock && { lock: options.lock }) };
   const states = {
     Idle: {
       description: 'The server runs standalone. A cluster passes through this state whenever its state changes.',
@@ -79,18 +84,19 @@ export function defineQuorumCluster<Spec>(options: QuorumClusterOptions<Spec>): 
         when('members ready', 'Healthy'),
       ],
     },
-    Stopped: { description: 'The cluster is scaled to zero, and keeps its volumes.', category: 'idle' as const },
+    Stopped: { description: 'The cluster is scaled to zero, and keeps its volumes.', runs, category: 'idle' as const },
     ...(scaleDownMode === 'selfRemoval'
       ? {
           Leaving: active('The last member leaves the cluster.', {
+            ...change,
             transitions: [when('member has left', 'RemovingPod')],
           }),
-          RemovingPod: active('The operator removes the Pod of the member that has left.'),
+          RemovingPod: active('The operator removes the Pod of the member that has left.', change),
         }
-      : { Leaving: active('The last member stops, which removes it from the cluster.') }),
-    Replacing: active('The operator replaces one outdated member.'),
-    Bootstrapping: active('The members start and form the cluster.'),
-    Joining: active('New or replaced members join the cluster.'),
+      : { Leaving: active('The last member stops, which removes it from the cluster.', change) }),
+    Replacing: active('The operator replaces one outdated member.', change),
+    Bootstrapping: active('The members start and form the cluster.', { runs }),
+    Joining: active('New or replaced members join the cluster.', change),
     MemberDown: active('A member is not ready, but the others have a quorum.', {
       category: 'fault',
       transitions: [when('quorum lost', 'NoQuorum')],

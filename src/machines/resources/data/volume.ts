@@ -1,5 +1,6 @@
 import { Builtin, refOf, type KubeObject, type PersistentVolumeClaim } from '../../../kube/object.ts';
 import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
+import { withHold } from '../../engine/holds.ts';
 import { type ManagedResource, type Action, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import {
   findOwnershipConflict,
@@ -67,14 +68,9 @@ export function singleReplicaVolume<Spec>(
     (scope) => `data-${options.statefulSetName(scope)}-0`,
     options.statefulSetName,
   );
-  return {
-    ...resource,
-    observe: (scope) => {
-      const observation = resource.observe(scope);
-      const { action, ...rest } = observation;
-      return action?.verb === 'create' && options.replicas(scope.cr.spec) === 0 ? rest : observation;
-    },
-  };
+  return withHold(resource, ({ scope, action }) =>
+    action.verb === 'create' && options.replicas(scope.cr.spec) === 0 ? {} : undefined,
+  );
 }
 
 /**

@@ -1,6 +1,7 @@
 import { Builtin, type StatefulSet } from '../../../kube/object.ts';
 import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
 import { Label } from '../../engine/annotations.ts';
+import { withhold } from '../../engine/holds.ts';
 import type { ManagedResource, Action, Observation } from '../../engine/managed-resource.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
 import { type RenderContext, type CachedPod } from '../../engine/render-context.ts';
@@ -160,12 +161,12 @@ function waitForClaims<Spec>(
   ordinals: { readonly from: number; readonly to: number },
   observation: Observation,
 ): Observation {
-  const { action, ...rest } = observation;
+  const { action } = observation;
   if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;
   const claim = findMissingClaim(scope, statefulSetName, id, ordinals);
   if (claim === undefined) return observation;
   const message = `StatefulSet/${statefulSetName} is waiting for PersistentVolumeClaim/${claim}`;
-  return action.verb === 'create' ? { ...rest, reason: 'Waiting', message } : rest;
+  return withhold(observation, action.verb === 'create' ? { reason: 'Waiting', message } : {});
 }
 
 function claimTemplate<Spec>(scope: RenderContext<Spec>, component: string, storage: StorageSpec) {

@@ -1,3 +1,4 @@
+import { withhold } from './holds.ts';
 import type { ManagedResource, Observation } from './managed-resource.ts';
 import type { RenderContext } from './render-context.ts';
 
@@ -27,17 +28,15 @@ export class JobLocks {
    * create action.
    */
   guard(managed: ManagedResource<unknown>, observation: Observation): Observation {
-    const { action, ...rest } = observation;
     const { lock } = managed;
-    if (lock === undefined || action?.verb !== 'create') return observation;
+    if (lock === undefined || observation.action?.verb !== 'create') return observation;
     const waitFor = (other: ManagedResource<unknown>): Observation => {
       const [waitingJob, otherJob] = [managed, other].map((job) => `${job.type.kind}/${job.name(this.#scope)}`);
       const sharedTarget = lock.name;
-      return {
-        ...rest,
+      return withhold(observation, {
         reason: 'Waiting',
         message: `${waitingJob} is waiting for ${otherJob} to finish, because only one Job at a time may modify the ${sharedTarget}`,
-      };
+      });
     };
     let isLater = false;
     for (const other of this.#resources) {

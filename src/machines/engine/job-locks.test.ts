@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { createRenderContext } from '../../../test/support/render-context.ts';
 import { Builtin } from '../../kube/object.ts';
 import type { ManagedResource, Action, Observation, JobLock } from './managed-resource.ts';
-import { JobLocks } from './locks.ts';
+import { JobLocks } from './job-locks.ts';
 
 type HolderState = ReturnType<JobLock<unknown>['holderState']>;
 

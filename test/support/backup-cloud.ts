@@ -1,0 +1,73 @@
+import { onTestFinished } from 'vitest';
+import { Builtin } from '../../src/kube/object.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
+import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
+import { encryptKeyFile, generateBackupKeyPair } from './backup-keys.ts';
+import { conditionOf, createReadyCluster, namespace } from './test-cluster.ts';
+
+const keyPair = generateBackupKeyPair();
+const common = { controlPlaneRef: 'c', storage: { claimName: 'backups' } };
+export const backupSpec = { ...common, publicKeySecretName: 'keys' };
+export const restoreSpec = { ...common, privateKeySecretName: 'keys' };
+const cloudSpec = { release: '2025.2', ovnNetwork: {}, nova: { virtType: 'fake' }, barbican: {} };
+const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
+
+/** Starts an operator on a Ready control plane named `c`, with the key Secret and the PVC for backups. */
+export async function startCloud() {
+  const cluster = await createReadyCluster([['OpenStackControlPlane', 'c', cloudSpec]], { delays: 'realistic', nodes });
+  const { admin, world, clock, cr, typeOf } = cluster;
+  let operator = await cluster.start();
+  onTestFinished(() => {
+    operator.kill();
+    world.stop();
+  });
+  const data = Object.fromEntries(Object.entries(keyPair).map(([key, pem]) => [key, btoa(pem)]));
+  await admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'keys' }, data });
+  await admin.create(Builtin.PersistentVolumeClaim, {
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { namespace, name: 'backups' },
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+  });
+  const controlPlane = () => cr('OpenStackControlPlane', 'c');
+  return {
+    ...cluster,
+    controlPlane,
+    patch: (kind: string, name: string, body: object) => admin.mergePatch(typeOf(kind), { namespace, name }, body),
+    names: (type: string) => world.api.store.list(typeOf(type)).map(({ metadata }) => metadata.name),
+    job: (name: string) => cluster.get(Builtin.Job, name),
+    override: (component: string, behavior: PodBehavior) =>
+      world.overridePodBehavior(({ metadata }) => metadata.labels?.[Label.component] === component, behavior),
+    until: async (condition: () => boolean) => {
+      if (await clock.advanceUntil(condition)) return;
+      const all = ['OpenStackControlPlane', 'OpenStackBackup', 'OpenStackRestore'].map(typeOf);
+      const messages = all.flatMap((type) => world.api.store.list(type).map((each) => conditionOf(each, 'Ready')));
+      throw new Error(`not reached: ${String(condition)}\n${JSON.stringify(messages, undefined, 1)}`);
+    },
+    restartOperator: async (whileStopped: () => Promise<unknown>) => {
+      operator.kill();
+      await whileStopped();
+      operator = await cluster.start();
+    },
+  };
+}
+
+export type Cloud = Awaited<ReturnType<typeof startCloud>>;
+
+export const services = ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican'];
+/** The contents of the key Secrets in the backup that `checkOutput` describes. */
+export const keys = {
+  'keystone-credential-keys': { 0: `${'a'.repeat(43)}=`, 7: `${'b'.repeat(43)}=` },
+  'barbican-kek': { kek: 'k' },
+};
+/** Returns the behavior of a `check` Pod that finds a backup of these services. */
+export const checkOutput = (release = '2025.2', names = services) => ({
+  terminationMessage: `backup b-1 ${names.map((name) => `${name}=${release}`).join()} ${encryptKeyFile(keys, keyPair['public.pem'])}`,
+});
+export const readKeys = ({ get }: Cloud) =>
+  Object.fromEntries(
+    Object.keys(keys).map((name) => {
+      const entries = Object.entries(get(Builtin.Secret, `c-${name}`)?.data ?? {});
+      return [name, Object.fromEntries(entries.map(([key, value]) => [key, atob(value)]))];
+    }),
+  );
