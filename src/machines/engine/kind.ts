@@ -160,8 +160,8 @@ export interface ReconcileStep<Spec, DependencyName extends string = string> {
    */
   readonly order?: 'sequential' | 'parallel' | 'sticky' | { readonly after: string };
   /**
-   * The lock that the custom resource claims while this is the first incomplete step. The step runs nothing until the
-   * lock is held.
+   * The lock that the custom resource claims while this is the first incomplete step. The actions of the step wait
+   * until it is held.
    */
   readonly lock?: LockUse<Spec>;
   readonly resources: readonly ManagedResource<Spec>[];

@@ -78,7 +78,8 @@ export function claimLock<Spec>(scope: RenderContext<Spec>, use: LockUse<Spec>):
     if (requeueAt === undefined) return { claim, wait: undefined };
     return { claim, wait: { reason: 'Waiting', message: `The operator is acquiring the lock of ${lock}`, requeueAt } };
   };
-  const holder = rivals.find(({ phase }) => phase === 'Held');
+  // A holder of the same mode that has lost its claim must be able to claim the lock again, whatever its priority.
+  const holder = rivals.find((rival) => rival.phase === 'Held' || (rival.phase === undefined && rival.mode === mode));
   if (holder !== undefined) return attempt('Waiting', holder);
   if (stored === 'Held')
     return attempt(

@@ -223,7 +223,7 @@ export interface Observation {
   readonly failures?: number;
 }
 
-/** An action that a managed resource wants to run. */
+/** A pending action of a managed resource. */
 export interface PendingAction<Spec> {
   readonly scope: RenderContext<Spec>;
   /** The ID of the resource's declaration. It differs from `managed.id` if the declaration has `instances`. */

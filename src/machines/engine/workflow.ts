@@ -59,7 +59,7 @@ export interface WorkflowState<State extends string, GuardName extends string, S
   readonly runs?: readonly string[];
   /** The holds that apply in this state, keyed by a name for what they hold back, such as `workloads`. */
   readonly holds?: Readonly<Record<string, Hold<Spec>>>;
-  /** The lock that the custom resource claims in this state. The state runs nothing until the lock is held. */
+  /** The lock that the custom resource claims in this state. The actions of the state wait until it is held. */
   readonly lock?: LockUse<Spec>;
   /**
    * Returns the progress to show in the status while the workflow is in this state, such as step 2 of 5. If omitted,

@@ -4,6 +4,7 @@ import type { Checkpoint } from '../../machines/engine/checkpoint.ts';
 import { signCompletedImages } from '../../machines/engine/completed-images.ts';
 import { nextOutageCheckTime, buildStatus } from '../../machines/engine/status/status.ts';
 import { readStoredStatus, type CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
+import { installCrdsCommand } from '../crd-check.ts';
 import { isCachedResourceCurrent } from './live-reads.ts';
 import type { ReconcileEvaluation } from './evaluate.ts';
 import { eventsForStatusChange } from './status-events.ts';
@@ -55,6 +56,11 @@ export async function updateStatus(
       );
       effectContext.updateCache(kind.type, written);
       statusRateLimiter.recordWrite(key);
+      if (status.locks !== undefined && readStoredStatus(written)?.locks === undefined) {
+        const message = `The ${kind.type.kind} CRD has no field status.locks, so the operator cannot take a lock. In the source directory of this operator version, run: ${installCrdsCommand}`;
+        recorder.record(cr, { type: 'Warning', reason: 'OutdatedCRD', message }, 'Reconcile');
+        return { result: 'failed', error: new Error(message), terminal: true };
+      }
     }
   } catch (error) {
     if (isApiError(error, 'Conflict')) await isCachedResourceCurrent(context, kind, cr, signal);

@@ -21,12 +21,14 @@ import {
   componentName,
   describeObject,
   getControlPlane,
+  getMariaDB,
   isWaiting,
   listKeySecrets,
   listServices,
   mariadbName,
   requireAvailableMariaDB,
   requireMariaDB,
+  restoreOf,
   waitFor,
   type DataKinds,
 } from './cloud.ts';
@@ -108,6 +110,8 @@ const checkJob = jobWithTimeout<Spec>({
 function checkCompatibility(scope: Scope, kinds: DataKinds, { id, releases }: CheckedBackup): TaskProgress {
   const controlPlane = getControlPlane(scope);
   if (controlPlane === undefined) return requireMariaDB(scope) as BlockedResult;
+  // A later change of a service must not interrupt a restore that has stopped the services.
+  if (restoreOf(getMariaDB(scope)) === scope.name) return undefined;
   const incompatible = (problem: string): BlockedResult => {
     const { blocked } = waitFor(scope, controlPlane, `Backup ${id} ${problem}`, 'BackupIncompatible');
     return { blocked: { ...blocked, stalled: true } };

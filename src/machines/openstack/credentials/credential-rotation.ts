@@ -14,7 +14,7 @@ export interface CredentialRotation<Spec> {
   /** Empty if the service has no rotatable credentials. */
   readonly workflows: readonly Workflow<Spec>[];
   readonly secrets: readonly ManagedResource<Spec>[];
-  /** The Jobs that make new credentials valid. Add them to the first reconcile step whose workloads use these. */
+  /** The Jobs that make new credentials valid. Add them to the first step whose workloads use the credentials. */
   readonly grantJobs: readonly ManagedResource<Spec>[];
   /** The Jobs that revoke old credentials. Add them to the last reconcile step whose workloads use the credentials. */
   readonly revokeJobs: readonly ManagedResource<Spec>[];

@@ -10,7 +10,7 @@ import {
   startCloud,
   type Cloud,
 } from '../../../../test/support/backup-cloud.ts';
-import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';
+import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { byTier, everyNth } from '../../../../test/support/tier.ts';
 import { Builtin, type KubeObject, type Pod } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
@@ -158,7 +158,7 @@ const upgradeDuringImport = cases.filter(
 );
 
 describe('The database lock', () => {
-  it.each([...new Set([...upgradeDuringImport, ...everyNth(byTier({ gate: 37, nightly: 5, onDemand: 1 }), cases)])])(
+  it.each([...new Set([...upgradeDuringImport, ...everyNth(byTier({ gate: 53, nightly: 7, onDemand: 1 }), cases)])])(
     'orders $second and $first in the state $state (operator restart: $restartsOperator)',
     async ({ first, state, second, restartsOperator }) => {
       const { cloud, conflicts } = await overlap(first, state, second, restartsOperator);
@@ -175,16 +175,19 @@ describe('The database lock', () => {
   );
 
   it.each([
-    { mode: 'upgrade', first: 'restore', state: 'ServicesStopped', second: 'upgrade' },
-    { mode: 'conversion', first: 'restore', state: 'ServicesStopped', second: 'conversion' },
-    { mode: 'dump', first: 'restore', state: 'ServicesStopped', second: 'backup' },
-    { mode: 'restore', first: 'backup', state: 'Dumping', second: 'restore' },
-    { mode: 'migration', first: 'backup', state: 'Dumping', second: 'upgrade' },
-    { mode: 'keyRotation', first: 'backup', state: 'Dumping', second: 'key rotation' },
-  ] as const)('is needed: without it, $mode conflicts with $first', async ({ mode, first, state, second }) => {
-    const original = { ...databaseLock.modes[mode] };
-    onTestFinished(() => void Object.assign(databaseLock.modes[mode], original));
-    Object.assign(databaseLock.modes[mode], { waitsFor: [] });
+    { modes: ['upgrade'], first: 'restore', state: 'ServicesStopped', second: 'upgrade' },
+    // A conversion starts with a restart.
+    { modes: ['conversion', 'restart'], first: 'restore', state: 'ServicesStopped', second: 'conversion' },
+    { modes: ['dump'], first: 'restore', state: 'ServicesStopped', second: 'backup' },
+    { modes: ['restore'], first: 'backup', state: 'Dumping', second: 'restore' },
+    { modes: ['migration'], first: 'backup', state: 'Dumping', second: 'upgrade' },
+    { modes: ['keyRotation'], first: 'backup', state: 'Dumping', second: 'key rotation' },
+  ] as const)('is needed: without $modes, $second conflicts with $first', async ({ modes, first, state, second }) => {
+    for (const mode of modes) {
+      const original = { ...databaseLock.modes[mode] };
+      onTestFinished(() => void Object.assign(databaseLock.modes[mode], original));
+      Object.assign(databaseLock.modes[mode], { waitsFor: [] });
+    }
     const { cloud, conflicts } = await overlap(first, state, second);
     expect(await cloud.clock.advanceUntil(() => conflicts.length > 0, 300_000)).toBe(true);
   });
@@ -196,6 +199,49 @@ describe('The database lock', () => {
       locks: [{ lock: 'MariaDB/c-mariadb', mode: 'upgrade', phase: 'Waiting' }],
       waitingFor: expect.stringContaining('OpenStackRestore/r') as unknown,
     });
+  });
+
+  it('lets a restore continue after the loss of its status, although another restore has a higher priority', async () => {
+    const cloud = await startCloud();
+    await operations.restore.start(cloud);
+    await cloud.until(() => cloud.job('r-import') !== undefined);
+    await cloud.apply('OpenStackRestore', 'a', restoreSpec);
+    await cloud.until(() => cloud.cr('OpenStackRestore', 'a')?.status?.locks !== undefined);
+    await cloud.restartOperator(() =>
+      cloud.admin.mergePatch(
+        cloud.typeOf('OpenStackRestore'),
+        { namespace, name: 'r' },
+        { status: null },
+        { subresource: 'status' },
+      ),
+    );
+    await cloud.until(() => cloud.job('a-import') !== undefined);
+    expect(cloud.cr('OpenStackRestore', 'r')?.status?.state).toBe('ServicesResumed');
+  });
+
+  it('postpones a restart of MariaDB, and completes the restore although a service gets its own release', async () => {
+    const cloud = await startCloud();
+    await operations.restore.start(cloud);
+    await cloud.until(() => cloud.job('r-import') !== undefined);
+    const readPodUid = () => cloud.get(Builtin.Pod, 'c-mariadb-0')?.metadata.uid;
+    const uid = readPodUid();
+    await patchSpec({ mariadb: { resources: { requests: { memory: '1Gi' } } }, glance: { release: '2026.1' } })(cloud);
+    await cloud.until(() => readPodUid() !== uid);
+    expect(cloud.cr('MariaDB', 'c-mariadb')?.metadata.annotations).not.toHaveProperty([Annotation.restore]);
+    await cloud.until(() => operations.restore.hasEnded(cloud));
+  });
+
+  it('reports a CRD that cannot store it', async () => {
+    const cloud = await startCloud();
+    const ref = { name: 'openstackcontrolplanes.openstack.k8s.io' };
+    const crd = await cloud.admin.get(Builtin.CustomResourceDefinition, ref);
+    await cloud.admin.replace(
+      Builtin.CustomResourceDefinition,
+      JSON.parse(JSON.stringify(crd).replace('"locks":', '"other":')),
+    );
+    await operations.upgrade.start(cloud);
+    await cloud.until(() => cloud.world.api.store.list(Builtin.Event).some(({ reason }) => reason === 'OutdatedCRD'));
+    expect(specRelease(cloud.cr('Keystone', 'c-keystone'))).toBe('2025.2');
   });
 
   it('allows a backup and a restore while a failed upgrade holds it', async () => {

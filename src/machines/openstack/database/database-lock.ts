@@ -34,7 +34,7 @@ export const databaseLock: Lock<Mode> = {
     restore: {
       activity: 'restore',
       waitsFor: ['restore', 'upgrade', 'conversion', 'dump', 'migration'],
-      yieldsTo: ['conversion'],
+      yieldsTo: ['conversion', 'restart'],
       findHolder: findUnfinishedRestore,
     },
     upgrade: { activity: 'upgrade', waitsFor: ['restore'], yieldsTo: ['restore', 'dump'] },
@@ -44,7 +44,11 @@ export const databaseLock: Lock<Mode> = {
       waitsFor: ['restore', 'upgrade', 'conversion', 'migration'],
       // The dump runs in an init container, so only a Pod whose main container has not started can still be dumping.
       findHolder: (scope, name) =>
-        findPod(scope, name, (pod) => isBackup(pod) && isStarting(pod, scope.now) && !isNodeUnreachable(pod)),
+        findPod(
+          scope,
+          name,
+          (pod) => isPodOf(backupJob.kind, backupJob.id, pod) && isStarting(pod, scope.now) && !isNodeUnreachable(pod),
+        ),
     },
     migration: {
       activity: 'database migration',
@@ -53,7 +57,7 @@ export const databaseLock: Lock<Mode> = {
         findPod(scope, name, (pod) => isMigration(scope, pod) && (isMigrating(pod) || isStarting(pod, scope.now))),
     },
     keyRotation: { activity: 'key rotation', waitsFor: ['restore', 'dump'] },
-    restart: { activity: 'restart of the database', waitsFor: ['migration', 'dump'] },
+    restart: { activity: 'restart of the database', waitsFor: ['restore', 'migration', 'dump'] },
   },
 };
 
@@ -109,8 +113,9 @@ function findUnfinishedRestore(scope: Scope, mariadb: string): LockHolder | unde
   const name = scope.getCustomResource(databaseLock.kind, mariadb)?.metadata.annotations?.[Annotation.restore];
   if (name === undefined) return undefined;
   const isTakenOver = scope.kind === restoreKind && scope.getCustomResource(restoreKind, name) === undefined;
-  // A restore that makes progress also has a claim.
-  return isTakenOver ? undefined : { kind: restoreKind, name, hasFailed: true };
+  // Without a claim or a running import, the restore must not block a repair of the MariaDB.
+  const isImport = (pod: CachedPod) => isPodOf(restoreKind, 'import', pod) && isMigrating(pod);
+  return isTakenOver ? undefined : { kind: restoreKind, name, hasFailed: !findPod(scope, mariadb, isImport) };
 }
 
 /** Returns a matching Pod, unless its custom resource is known to use a MariaDB other than `mariadb`. */
@@ -129,8 +134,8 @@ function findPod({ lookup }: Scope, mariadb: string, matches: (pod: CachedPod) =
   return pod && { kind: 'Pod', name: pod.metadata.name };
 }
 
-function isBackup({ metadata: { labels } }: CachedPod): boolean {
-  return labels?.[Label.component] === backupJob.id && labels[Label.name] === backupJob.kind.toLowerCase();
+function isPodOf(kind: string, component: string, { metadata: { labels } }: CachedPod): boolean {
+  return labels?.[Label.component] === component && labels[Label.name] === kind.toLowerCase();
 }
 
 function isMigration({ operator }: Scope, { metadata }: CachedPod): boolean {
