@@ -465,7 +465,7 @@ spec:
                       lock:
                         type: string
                         maxLength: 1024
-                        description: Object that the lock protects, such as MariaDB/cloud-mariadb.
+                        description: Object that the lock protects, in the format KIND/NAME.
                       mode:
                         type: string
                         maxLength: 1024

@@ -84,7 +84,7 @@ const workflow = object({
 });
 
 const lock = object({
-  lock: text(MAX_NAME_LENGTH, 'Object that the lock protects, such as MariaDB/cloud-mariadb.'),
+  lock: text(MAX_NAME_LENGTH, 'Object that the lock protects, in the format KIND/NAME.'),
   mode: text(MAX_NAME_LENGTH, 'Type of work that needs the lock, such as upgrade.'),
   phase: {
     type: 'string',

@@ -7,7 +7,7 @@ import type { LockClaim, StoredResource } from './status/stored-status.ts';
 
 /** A lock with one mode for each type of work. It has one instance for each object of the kind that it protects. */
 export interface Lock<Mode extends string = string> {
-  /** The kind of the protected object, such as `MariaDB`. */
+  /** The kind of the protected object, such as `Database`. */
   readonly kind: string;
   /** The modes, highest priority first. If two modes are claimed, each must wait for the other or neither may. */
   readonly modes: Readonly<Record<Mode, LockMode<NoInfer<Mode>>>>;
