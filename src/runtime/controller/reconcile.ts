@@ -53,8 +53,10 @@ export async function reconcile(
     );
     // Some actions may run only after the operator has saved a value, such as the new size of a cluster. A resource
     // without a checkpoint Secret saves these values in its status, and runs the actions in the next reconcile.
+    // A missing finalizer postpones all other actions, including the save to the Secret.
     const mustSaveInStatus =
-      evaluation.writeAhead.length > 0 && !actions.some(({ invocation }) => invocation.verb === 'saveCheckpoint');
+      evaluation.writeAhead.length > 0 &&
+      !actions.some(({ invocation: { verb } }) => verb === 'saveCheckpoint' || verb === 'addFinalizer');
     const hasPendingWork = actions.length > 0 && state.lastError === undefined;
     if (!mustSaveInStatus && pass < maxPasses) {
       if (hasPendingWork) {
