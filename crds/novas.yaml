@@ -1184,6 +1184,37 @@ spec:
                         type: string
                         maxLength: 32768
                         description: Human-readable description of the current step.
+                outcomes:
+                  type: array
+                  maxItems: 20
+                  description: Outcomes of the latest workflow runs, oldest first.
+                  items:
+                    type: object
+                    properties:
+                      workflow:
+                        type: string
+                        maxLength: 1024
+                        description: Name of the workflow.
+                      outcome:
+                        type: string
+                        enum:
+                          - Completed
+                          - RolledBack
+                          - Refused
+                          - Failed
+                        description: Result of the run. After Failed, the operator keeps retrying, so another outcome can follow.
+                      state:
+                        type: string
+                        maxLength: 1024
+                        description: Last state of the run.
+                      time:
+                        type: string
+                        maxLength: 64
+                        description: Time of the outcome.
+                      message:
+                        type: string
+                        maxLength: 32768
+                        description: Human-readable explanation of the outcome.
                 locks:
                   type: array
                   maxItems: 8
@@ -1387,6 +1418,13 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Internal. Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.
+                    requests:
+                      type: object
+                      maxProperties: 256
+                      additionalProperties:
+                        type: string
+                        maxLength: 64
+                      description: Internal. Hash of the setting that each workflow last applied.
                     history:
                       type: array
                       maxItems: 200

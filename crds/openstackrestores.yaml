@@ -146,6 +146,12 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: the name of a PersistentVolumeClaim must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                startDeadlineMinutes:
+                  default: 60
+                  description: Time after the creation of a backup or restore within which it must pass its checks and start, in minutes. Otherwise it fails and changes nothing. Defaults to 60.
+                  type: integer
+                  minimum: 1
+                  maximum: 10080
                 timeoutMinutes:
                   default: 240
                   description: Time after which a Job is stopped and retried, in minutes. Defaults to 240.
@@ -388,6 +394,37 @@ spec:
                         type: string
                         maxLength: 32768
                         description: Human-readable description of the current step.
+                outcomes:
+                  type: array
+                  maxItems: 20
+                  description: Outcomes of the latest workflow runs, oldest first.
+                  items:
+                    type: object
+                    properties:
+                      workflow:
+                        type: string
+                        maxLength: 1024
+                        description: Name of the workflow.
+                      outcome:
+                        type: string
+                        enum:
+                          - Completed
+                          - RolledBack
+                          - Refused
+                          - Failed
+                        description: Result of the run. After Failed, the operator keeps retrying, so another outcome can follow.
+                      state:
+                        type: string
+                        maxLength: 1024
+                        description: Last state of the run.
+                      time:
+                        type: string
+                        maxLength: 64
+                        description: Time of the outcome.
+                      message:
+                        type: string
+                        maxLength: 32768
+                        description: Human-readable explanation of the outcome.
                 locks:
                   type: array
                   maxItems: 8
@@ -414,6 +451,14 @@ spec:
                   description: ID of the selected backup. Set when the backup is checked.
                   type: string
                   maxLength: 64
+                startTime:
+                  description: Time of the first change, in RFC 3339 format. Omitted until the operation has started.
+                  type: string
+                  maxLength: 32
+                completionTime:
+                  description: Time at which the operation succeeded or failed, in RFC 3339 format.
+                  type: string
+                  maxLength: 32
                 machine:
                   type: object
                   properties:
@@ -529,6 +574,13 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Internal. Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.
+                    requests:
+                      type: object
+                      maxProperties: 256
+                      additionalProperties:
+                        type: string
+                        maxLength: 64
+                      description: Internal. Hash of the setting that each workflow last applied.
                     history:
                       type: array
                       maxItems: 200

@@ -65,11 +65,15 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
   },
   importedAt: {
     on: 'OpenStackRestore',
-    description: 'Start time of the import. It is set when the data is restored, and prevents a second import.',
+    description: 'Start time of the import. Only the operator version 0.1.0 sets it. It prevents a second import.',
   },
   completed: {
     on: 'OpenStackBackup and OpenStackRestore',
-    description: 'ID of the backup. It is set when the resource has finished, and prevents a second run.',
+    description: 'ID of the backup. Only the operator version 0.1.0 sets it. It prevents a second run.',
+  },
+  originalUID: {
+    on: 'OpenStackBackup and OpenStackRestore',
+    description: 'UID of the custom resource. An exported copy has another UID, and fails instead of running again.',
   },
   adopt: {
     on: anyResource,

@@ -8,6 +8,7 @@ export { Builtin } from './kube/object.ts';
 export { defineOperator, type OperatorConfig, type OperatorDefinition } from './machines/engine/operator-definition.ts';
 export { defineKind, type KindDefinition } from './machines/engine/kind.ts';
 export { defineWorkflow } from './machines/engine/workflow.ts';
+export { defineOperation } from './machines/resources/operation.ts';
 export type { ManagedResource } from './machines/engine/managed-resource.ts';
 export type { RenderContext } from './machines/engine/render-context.ts';
 

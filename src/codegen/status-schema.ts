@@ -1,4 +1,5 @@
 import { blockerCategories } from '../machines/engine/status/blocker-category.ts';
+import { workflowOutcomes } from '../machines/engine/status/workflow-status.ts';
 
 type Schema = Record<string, unknown>;
 type Properties = Record<string, Schema>;
@@ -81,6 +82,18 @@ const workflow = object({
   step: integer('Number of the current step of the workflow.'),
   total: integer('Number of steps of the workflow.'),
   message: text(MAX_MESSAGE_LENGTH, 'Human-readable description of the current step.'),
+});
+
+const outcome = object({
+  workflow: text(MAX_NAME_LENGTH, 'Name of the workflow.'),
+  outcome: {
+    type: 'string',
+    enum: [...workflowOutcomes],
+    description: 'Result of the run. After Failed, the operator keeps retrying, so another outcome can follow.',
+  },
+  state: text(MAX_NAME_LENGTH, 'Last state of the run.'),
+  time: text(64, 'Time of the outcome.'),
+  message: text(MAX_MESSAGE_LENGTH, 'Human-readable explanation of the outcome.'),
 });
 
 const lock = object({
@@ -207,6 +220,7 @@ const machine = (application: string) =>
       string(MAX_NAME_LENGTH),
       'Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.',
     ),
+    requests: internal(map(string(64)), 'Hash of the setting that each workflow last applied.'),
     history: internal(
       { type: 'array', maxItems: 200, items: transition },
       'Most recent state changes, at most 20 for provisioning and for each workflow.',
@@ -262,6 +276,12 @@ export function buildStatusSchema(application: string, kindFields: Properties): 
         description:
           'Multi-step operations that are in progress, such as an upgrade or a credential rotation. Idle workflows are omitted.',
         items: workflow,
+      },
+      outcomes: {
+        type: 'array',
+        maxItems: 20,
+        description: 'Outcomes of the latest workflow runs, oldest first.',
+        items: outcome,
       },
       locks: { type: 'array', maxItems: 8, description: 'Locks that this resource holds or waits for.', items: lock },
       ...kindFields,

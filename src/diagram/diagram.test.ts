@@ -30,7 +30,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
 
   it('is computed only once', () => expect(getDiagram(kind)).toBe(geometry));
 
-  // The backup kinds have no model tests.
+  // The generated tests of the backup kinds record no transition coverage.
   it.runIf(cloudKinds.includes(kind))(
     'has current model test coverage (update with: npx node test/model/run.ts --transitions --write)',
     () => {

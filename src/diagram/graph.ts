@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { KindDefinition } from '../machines/engine/kind.ts';
+import { goalState, type KindDefinition } from '../machines/engine/kind.ts';
 import { getCompiledMachine, getGuards } from '../machines/engine/machine/next-state.ts';
 import {
   descendantStates,
@@ -128,7 +128,7 @@ function bundleTransitions(kind: KindDefinition, states: readonly StateNode[], l
     live.includes(state) ? liveFrameId : state.split('.').slice(0, -1).join('.');
   // A resource that is resumed or loses its status can jump between a provisioning step and an operating state (Ready
   // or a later state). `isShortcut` detects these transitions, so that they are merged too.
-  const isOperating = (state: string): boolean => live.indexOf(state) >= live.indexOf('Ready');
+  const isOperating = (state: string): boolean => live.indexOf(state) >= live.indexOf(goalState(kind));
   const isShortcut = (from: string, to: string, guard: string): boolean =>
     guard !== '' &&
     getGuards(kind).get(guard)?.step === undefined &&

@@ -156,7 +156,7 @@ function placeInGrid(bounds: LaneBounds, states: readonly GraphNode[], edges: re
     const followsPrevious = edges.some(({ from, to }) => from === states[index - 1]?.id && to === state.id);
     // Start a new branch at Ready, to keep it in one row with the states after it. They have edges in both directions,
     // which are easier to read in one row.
-    if (followsPrevious && state.id !== 'Ready') branches.at(-1)?.push(state);
+    if (followsPrevious && state.id !== 'Ready' && state.id !== 'Succeeded') branches.at(-1)?.push(state);
     else branches.push([state]);
   }
   const cells: Cell[] = [];

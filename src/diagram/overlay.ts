@@ -115,10 +115,9 @@ function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): 
   const { state, health, blocker } = moment;
   const lane = graph.nodes.find(({ id }) => id === state)?.parent;
   const order = graph.nodes.filter(({ parent }) => lane !== undefined && parent === lane).map(({ id }) => id);
-  const chain = order.includes('Ready') ? order.slice(0, order.indexOf('Ready') + 1) : order;
-  const position = chain.includes(state) ? chain.indexOf(state) : chain.length - 1;
-  const next = chain[position + 1];
-  const completed = chain.slice(0, next === undefined ? position : position + 1);
+  const goal = order.find((id) => id === 'Ready' || id === 'Succeeded');
+  const chain = goal === undefined ? order : order.slice(0, order.indexOf(goal) + 1);
+  const { position, next, completed } = locateState(chain, moment);
   const unhealthy = completed.filter((step) => moment.unhealthySteps.includes(step));
   const cause = findBlockingStep(moment.cr, unhealthy) ?? unhealthy[0];
   const states = annotateCompletedSteps(moment, completed, cause, next === undefined);
@@ -126,7 +125,7 @@ function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): 
   const waitsFor = blocker === undefined ? '' : `: ${blocker}`;
   if (next === undefined) {
     states[state] = { health, note: health === 'done' ? 'current' : healthLabels[health], isCurrent: true };
-    if (state === 'Ready' && health === 'done')
+    if (state === goal && health === 'done')
       states[liveFrameId] = { health, note: 'All steps are complete and healthy' };
     else if (lane !== undefined) states[lane] = { health, note: `${shortStateName(state)}${waitsFor}` };
     const recovery = findEdge(graph, { from: state, to: state === 'Paused' ? 'Pending' : 'Ready' });
@@ -141,6 +140,16 @@ function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): 
   states[lane ?? liveFrameId] = { health: work, note: phrase };
   edges[blocked] = { mark: 'blocked', health: work };
   return { states, edges, focus: blocked };
+}
+
+/** Returns the position of the current state in the chain of steps, the next step, and the steps to annotate. */
+function locateState(chain: readonly string[], { state, unhealthySteps }: MachineMoment) {
+  // A failed operation stopped at its first unhealthy step.
+  const failedAt = state === 'Failed' ? chain.findIndex((step) => unhealthySteps.includes(step)) : -1;
+  if (failedAt >= 0) return { position: failedAt, next: undefined, completed: chain.slice(0, failedAt + 1) };
+  const position = chain.includes(state) ? chain.indexOf(state) : chain.length - 1;
+  const next = chain[position + 1];
+  return { position, next, completed: chain.slice(0, next === undefined ? position : position + 1) };
 }
 
 /**

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { KubeObject } from '../kube/object.ts';
-import type { KindDefinition } from '../machines/engine/kind.ts';
+import { goalState, type KindDefinition } from '../machines/engine/kind.ts';
 import { evaluateGuard, outgoingTransitions } from '../machines/engine/machine/next-state.ts';
 import { deletionSteps, type StepStatus } from '../machines/engine/machine/machine-input.ts';
 import type { MachineTransition } from '../machines/engine/machine/machine.ts';
@@ -208,7 +208,7 @@ function directionOf(
       ? Object.keys(states).map((state) => `${workflow}.${state}`)
       : from.startsWith('Deleting.')
         ? ['Requested', ...deletionSteps].map((state) => `Deleting.${state}`)
-        : ['Pending', ...kind.stepNames, 'Ready'];
+        : ['Pending', ...kind.stepNames, goalState(kind)];
   const [source, target] = [order.indexOf(from), order.indexOf(to)];
   // Classify a transition as `other` if it leaves the ordered sequence of states. Starting a workflow (an operation
   // that runs alongside provisioning) is also `other`, because an idle workflow is not expected to advance.

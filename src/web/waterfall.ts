@@ -1,5 +1,5 @@
 import type { KubeObject } from '../kube/object.ts';
-import type { KindDefinition } from '../machines/engine/kind.ts';
+import { goalState, type KindDefinition } from '../machines/engine/kind.ts';
 import { stateCategory } from '../machines/engine/workflow.ts';
 import { shortStateName } from '../diagram/geometry.ts';
 import { getTransitionHistory, listStateVisits, type StateVisit } from '../diagnosis/history/replay.ts';
@@ -84,7 +84,7 @@ function workDuring({ stepNames, plan }: KindDefinition, { state, workflow }: St
   if (workflow === undefined) {
     if (state === 'Progressing') return state;
     const chain = ['Pending', ...stepNames];
-    return chain.includes(state) ? (chain[chain.indexOf(state) + 1] ?? 'Ready') : undefined;
+    return chain.includes(state) ? (chain[chain.indexOf(state) + 1] ?? goalState({ plan })) : undefined;
   }
   const definition = plan.workflows?.find(({ name }) => name === workflow);
   return definition === undefined || stateCategory(definition, shortStateName(state)) === 'idle' ? undefined : state;

@@ -48,6 +48,8 @@ function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
     for (const lifecycle of lifecyclePhases) {
       if (lifecycle !== 'deleting') {
         yield { lifecycle, steps: stepStatuses, deletion: noDeletionProgress };
+        if (kind.plan.operation)
+          yield { lifecycle, steps: stepStatuses, deletion: noDeletionProgress, hasFailed: lifecycle === 'live' };
         if (lifecycle === 'live')
           for (const isPlanned of [true, false]) {
             const repeated = Object.entries(stepStatuses).map(([name, step]) => [name, { ...step, isPlanned }]);
@@ -94,9 +96,8 @@ function withUnfinishedAs(input: MachineInput, progress: StepProgress): MachineI
 const statesOf = (kind: KindDefinition): string[] => [
   'Pending',
   ...kind.stepNames,
-  'Ready',
-  'Progressing',
-  'Degraded',
+  // The final states of a run-once operation have no exit on purpose.
+  ...(kind.plan.operation ? [] : ['Ready', 'Progressing', 'Degraded']),
   'Paused',
   ...['Requested', ...deletionSteps].map((step) => `Deleting.${step}`),
 ];

@@ -60,11 +60,12 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
     const { completed: _5, digests: _6, owner: _7, ...rest } = JSON.parse(checkpoint) as Record<string, unknown>;
     annotations[Annotation.record] = JSON.stringify(rest);
   }
-  // Omits the state history and the outage list from the comparison. Injected faults and recoveries add entries to
-  // both.
+  // Omits the histories of states, outages and outcomes from the comparison. Injected faults and recoveries add entries
+  // to them.
   const machine = getPath(copy, 'status', 'machine') as Record<string, unknown> | undefined;
   if (machine !== undefined) delete machine['history'];
   delete copy.status?.['outages'];
+  delete copy.status?.['outcomes'];
   if (object.kind === 'Secret') decodeSecretData(copy, secrets);
   // Omits values that vary between runs. Deployment conditions contain the hashed name of a ReplicaSet, and cluster IPs
   // depend on the allocation order.

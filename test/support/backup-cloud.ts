@@ -1,4 +1,5 @@
 import { onTestFinished } from 'vitest';
+import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
 import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
@@ -12,6 +13,18 @@ export const restoreSpec = { ...common, privateKeySecretName: 'keys' };
 const cloudSpec = { release: '2025.2', ovnNetwork: {}, nova: { virtType: 'fake' }, barbican: {} };
 const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
 
+/** Creates the Secret with the key pair, and the PVC for backups. */
+export async function createBackupObjects(admin: KubeClient): Promise<void> {
+  const data = Object.fromEntries(Object.entries(keyPair).map(([key, pem]) => [key, btoa(pem)]));
+  await admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'keys' }, data });
+  await admin.create(Builtin.PersistentVolumeClaim, {
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { namespace, name: 'backups' },
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+  });
+}
+
 /** Starts an operator on a Ready control plane named `c`, with the key Secret and the PVC for backups. */
 export async function startCloud() {
   const cluster = await createReadyCluster([['OpenStackControlPlane', 'c', cloudSpec]], { delays: 'realistic', nodes });
@@ -21,14 +34,7 @@ export async function startCloud() {
     operator.kill();
     world.stop();
   });
-  const data = Object.fromEntries(Object.entries(keyPair).map(([key, pem]) => [key, btoa(pem)]));
-  await admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'keys' }, data });
-  await admin.create(Builtin.PersistentVolumeClaim, {
-    apiVersion: 'v1',
-    kind: 'PersistentVolumeClaim',
-    metadata: { namespace, name: 'backups' },
-    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
-  });
+  await createBackupObjects(admin);
   const controlPlane = () => cr('OpenStackControlPlane', 'c');
   return {
     ...cluster,
@@ -58,7 +64,7 @@ export const services = ['keystone', 'glance', 'placement', 'neutron', 'nova', '
 /** The contents of the key Secrets in the backup that `checkOutput` describes. */
 export const keys = {
   'keystone-credential-keys': { 0: `${'a'.repeat(43)}=`, 7: `${'b'.repeat(43)}=` },
-  'barbican-kek': { kek: 'k' },
+  'barbican-kek': { kek: `${'k'.repeat(43)}=` },
 };
 /** Returns the behavior of a `check` Pod that finds a backup of these services. */
 export const checkOutput = (release = '2025.2', names = services) => ({

@@ -21,6 +21,7 @@ export interface TransitionTableRow {
   readonly isPlanned?: true;
   /** Set if the first deployment has finished. */
   readonly isProvisioned?: true;
+  readonly hasFailed?: true;
   readonly lifecycle?: LifecyclePhase;
   /** The last deletion step that is done. */
   readonly deletionDoneUpTo?: string;
@@ -52,6 +53,7 @@ export function machineInputForRow(
   return {
     lifecycle: row.lifecycle ?? 'live',
     isProvisioned: row.isProvisioned === true,
+    hasFailed: row.hasFailed === true,
     steps:
       row.isUnhealthy === true && first !== undefined
         ? { ...steps, [kind.stepNames[0] ?? '']: { ...first, healthy: false } }

@@ -396,23 +396,35 @@ function withOperatingStates(rows: readonly TransitionTableRow[], steps: readonl
   ];
 }
 
+/** Returns the test cases for a run-once operation, which leaves `Succeeded` and `Failed` only when it is deleted. */
+function operationRows(steps: readonly [string, ...string[]]): TransitionTableRow[] {
+  const last = steps.at(-1) ?? '';
+  return [
+    ...sequentialStepRows(...steps)
+      .filter(({ storedState }) => storedState !== 'Ready')
+      .map((row) => (row.expectedState === 'Ready' ? { ...row, expectedState: 'Succeeded' } : row)),
+    ...['Pending', ...steps].map((storedState): TransitionTableRow => ({
+      storedState,
+      doneUpTo: '',
+      hasFailed: true,
+      expectedState: 'Failed',
+      transitionCount: 1,
+    })),
+    ...['Succeeded', 'Failed'].flatMap((storedState): TransitionTableRow[] => [
+      { storedState, doneUpTo: '', expectedState: storedState },
+      { storedState, doneUpTo: last, expectedState: storedState },
+      { storedState, doneUpTo: last, lifecycle: 'paused', expectedState: storedState },
+      { storedState, doneUpTo: last, lifecycle: 'deleting', expectedState: 'Deleting.Requested' },
+    ]),
+  ];
+}
+
 /**
  * The expected behavior of each machine, keyed by its step names. The rows are hand-written, so that they are
  * independent of the implementation. Kinds with the same steps share a table.
  */
 const baseTables: Readonly<Record<string, readonly TransitionTableRow[]>> = {
-  'SecretsReady Uploaded Verified Pruned': sequentialStepRows('SecretsReady', 'Uploaded', 'Verified', 'Pruned'),
   'SecretsReady Scheduled': sequentialStepRows('SecretsReady', 'Scheduled'),
-  'SecretsReady Checked Compatible ServicesStopped Imported KeysRestored ServicesResumed Completed': sequentialStepRows(
-    'SecretsReady',
-    'Checked',
-    'Compatible',
-    'ServicesStopped',
-    'Imported',
-    'KeysRestored',
-    'ServicesResumed',
-    'Completed',
-  ),
   Deployed: workloadOnlyRows,
   'Deployed NodesReady': sequentialStepRows('Deployed', 'NodesReady'),
   'SecretsReady Deployed': serverRows,
@@ -443,6 +455,10 @@ const baseTables: Readonly<Record<string, readonly TransitionTableRow[]>> = {
  * The expected transitions of each state machine, including those after the first deployment. The key is the machine's step names,
  * joined by spaces.
  */
-export const transitionTables: Readonly<Record<string, readonly TransitionTableRow[]>> = Object.fromEntries(
-  Object.entries(baseTables).map(([steps, rows]) => [steps, withOperatingStates(rows, steps.split(' '))]),
-);
+export const transitionTables: Readonly<Record<string, readonly TransitionTableRow[]>> = Object.fromEntries([
+  ...Object.entries(baseTables).map(([steps, rows]) => [steps, withOperatingStates(rows, steps.split(' '))]),
+  ...[
+    'SecretsReady Uploaded Verified Pruned',
+    'SecretsReady Checked Compatible ServicesStopped Imported KeysRestored ServicesResumed Completed',
+  ].map((steps) => [steps, operationRows(steps.split(' ') as [string, ...string[]])]),
+]);

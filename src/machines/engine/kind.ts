@@ -8,6 +8,7 @@ import { definePasswordRotation, type PasswordRotation } from './password-rotati
 import type { PodDefaults, RenderContext } from './render-context.ts';
 import type { Workflow } from './workflow.ts';
 import type { LockUse } from './lock.ts';
+import type { Operation } from './operation.ts';
 import type { OperatorDefinition } from './operator-definition.ts';
 
 /** The user-facing API of a kind: its names, fields and printer columns. The CRD is generated from it. */
@@ -76,6 +77,8 @@ export interface ReconcilePlan<Spec, DependencyName extends string = string> {
    * machine, next to the region of the provisioning steps.
    */
   readonly workflows?: readonly Workflow<Spec>[];
+  /** Set if the kind runs once. Its machine then ends in `Succeeded` or `Failed` instead of `Ready`. */
+  readonly operation?: Operation<Spec>;
   /** The Jobs that run before the data is removed when `deletionPolicy` is `Delete`. */
   readonly cleanUp?: readonly ManagedResource<Spec>[];
   /**
@@ -124,6 +127,11 @@ export function resolveIngressRules(
     Object.values(other.plan.dependencies ?? {}).some((dependency) => dependency.kind === declaration.kind);
   const { allowFrom = plan.api === undefined ? {} : { publicPorts: [plan.api.port, tlsPort(plan.api.port)] } } = plan;
   return { ...allowFrom, dependentKinds: kinds.filter(dependsOnKind).map((other) => other.declaration.kind) };
+}
+
+/** Returns the state that follows the last step. */
+export function goalState({ plan }: Pick<KindDefinition, 'plan'>): 'Ready' | 'Succeeded' {
+  return plan.operation === undefined ? 'Ready' : 'Succeeded';
 }
 
 /** A status condition before its transition time and observed generation are added. */
@@ -234,7 +242,7 @@ export function defineKind<
         `Invalid kind definition in the operator's source code: in ${declaration.kind}, steps.${name}.order.after must name a step that is declared before ${name}`,
       );
   }
-  const reservedNames = ['Provisioning', 'Pending', 'Ready', 'Progressing', 'Degraded', 'Paused', 'Deleting'];
+  const reservedNames = 'Provisioning Pending Ready Progressing Degraded Succeeded Failed Paused Deleting'.split(' ');
   const passwordRotation = definePasswordRotation(managedResources);
   const workflows = [...(plan.workflows ?? []), ...(passwordRotation ? [passwordRotation.workflow] : [])];
   const allNames = [...reservedNames, ...names, ...workflows.map(({ name }) => name)];

@@ -160,6 +160,8 @@ export interface Observation {
   readonly dataRisk?: 'missingKey' | 'invalidValue' | 'replacedKey' | 'terminatingVolume';
   /** True if retries cannot succeed without manual intervention. */
   readonly stalled?: boolean;
+  /** True if the problem ends a run-once operation in the state `Failed`. */
+  readonly isFinal?: boolean;
   /**
    * True if the resource has an error that may resolve itself. The status reports such an error in preference to
    * resources that are merely incomplete.
@@ -261,7 +263,15 @@ export interface EventSpec {
 }
 
 /** Describes one API operation for the runtime to execute. Every action is idempotent. */
-export type Action =
+export type Action = ApiOperation & {
+  /**
+   * An update to the checkpoint that the operator saves before it runs the action. For example, it records a Job run
+   * even if the Job is later deleted.
+   */
+  readonly writeAhead?: CheckpointPatch;
+};
+
+type ApiOperation =
   /**
    * Creates the object unless the name is taken. If the existing object belongs to the custom resource but has lost its
    * labels, the operator adopts it again.
@@ -274,11 +284,6 @@ export type Action =
       readonly secretDigests?: SecretValueDigests;
       /** True if the object existed in its desired state and another client deleted it. */
       readonly isRecreation?: boolean;
-      /**
-       * An update to the checkpoint (the persisted record of Job runs). The operator saves it before creating the Job,
-       * so the run is recorded even if the Job is later deleted.
-       */
-      readonly writeAhead?: CheckpointPatch;
     }
   /** Applies the desired state to an owned object. */
   | {
@@ -294,11 +299,6 @@ export type Action =
       /** The paths of the fields that another client changed. */
       readonly fields?: readonly string[];
       readonly why: string;
-      /**
-       * An update to the checkpoint (the persisted record of completed work). The operator saves it before applying the
-       * object.
-       */
-      readonly writeAhead?: CheckpointPatch;
     }
   /** Creates a Secret with new random data. It never overwrites an existing Secret. */
   | {
@@ -338,8 +338,6 @@ export type Action =
        */
       readonly resourceVersion?: string | undefined;
       readonly propagation: 'Foreground' | 'Background' | 'Orphan';
-      /** Values that the operator must save before it deletes the object. */
-      readonly writeAhead?: CheckpointPatch;
       readonly why: string;
     }
   | {

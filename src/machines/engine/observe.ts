@@ -10,7 +10,7 @@ import {
   type PendingDiagnosis,
 } from './managed-resource.ts';
 import { planDeletion, type DeletionPlan } from './deletion.ts';
-import { namespacedDigest } from './digest.ts';
+import { namespacedDigest, unkeyedHash } from './digest.ts';
 import { observeWithImagePolicy, describeToleratedImage } from './images.ts';
 import { resolveIngressRules, type KindDefinition, type ConditionInput } from './kind.ts';
 import {
@@ -52,6 +52,7 @@ import {
   withhold,
   type ObservedResource,
 } from './holds.ts';
+import { advanceOperation, getOutcome, getStartDeadline, openRecord, selectStepResources } from './operation.ts';
 import type { PauseCause } from './operator-definition.ts';
 
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
@@ -88,6 +89,8 @@ export interface ObservedState {
    * The IDs of the workflow states that the current spec skips, as `<workflow>.<state>`.
    */
   readonly skippedStates?: readonly string[];
+  /** The hash of the `request` of each workflow that declares one. */
+  readonly workflowRequests?: Readonly<Record<string, string>>;
 }
 
 /**
@@ -100,8 +103,9 @@ export function observeCustomResource(
   cluster: ClusterSnapshot,
 ): ObservedState {
   const { snapshot, hasMissingDependency } = trackMissingDependencies(cr, cluster);
-  const lifecycle = lifecycleOf(kind.operator, cr);
   const scope = createPatchedRenderContext(kind, cr, snapshot);
+  const outcome = getOutcome(scope);
+  const lifecycle = effectiveLifecycle(scope);
   const checkpoint = scope.checkpoint;
   // A terminating namespace rejects new objects and deletes the existing ones, so there is nothing to reconcile.
   const terminationStatus =
@@ -122,16 +126,17 @@ export function observeCustomResource(
     deletion.checkpointPatch ?? {},
     ...all.map((observation) => observation.checkpointPatch ?? {}),
   );
+  const advance = advanceOperation(kind, scope, { lifecycle, steps }, observations, nextCheckpoint);
+  if (advance !== undefined)
+    return observeCustomResource(kind, cr, { ...cluster, checkpoint: applyCheckpointPatches(nextCheckpoint, advance) });
   const conditions: readonly ConditionInput[] = [
     ...(kind.plan.conditions?.({ ...scope, checkpoint: nextCheckpoint }) ?? []),
     ...observations.flatMap(({ condition }) => condition ?? []),
   ];
   const { hasWorkflowProgress, ...workflowInput } = observeWorkflows(kind, scope, snapshot, nextCheckpoint);
-  const stateLocks = (kind.plan.workflows ?? []).map(
-    (workflow) => workflow.states[scope.workflowState(workflow)]?.lock,
-  );
-  const lockAttempts = [stepLock, ...stateLocks].flatMap((use) => (use === undefined ? [] : claimLock(scope, use)));
-  const requeueTimes = [...all, ...conditions, ...lockAttempts.flatMap(({ wait }) => wait ?? [])].flatMap(
+  const lockAttempts = outcome === undefined ? claimLocks(kind, scope, stepLock) : [];
+  const deadline = { requeueAt: lifecycle === 'live' ? getStartDeadline(kind, scope) : undefined };
+  const requeueTimes = [...all, ...conditions, deadline, ...lockAttempts.flatMap(({ wait }) => wait ?? [])].flatMap(
     ({ requeueAt }) => requeueAt ?? [],
   );
   return {
@@ -140,10 +145,11 @@ export function observeCustomResource(
       steps,
       deletion: deletion.steps,
       isProvisioned: isProvisioned(nextCheckpoint, cr) || mayHaveLostCheckpoint(kind, workflowInput.activeWorkflows),
+      ...(outcome?.state === 'Failed' && { hasFailed: true }),
       ...workflowInput,
     },
     hasWorkflowProgress,
-    skippedStates: (kind.plan.workflows ?? []).flatMap((workflow) => listSkippedStates(workflow, scope)),
+    ...describeWorkflows(kind, scope),
     actions,
     locks: lockAttempts.map(({ claim }) => claim),
     checkpoint: nextCheckpoint,
@@ -151,7 +157,7 @@ export function observeCustomResource(
     events: [
       ...(snapshot.unsignedCheckpointEvents ?? []),
       ...invalidAnnotationEvents(kind, cr),
-      ...readoptionEvents(cr, checkpoint),
+      ...readoptionEvents(kind, cr, checkpoint),
       ...all.flatMap((observation) => observation.events ?? []),
       ...deletion.events,
     ],
@@ -163,6 +169,28 @@ export function observeCustomResource(
     conditions,
     pauseCause: kind.operator.explainPause?.(cr),
     toleratedImageMessage: describeToleratedImage(kind, scope),
+  };
+}
+
+/** A finished operation has nothing to pause. */
+function effectiveLifecycle(scope: RenderContext<unknown>): MachineInput['lifecycle'] {
+  const requested = lifecycleOf(scope.operator, scope.cr);
+  return requested === 'paused' && getOutcome(scope) !== undefined ? 'live' : requested;
+}
+
+/** Claims the locks of the first incomplete step and of the current workflow states. */
+function claimLocks({ plan }: KindDefinition, scope: RenderContext<unknown>, stepLock: LockUse<unknown> | undefined) {
+  const stateLocks = (plan.workflows ?? []).map((workflow) => workflow.states[scope.workflowState(workflow)]?.lock);
+  return [stepLock, ...stateLocks].flatMap((use) => (use === undefined ? [] : claimLock(scope, use)));
+}
+
+function describeWorkflows({ plan: { workflows = [] } }: KindDefinition, scope: RenderContext<unknown>) {
+  const requests = workflows.flatMap(({ name, request }) =>
+    request === undefined ? [] : [[name, unkeyedHash(JSON.stringify([request(scope)]))] as const],
+  );
+  return {
+    skippedStates: workflows.flatMap((workflow) => listSkippedStates(workflow, scope)),
+    workflowRequests: Object.fromEntries(requests),
   };
 }
 
@@ -217,7 +245,8 @@ function createPatchedRenderContext(
 ): RenderContext<unknown> {
   let scope = createRenderContext(kind, cr, snapshot, snapshot.checkpoint);
   for (const hook of [
-    (initialScope: RenderContext<unknown>) => patchForRestoredSecrets(kind, initialScope),
+    (initialScope: RenderContext<unknown>) =>
+      (kind.plan.operation ? openRecord : patchForRestoredSecrets)(kind, initialScope),
     ...(kind.plan.onDataReplaced ?? []),
   ]) {
     const patch = hook(scope);
@@ -239,7 +268,7 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
     const dependencyStatus = findUnreadyDependency(kind.plan.dependencies, scope, step.dependsOn ?? []);
     const isCreationBlocked = dependencyStatus !== undefined || (step.order === 'sticky' && hasIncompleteStep);
     const lock = hasIncompleteStep ? undefined : step.lock;
-    const stepResources = step.resources.flatMap((declared) =>
+    const stepResources = selectStepResources(kind, scope, name, !hasIncompleteStep).flatMap((declared) =>
       expandInstances([declared], scope).map((managed) => {
         const target = { scope, declarationId: declared.id, managed };
         let observation = completeOwnershipTransfer(scope, managed, observeWithImagePolicy(kind, scope, managed));
@@ -437,8 +466,8 @@ function patchForRestoredSecrets(kind: KindDefinition, scope: RenderContext<unkn
     : { ...fromStatus, jobs: Object.fromEntries(jobs.map(([id, inputs]) => [id, invalidateJobRun(inputs)])) };
 }
 
-function readoptionEvents(cr: KubeObject, checkpoint: Checkpoint): readonly EventSpec[] {
-  if (checkpoint.owner === undefined || checkpoint.owner === cr.metadata.uid) return [];
+function readoptionEvents({ plan }: KindDefinition, cr: KubeObject, checkpoint: Checkpoint): readonly EventSpec[] {
+  if (plan.operation || checkpoint.owner === undefined || checkpoint.owner === cr.metadata.uid) return [];
   const message = 'This custom resource adopted the retained data of a deleted custom resource with the same name';
   return [{ type: 'Normal', reason: 'DataReadopted', message }];
 }

@@ -92,7 +92,7 @@ export interface OperatorDefinition<Annotations = object> extends OperatorDeclar
 }
 
 /** Defines an operator. Pass the result to `defineKind` for each of its kinds. */
-export function defineOperator<Annotations extends Readonly<Record<string, string>> = Record<never, string>>(
+export function defineOperator<Annotations extends object & Record<keyof Annotations, string> = object>(
   declaration: OperatorDeclaration<Annotations>,
 ): OperatorDefinition<Annotations> {
   const { name, group, settings, annotations = {} as Annotations, runbook, secretEncodings } = declaration;

@@ -80,6 +80,7 @@ export function definePasswordRotation<Spec>(
       },
       Pending: {
         description: 'The old password stays in use until all custom resources that use it are Ready and not paused.',
+        rollsBack: true,
         transitions: [{ guard: 'all Pods can restart', target: 'GeneratingPassword' }],
       },
       GeneratingPassword: {

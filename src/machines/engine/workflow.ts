@@ -31,6 +31,11 @@ export interface Workflow<Spec, State extends string = string, GuardName extends
    * image. All other actions of those resources, such as the repair of drift, run in any state.
    */
   readonly reserves?: Hold<Spec>;
+  /**
+   * Returns the setting that the workflow applies, such as the desired version. If a user reverts the setting during a
+   * run, the outcome of that run is `RolledBack` instead of `Completed`.
+   */
+  readonly request?: (scope: RenderContext<Spec>) => unknown;
 }
 
 /** `Upgrading` describes a change of the software version, and `Progressing` describes any other planned change. */
@@ -52,6 +57,10 @@ export interface WorkflowState<State extends string, GuardName extends string, S
    * `idle` for the first state, and to `planned` for all others.
    */
   readonly category?: WorkflowStateCategory;
+  /** Set if the state rejects the request. Entering it records the outcome `Refused`. */
+  readonly refuses?: boolean;
+  /** Set if a run that ends in this state has left or restored the previous configuration. Its outcome is `RolledBack`. */
+  readonly rollsBack?: boolean;
   /**
    * The IDs of the managed resources whose actions this state invokes. The order of the reconcile steps still applies,
    * and a paused custom resource runs nothing.

@@ -22,9 +22,8 @@ const annotations = {
   backedUpAt: `${API_GROUP}/backed-up-at`,
   /** On a MariaDB or a service: the name of the OpenStackRestore that has locked or paused it. */
   restore: `${API_GROUP}/restore`,
-  /** On an OpenStackRestore whose data and keys are restored: the creation time of its import Job (RFC 3339). */
+  /** Only the operator version 0.1.0 sets `importedAt` and `completed`. They record the progress of an operation. */
   importedAt: `${API_GROUP}/imported-at`,
-  /** On a finished OpenStackBackup or OpenStackRestore: the ID of the backup. */
   completed: `${API_GROUP}/completed`,
   /**
    * On an HTTPRoute, Ingress or public Service: the exposure settings at the time of creation. When those settings

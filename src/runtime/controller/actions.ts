@@ -44,7 +44,7 @@ export function planActions(
     effect.resource === undefined
       ? []
       : (observed.actions.get(effectKey(effect)) ?? [])
-          .filter((action) => !('writeAhead' in action && writeAhead.includes(action.writeAhead)))
+          .filter((action) => action.writeAhead === undefined || !writeAhead.includes(action.writeAhead))
           .map((action) => ({
             invocation: { verb: effect.verb, work: action },
             needsLiveRead: needsLiveRead(action) || addsControllerReference(context, action),

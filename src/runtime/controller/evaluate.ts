@@ -99,5 +99,5 @@ function findUnsavedEntries(
 function writeAheadEntries({ actions }: ObservedState, decision: MachineDecision): readonly CheckpointPatch[] {
   return decision.effects
     .flatMap((effect) => actions.get(effectKey(effect)) ?? [])
-    .flatMap((action) => ('writeAhead' in action ? [action.writeAhead] : []));
+    .flatMap(({ writeAhead }) => writeAhead ?? []);
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { isOperatingState, provisioningState } from '../../machines/engine/machine/state-value.ts';
@@ -24,13 +25,31 @@ export function eventsForStatusChange(
   const recorded = takenTransitions.filter((transition) => !isOutageTransition(transition));
   const outages = outageEvents(before, after);
   const regions = Map.groupBy(recorded, ({ workflow }) => workflow).values();
-  const transitionEvents = [...regions].map((transitions) => transitionEvent(kind, after, transitions));
+  const transitionEvents = [...regions].map(
+    (transitions) => outcomeEvent(before, after, transitions) ?? transitionEvent(kind, after, transitions),
+  );
   const changeEvents = [...transitionEvents, ...outages.events];
   const hasWarning = changeEvents.some(({ type }) => type === 'Warning');
   return {
     transitions: [...recorded, ...outages.transitions],
     events: [...changeEvents, ...(hasWarning ? [] : failureEvents(before, after))],
   };
+}
+
+/** Returns the Event for transitions that end the run of a workflow, such as `UpgradeCompleted`. */
+function outcomeEvent(
+  before: CustomResourceStatus | undefined,
+  after: CustomResourceStatus,
+  transitions: readonly TransitionRecord[],
+): EventSpec | undefined {
+  const { workflow, from } = transitions[0] ?? {};
+  const [previous, latest] = [before, after].map((status) =>
+    status?.outcomes?.findLast((each) => each.workflow === workflow),
+  );
+  const isActive = after.workflows?.some(({ name }) => name === workflow) === true;
+  if (latest === undefined || isActive || isDeepStrictEqual(latest, previous)) return undefined;
+  const message = `${from} → ${transitions.at(-1)?.to}: ${latest.message}`;
+  return { type: 'Normal', reason: latest.workflow + latest.outcome, message };
 }
 
 /**

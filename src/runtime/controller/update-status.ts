@@ -56,7 +56,7 @@ export async function updateStatus(
       );
       effectContext.updateCache(kind.type, written);
       statusRateLimiter.recordWrite(key);
-      if (status.locks !== undefined && readStoredStatus(written)?.locks === undefined) {
+      if (hasLostLocks(status, written)) {
         const message = `The ${kind.type.kind} CRD has no field status.locks, so the operator cannot take a lock. In the source directory of this operator version, run: ${installCrdsCommand}`;
         recorder.record(cr, { type: 'Warning', reason: 'OutdatedCRD', message }, 'Reconcile');
         return { result: 'failed', error: new Error(message), terminal: true };
@@ -86,6 +86,11 @@ export async function updateStatus(
   return requeueDelaysMs.length === 0
     ? { result: 'done' }
     : { result: 'done', requeueAfterMs: Math.min(...requeueDelaysMs) };
+}
+
+/** Returns true if the API server pruned `status.locks`, which happens with the CRD of an older version. */
+function hasLostLocks(status: CustomResourceStatus, written: KubeObject): boolean {
+  return status.locks !== undefined && readStoredStatus(written)?.locks === undefined;
 }
 
 /** Logs the transitions and records the Events that a new status implies. */

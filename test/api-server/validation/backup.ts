@@ -47,6 +47,7 @@ const commonFields = {
     boundary: 'a'.repeat(20),
   }),
   storage: storageCases,
+  startDeadlineMinutes: integerFieldCases('startDeadlineMinutes', 10_080, 1),
   timeoutMinutes: integerFieldCases('timeoutMinutes', 2880, 1),
 };
 

@@ -2,6 +2,7 @@ import type { Workflow } from '../workflow.ts';
 import {
   findFault,
   findPlannedChange,
+  findUnhealthyStep,
   type LifecyclePhase,
   type MachineInput,
   type StepStatus,
@@ -50,6 +51,17 @@ export const plannedChange = healthGuard('planned change', 'changing');
 export const faultDetected = healthGuard('fault detected', 'faulty');
 export const stepRepeats = incompleteStepGuard('provisioned earlier', true);
 export const neverProvisioned = incompleteStepGuard('never provisioned', false);
+
+export const operationFailed: Guard = {
+  name: 'operation failed',
+  evaluate: ({ hasFailed = false, steps }) => ({
+    satisfied: hasFailed,
+    path: 'hasFailed',
+    value: String(hasFailed),
+    expected: 'true',
+    message: (hasFailed ? findUnhealthyStep(steps)?.[1].message : undefined) ?? 'The operation has not failed',
+  }),
+};
 
 /**
  * Returns a guard that is satisfied if the reconcile step is done. Evaluating it throws if the machine input has no

@@ -76,6 +76,8 @@ export interface MachineInput {
    * Degraded instead of returning to that step's state.
    */
   readonly isProvisioned?: boolean;
+  /** True if a run-once operation has failed permanently. */
+  readonly hasFailed?: boolean;
   /** The workflows that are not idle, in declaration order. */
   readonly activeWorkflows?: readonly WorkflowStatus[];
   /** The error from an action of the current reconcile, if one failed. */

@@ -1,5 +1,5 @@
 import { assign, setup, type AnyActorLogic, type AnyStateNode, type MetaObject, type StateNodeConfig } from 'xstate';
-import type { KindDefinition, ReconcileStep } from '../kind.ts';
+import { goalState, type KindDefinition, type ReconcileStep } from '../kind.ts';
 import { effectVerbs, type ManagedResourceVerb } from '../managed-resource.ts';
 import type { Workflow, WorkflowState } from '../workflow.ts';
 import {
@@ -8,6 +8,7 @@ import {
   faultDetected,
   neverProvisioned,
   notBeingDeleted,
+  operationFailed,
   pauseRequested,
   plannedChange,
   resumed,
@@ -214,6 +215,7 @@ const healthTransitions = [
  *
  * - Pending → SecretsReady → … → Ready: the first deployment
  * - Ready ⇄ Progressing ⇄ Degraded ⇄ Ready: all later operation, even if a step must run again
+ * - Pending → … → Succeeded or Failed: a run-once operation, which has these final states instead
  * - Paused ⇄ Pending
  * - any state → Deleting.Requested → … → Deleting.Removed
  */
@@ -236,9 +238,9 @@ function provisioningRegion(kind: KindDefinition): State {
   const stepStates = chain.names.map((name, index) => {
     const description = plan.steps[name]?.description ?? 'Initial state. The first step is not complete yet.';
     const transitions = [
-      { target: 'Progressing', guard: stepRepeats },
+      plan.operation ? { target: 'Failed', guard: operationFailed } : { target: 'Progressing', guard: stepRepeats },
       ...chain.backward.slice(0, index),
-      chain.forward[index] ?? { target: 'Ready' },
+      chain.forward[index] ?? { target: goalState(kind) },
     ];
     // A state works on the step that follows it.
     const meta = describeMeta(plan.steps[stepNames[index] ?? '']);
@@ -249,21 +251,38 @@ function provisioningRegion(kind: KindDefinition): State {
       { target: 'Pending', guard: neverProvisioned },
       ...healthTransitions.filter(({ target }) => target !== name),
     ]);
+  // An XState state of the type `final` would stop the machine, which must still handle the deletion.
+  const finalState = (description: string): State => ({
+    ...liveState(
+      description,
+      plan.operation?.records.map(({ verb, id }) => ({ verb, resource: id })),
+    ),
+    tags: ['live', 'final'],
+    transitions: [{ target: 'Deleting', guard: deletionRequested }],
+  });
+  const laterStates: Readonly<Record<string, State>> = plan.operation
+    ? {
+        Succeeded: finalState('All steps are complete. The operation never runs again.'),
+        Failed: finalState('The operation was refused, did not start in time, or has failed. It never runs again.'),
+      }
+    : {
+        Ready: operatingState('Ready', 'All steps are complete and healthy.', effectsAfter(stepNames.length)),
+        Progressing: operatingState(
+          'Progressing',
+          'A planned change, such as an upgrade or a rollout, is in progress, and nothing has failed.',
+          orderedEffects,
+        ),
+        Degraded: operatingState(
+          'Degraded',
+          'The first deployment has finished, but something has failed.',
+          orderedEffects,
+        ),
+      };
   return {
     description: 'Creates, updates and deletes the objects of the custom resource.',
     states: {
       ...Object.fromEntries(stepStates),
-      Ready: operatingState('Ready', 'All steps are complete and healthy.', effectsAfter(stepNames.length)),
-      Progressing: operatingState(
-        'Progressing',
-        'A planned change, such as an upgrade or a rollout, is in progress, and nothing has failed.',
-        orderedEffects,
-      ),
-      Degraded: operatingState(
-        'Degraded',
-        'The first deployment has finished, but something has failed.',
-        orderedEffects,
-      ),
+      ...laterStates,
       Paused: {
         description: 'Reconciliation is paused. The operator still reports status, but changes no objects.',
         transitions: [

@@ -31,6 +31,21 @@ const apiServerRejection: RunbookEntry = {
 export const commonRunbook = (group: string): Runbook => ({
   // Problems with Pods
   ...podRunbook,
+  StartDeadlineExceeded: {
+    description:
+      'A run-once operation, such as a backup, did not start in time. It has changed nothing, and it never runs. Fix the cause that the message quotes, and create the custom resource again.',
+    commands: [describeResourceCommand],
+  },
+  BackoffLimitExceeded: {
+    description:
+      'A Job of a run-once operation failed in every attempt, so the operation has ended. Fix the cause that the message quotes, and create the custom resource again.',
+    commands: [describeResourceCommand],
+  },
+  Duplicate: {
+    description:
+      'A run-once operation is a copy or a repetition of an earlier one, so it changed nothing. Delete it, and remove it from your Git repository. To run the operation again, create a custom resource with a new name.',
+    commands: [describeResourceCommand],
+  },
   RolloutBlocked: {
     description:
       'A requested credential rotation is waiting for a custom resource that is not Ready. The rotation starts automatically when all custom resources that use the credential are Ready.',

@@ -1,5 +1,5 @@
 import { omitUndefined, type KubeObject } from '../../../kube/object.ts';
-import type { KindDefinition, ConditionInput } from '../kind.ts';
+import { goalState, type KindDefinition, type ConditionInput } from '../kind.ts';
 import { type Checkpoint } from '../checkpoint.ts';
 import { evaluateGuard, type MachineDecision } from '../machine/next-state.ts';
 import { findFault, findUnhealthyStep, type MachineInput, type StepStatus } from '../machine/machine-input.ts';
@@ -8,9 +8,11 @@ import { assessHealth, type HealthAssessment } from './health.ts';
 import type { ObservedState } from '../observe.ts';
 import { outageRecordingTime, updateOutages, type OutageInput } from './outages.ts';
 import { classifyBlocker } from './blocker-category.ts';
+import { trackRequests, updateOutcomes } from './workflow-outcomes.ts';
 import { truncateMessage } from './truncate.ts';
 import {
   type NotReadyCause,
+  type Outage,
   type ReconcileTrigger,
   type TransitionRecord,
   type CustomResourceStatus,
@@ -81,6 +83,15 @@ export function buildStatus(
     healthCondition(health, progress, blocker),
   );
   const outages = updateOutages(previous?.outages ?? [], outageInput);
+  const outcomeInput = {
+    previous,
+    observed,
+    value: decision.value,
+    transitions: takenTransitions,
+    problem: findLastingProblem(stalled, blocker, outages),
+    time: toKubernetesTime(now),
+  };
+  const { workflows: declared = [] } = kind.plan;
   return {
     conditions: desiredConditions.map(({ requeueAt: _, ...condition }) => {
       const old = previous?.conditions.find((candidate) => candidate.type === condition.type);
@@ -100,6 +111,7 @@ export function buildStatus(
       cause,
       outages: omitIfEmpty(outages),
       workflows: omitIfEmpty(workflows),
+      outcomes: omitIfEmpty(updateOutcomes(declared, outcomeInput)),
       locks: omitIfEmpty(observed.locks ?? []),
     }),
     ...observed.kindStatus,
@@ -109,15 +121,25 @@ export function buildStatus(
       since,
       ...servingAndRetryFields(observed),
       checkpoint: observed.checkpoint,
-      ...(sign === undefined || Object.keys(observed.checkpoint.completed).length === 0
-        ? {}
-        : { signature: sign(observed.checkpoint.completed) }),
+      ...signatureField(observed.checkpoint, sign),
+      ...trackRequests(declared, outcomeInput),
       history: limitHistory([
         ...(previous?.machine.history ?? []),
         ...takenTransitions.filter((transition) => !isOutageTransition(transition)),
       ]),
     },
   };
+}
+
+function signatureField({ completed }: Checkpoint, sign: ((images: Checkpoint['completed']) => string) | undefined) {
+  return sign === undefined || Object.keys(completed).length === 0 ? {} : { signature: sign(completed) };
+}
+
+function findLastingProblem(stalled: ConditionInput, blocker: Blocker | undefined, outages: readonly Outage[]) {
+  if (stalled.status === 'True') return stalled.message;
+  return blocker?.warning === true && outages.some(({ endTime }) => endTime === undefined)
+    ? blocker.message
+    : undefined;
 }
 
 function omitIfEmpty<T>(items: readonly T[]): readonly T[] | undefined {
@@ -285,6 +307,8 @@ function stalledCondition(
     : { type: 'Stalled', status: 'True', reason: stalledBy.reason, message: stalledBy.message };
 }
 
+const goalMessages = { Ready: 'All components are up to date and healthy', Succeeded: 'The operation has succeeded' };
+
 function buildConditions(
   kind: KindDefinition,
   observed: ObservedState,
@@ -302,7 +326,7 @@ function buildConditions(
           message: blocker?.message ?? 'This custom resource is being deleted',
         }
       : blocker === undefined
-        ? { type: 'Ready', status: 'True', reason: 'Ready', message: 'All components are up to date and healthy' }
+        ? { type: 'Ready', status: 'True', reason: goalState(kind), message: goalMessages[goalState(kind)] }
         : { type: 'Ready', status: 'False', reason: blocker.reason, message: blocker.message };
   // Following the kstatus convention, the Reconciling condition is present only while it is true. It is also true while
   // a workflow runs on a Ready resource, so that GitOps tools wait for the workflow.

@@ -2,7 +2,7 @@ import type { CommonSpec } from '../custom-resource.ts';
 import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { readCheckpoint, type Checkpoint } from '../checkpoint.ts';
 import { provisioningState, type PersistedState } from '../machine/state-value.ts';
-import type { WorkflowStatus } from './workflow-status.ts';
+import type { OutcomeRecord, WorkflowStatus } from './workflow-status.ts';
 import type { BlockerCategory } from './blocker-category.ts';
 
 /** The field `status.machine`: the state that the machine resumes from, and its recent history. */
@@ -18,6 +18,8 @@ export interface MachineStatus extends PersistedState {
    * those entries.
    */
   readonly signature?: string;
+  /** Maps a workflow to the hash of its `request` when it was last idle. */
+  readonly requests?: Readonly<Record<string, string>>;
   readonly history: readonly TransitionRecord[];
 }
 
@@ -95,6 +97,8 @@ export interface CustomResourceStatus {
   readonly outages?: readonly Outage[];
   /** The workflows that are not idle. Omitted if all workflows are idle. */
   readonly workflows?: readonly WorkflowStatus[];
+  /** The outcomes of the latest workflow runs, oldest first. */
+  readonly outcomes?: readonly OutcomeRecord[];
   /** The locks that the resource holds or waits for. Omitted if there are none. */
   readonly locks?: readonly LockClaim[];
   readonly machine: MachineStatus;

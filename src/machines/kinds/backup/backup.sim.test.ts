@@ -33,7 +33,7 @@ describe('OpenStackBackup', () => {
     expect(job('b-prune')).toBeDefined();
   });
 
-  it('does not run again when it is exported and imported', async () => {
+  it('does not run again if the operator version 0.1.0 has completed it', async () => {
     const { apply, clock, cr, job, until } = await startCloud();
     await apply('OpenStackBackup', 'b', backupSpec, { annotations: { [Annotation.completed]: 'b-1' } });
     await until(() => isReady(cr('OpenStackBackup', 'b')));
@@ -111,7 +111,7 @@ describe('OpenStackBackupSchedule', () => {
     expect(names('OpenStackBackup')).toEqual([]);
     await clock.advance(Date.parse(String(schedule()?.status?.['nextBackupTime'])) - clock.now() + 2.5 * hour);
     const completed = names('OpenStackBackup');
-    expect(completed.map((name) => cr('OpenStackBackup', name)?.status?.state)).toEqual(['Ready', 'Ready']);
+    expect(completed.map((name) => cr('OpenStackBackup', name)?.status?.state)).toEqual(['Succeeded', 'Succeeded']);
     expect(schedule()?.status?.['lastBackupID']).toBe(cr('OpenStackBackup', completed[1]!)?.status?.['backupID']);
     expect(schedule()?.status?.outages ?? []).toEqual([]);
 
@@ -186,7 +186,7 @@ describe('OpenStackRestore', () => {
     override('check', checkOutput());
     await apply('OpenStackRestore', 'r', restoreSpec);
     const [states, imports] = [new Set<string | undefined>([undefined]), new Set<string | undefined>([undefined])];
-    while (!states.has('Ready')) {
+    while (!states.has('Succeeded')) {
       await until(() => !states.has(restore()?.status?.state));
       states.add(restore()?.status?.state);
       imports.add(job('r-import')?.metadata.uid);

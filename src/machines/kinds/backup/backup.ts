@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { holdForLock, withHold } from '../../engine/holds.ts';
 import { asset } from '../../engine/asset.ts';
 import { isJobRunInvalidated } from '../../engine/checkpoint.ts';
-import { defineKind, type KindDefinition } from '../../engine/kind.ts';
+import type { KindDefinition } from '../../engine/kind.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
@@ -17,22 +17,23 @@ import { getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import { backupJob, useDatabaseLock } from '../../openstack/database/database-lock.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import {
-  annotate,
   componentName,
   describeObject,
   getControlPlane,
+  getLegacyBackupID,
   getMariaDB,
   isWaiting,
   listKeySecrets,
   listServices,
   mariadbName,
+  readLegacyStatus,
   requireAvailableMariaDB,
   waitFor,
   type DataKinds,
 } from './cloud.ts';
 import { archiveContainer, databaseContainer, jobWithTimeout, publicKeySecret, s3Credentials } from './containers.ts';
-import { backupFields, immutableSpecRule, keepField, minimalCommonSpec } from './spec.ts';
-import { customResourceType, getMilestone, runOnce, task } from './tasks.ts';
+import { backupFields, keepField, minimalCommonSpec } from './spec.ts';
+import { annotate, defineOperation, task } from '../../resources/operation.ts';
 import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 
 const dumpScript = asset(import.meta.url, 'scripts/dump.sh');
@@ -49,13 +50,12 @@ const spec = z.strictObject({
 type Spec = z.output<typeof spec>;
 type Scope = RenderContext<Spec>;
 
-const type = customResourceType(backupJob.kind);
 const keysDirectory = '/etc/keys';
 /** The key in `checkpoint.jobOutputs` that stores the creation time of the Job that dumped the databases. */
 const startTimeKey = 'start-time';
 
 function backupID(scope: Scope): string {
-  return getMilestone(scope, 'completed') ?? `${scope.name}-${scope.cr.metadata.uid?.slice(-8)}`;
+  return getLegacyBackupID(scope) ?? `${scope.name}-${scope.cr.metadata.uid?.slice(-8)}`;
 }
 
 /** Returns the services whose database schema has been created, each with the OpenStack release of its schema. */
@@ -160,18 +160,17 @@ function recordBackupTime({ mariadb: kind }: DataKinds): ManagedResource<Spec> {
 }
 
 export function defineBackup(kinds: DataKinds): KindDefinition {
-  return defineKind(
+  return defineOperation(
     {
       operator: openStackOperator,
-      kind: type.kind,
-      plural: type.plural,
+      kind: backupJob.kind,
+      plural: 'openstackbackups',
       shortNames: ['osbackup'],
       description:
-        'OpenStackBackup creates one encrypted backup of the databases and encryption keys of a control plane. It becomes Ready when the stored backup is verified. Deleting the resource keeps the stored backup.',
+        'OpenStackBackup creates one encrypted backup of the databases and encryption keys of a control plane. It reaches the state Succeeded when the stored backup is verified. Deleting the resource keeps the stored backup.',
       spec,
       minimalSpec: { ...minimalCommonSpec, publicKeySecretName: 'backup-public-key' },
       maxNameLength: 45,
-      rules: [immutableSpecRule],
       status: z.object({
         backupID: z
           .string()
@@ -182,35 +181,46 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
       columns: [{ name: 'Backup-ID', jsonPath: '.status.backupID' }],
     },
     {
-      version: 1,
-      steps: runOnce<Spec>(type, 'completed', backupID, {
+      version: 2,
+      startDeadlineMinutes: ({ startDeadlineMinutes }) => startDeadlineMinutes,
+      migrate: (scope) => {
+        const legacy = readLegacyStatus(scope);
+        if (getLegacyBackupID(scope) !== undefined || legacy?.state === 'Ready')
+          return { outcome: { state: 'Succeeded' } };
+        return legacy && getLiveJob(scope, backupJob.id) && { stage: 1 };
+      },
+      checks: {
         SecretsReady: {
           description: 'The Secrets with the public key and the storage credentials exist.',
           completeWhen: 'Secrets exist',
           resources: [publicKeySecret<Spec>(), ...s3Credentials<Spec>()],
         },
-        Uploaded: {
-          description: 'The databases and the encryption keys are dumped, encrypted and uploaded.',
-          completeWhen: 'upload Job succeeded',
-          resources: [uploadJob(kinds)],
+      },
+      stages: [
+        {
+          Uploaded: {
+            description: 'The databases and the encryption keys are dumped, encrypted and uploaded.',
+            completeWhen: 'upload Job succeeded',
+            resources: [uploadJob(kinds)],
+          },
+          Verified: {
+            description: 'The stored files match their checksums, and the backup can be restored.',
+            completeWhen: 'verify Job succeeded',
+            resources: [archiveJob('verify'), recordBackupTime(kinds)],
+          },
+          Pruned: {
+            description: 'The backups beyond spec.keep are deleted from the storage.',
+            completeWhen: 'old backups deleted',
+            resources: [
+              optionalResource(archiveJob('prune'), ({ cr }) =>
+                cr.spec.keep === undefined ? { ...unneeded, message: 'spec.keep is not set' } : undefined,
+              ),
+            ],
+          },
         },
-        Verified: {
-          description: 'The stored files match their checksums, and the backup can be restored.',
-          completeWhen: 'verify Job succeeded',
-          resources: [archiveJob('verify'), recordBackupTime(kinds)],
-        },
-        Pruned: {
-          description: 'The backups beyond spec.keep are deleted from the storage.',
-          completeWhen: 'old backups deleted',
-          resources: [
-            optionalResource(archiveJob('prune'), ({ cr }) =>
-              cr.spec.keep === undefined ? { ...unneeded, message: 'spec.keep is not set' } : undefined,
-            ),
-          ],
-        },
-      }),
+      ],
       status: (scope) =>
-        (getMilestone(scope, 'completed') ?? scope.checkpoint.jobs['verify']) ? { backupID: backupID(scope) } : {},
+        (getLegacyBackupID(scope) ?? scope.checkpoint.jobs['verify']) ? { backupID: backupID(scope) } : {},
     },
   );
 }

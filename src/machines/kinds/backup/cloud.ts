@@ -3,15 +3,19 @@
 import { Label } from '../../engine/annotations.ts';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
-import type { Action } from '../../engine/managed-resource.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { dependencyUnavailable } from '../../engine/status/dependencies.ts';
-import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
+import {
+  readStatusCheckpoint,
+  readStoredStatus,
+  type CustomResourceStatus,
+  type StoredResource,
+} from '../../engine/status/stored-status.ts';
 import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import type { BlockedResult } from '../../resources/jobs/job.ts';
-import { refOf, type KubeObject, type ResourceType } from '../../../kube/object.ts';
+import type { KubeObject, ResourceType } from '../../../kube/object.ts';
 import type { CommonSpec } from './spec.ts';
-import { Annotation } from '../../openstack/operator.ts';
+import { Annotation, API_GROUP, API_VERSION } from '../../openstack/operator.ts';
 
 /** The definitions of the custom resource kinds, such as MariaDB and Keystone, whose data a backup contains. */
 export interface DataKinds {
@@ -108,16 +112,21 @@ export function isWaiting(result: StoredResource | BlockedResult): result is Blo
   return !('metadata' in result);
 }
 
-/**
- * Returns a patch action that sets annotations on `object`. A null value removes the annotation. The patch fails if the
- * object has changed since it was read.
- */
-export function annotate(
-  type: ResourceType,
-  object: KubeObject,
-  annotations: Readonly<Record<string, string | null>>,
-  why: string,
-): Action {
-  const { uid, resourceVersion } = object.metadata;
-  return { verb: 'patch', type, ref: refOf(object), patch: { metadata: { uid, resourceVersion, annotations } }, why };
+/** Returns the status if the operator version 0.1.0 wrote it. That version kept the progress in annotations. */
+export function readLegacyStatus({ cr }: Pick<Scope, 'cr'>): CustomResourceStatus | undefined {
+  const status = readStoredStatus(cr);
+  return status?.machine.version === 1 ? status : undefined;
 }
+
+/** Returns the backup ID if the operator version 0.1.0 finished this backup or restore. */
+export function getLegacyBackupID({ cr }: Pick<Scope, 'cr'>): string | undefined {
+  return cr.metadata.annotations?.[Annotation.completed];
+}
+
+export const controlPlaneType: ResourceType = {
+  group: API_GROUP,
+  version: API_VERSION,
+  kind: 'OpenStackControlPlane',
+  plural: 'openstackcontrolplanes',
+  namespaced: true,
+};

@@ -41,11 +41,14 @@ export function publicKeySecret<Spec extends { readonly publicKeySecretName: str
   return userSecret<Spec>({ id: 'public-key', name: (spec) => spec[field], key: 'public.pem', field });
 }
 
-/** Declares a Job whose deadline is `spec.timeoutMinutes` instead of the operator's default. */
+/**
+ * Declares a Job whose deadline is `spec.timeoutMinutes` instead of the operator's default. Its ten attempts take at
+ * least 40 minutes.
+ */
 export function jobWithTimeout<Spec extends CommonSpec>(
   options: Parameters<typeof jobResource<Spec>>[0],
 ): ManagedResource<Spec> {
-  const job = jobResource(options);
+  const job = jobResource({ ...options, maxAttempts: 10 });
   const observe = (scope: RenderContext<Spec>) =>
     job.observe({ ...scope, settings: { ...scope.settings, jobDeadlineSeconds: scope.cr.spec.timeoutMinutes * 60 } });
   return { ...job, observe };

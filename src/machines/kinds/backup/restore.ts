@@ -4,8 +4,9 @@ import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
-import { defineKind, type KindDefinition } from '../../engine/kind.ts';
+import type { KindDefinition } from '../../engine/kind.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
+import type { OperationProgress } from '../../engine/operation.ts';
 import { isTrustedSecret } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
@@ -14,18 +15,20 @@ import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
 import { specRelease } from '../../openstack/upgrade/releases.ts';
 import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import { objectNameField } from '../../resources/field-validation.ts';
-import { getLiveJob, isBlocked, type BlockedResult } from '../../resources/jobs/job.ts';
+import { getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import { rotateAction, secretDigest, userSecret } from '../../resources/data/secret.ts';
 import {
-  annotate,
   componentName,
+  controlPlaneType,
   describeObject,
   getControlPlane,
+  getLegacyBackupID,
   getMariaDB,
   isWaiting,
   listKeySecrets,
   listServices,
   mariadbName,
+  readLegacyStatus,
   requireAvailableMariaDB,
   requireMariaDB,
   restoreOf,
@@ -34,8 +37,8 @@ import {
 } from './cloud.ts';
 import { archiveContainer, databaseContainer, jobWithTimeout, s3Credentials } from './containers.ts';
 import { resumeServices, stopServices } from './service-pause.ts';
-import { commonFields, immutableSpecRule, minimalCommonSpec } from './spec.ts';
-import { customResourceType, getMilestone, runOnce, task, type TaskProgress } from './tasks.ts';
+import { commonFields, minimalCommonSpec } from './spec.ts';
+import { annotate, defineOperation, task, type TaskProgress } from '../../resources/operation.ts';
 import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 
 const importScript = asset(import.meta.url, 'scripts/import.sh');
@@ -55,8 +58,6 @@ const spec = z.strictObject({
 type Spec = z.output<typeof spec>;
 type Scope = RenderContext<Spec>;
 
-const type = customResourceType('OpenStackRestore');
-const controlPlaneType = customResourceType('OpenStackControlPlane');
 /** The key in `checkpoint.jobOutputs` that stores the creation time of the Job that imported the databases. */
 const importTimeKey = 'import-time';
 
@@ -69,25 +70,10 @@ interface CheckedBackup {
   readonly keys: string;
 }
 
-function getCheckedBackup({ checkpoint }: Scope): CheckedBackup | undefined {
-  const [, id, releases = '', keys = ''] = checkpoint.jobOutputs['check']?.split(' ') ?? [];
-  if (id === undefined) return undefined;
+/** Returns the result of the `check` Job. Its fields are empty until that Job has succeeded. */
+function getCheckedBackup({ checkpoint }: Scope): CheckedBackup {
+  const [, id = '', releases = '', keys = ''] = checkpoint.jobOutputs['check']?.split(' ') ?? [];
   return { id, keys, releases: Object.fromEntries(releases.split(',').map((entry) => entry.split('='))) };
-}
-
-/** Returns the result of `next` if the `check` Job has validated the backup. Until then, returns a blocked result. */
-function withCheckedBackup<T>(scope: Scope, next: (backup: CheckedBackup) => T): T | BlockedResult {
-  const backup = getCheckedBackup(scope);
-  return backup === undefined ? waitFor(scope, scope.cr, 'Waiting for the check of the backup') : next(backup);
-}
-
-/** Returns the result of `next` if the `import` Job has loaded the backup. Until then, returns a blocked result. */
-function withImportedBackup(scope: Scope, next: (backup: CheckedBackup) => TaskProgress): TaskProgress {
-  return withCheckedBackup(scope, (backup) =>
-    scope.checkpoint.jobs['import']?.['backup'] === backup.id
-      ? next(backup)
-      : waitFor(scope, scope.cr, 'Waiting for the import of the databases'),
-  );
 }
 
 const checkJob = jobWithTimeout<Spec>({
@@ -107,21 +93,23 @@ const checkJob = jobWithTimeout<Spec>({
  * Checks that the control plane runs every service in the backup, with the same OpenStack release. Returns undefined if
  * it does. Returns a blocked result if it does not, or if the database of a service does not exist yet.
  */
-function checkCompatibility(scope: Scope, kinds: DataKinds, { id, releases }: CheckedBackup): TaskProgress {
+function checkCompatibility(scope: Scope, kinds: DataKinds): TaskProgress {
+  const { id, releases } = getCheckedBackup(scope);
   const controlPlane = getControlPlane(scope);
   if (controlPlane === undefined) return requireMariaDB(scope) as BlockedResult;
-  // A later change of a service must not interrupt a restore that has stopped the services.
-  if (restoreOf(getMariaDB(scope)) === scope.name) return undefined;
   const incompatible = (problem: string): BlockedResult => {
     const { blocked } = waitFor(scope, controlPlane, `Backup ${id} ${problem}`, 'BackupIncompatible');
-    return { blocked: { ...blocked, stalled: true } };
+    return { blocked: { ...blocked, isFinal: true } };
   };
   const services = listServices(scope, kinds);
   const results = Object.entries(releases).flatMap(([name, release]) => {
     const kind = kinds.services.find(({ service }) => service.name === name);
-    if (kind === undefined) return incompatible(`contains the unknown service ${name}. Upgrade the operator`);
+    if (kind === undefined)
+      return incompatible(`contains the unknown service ${name}. Upgrade the operator, and create a new restore`);
     if (!kind.service.controlPlane.isRequired && !(name in (controlPlane.spec ?? {})))
-      return incompatible(`contains ${kind.type.kind}. Add spec.${name} to ${describeObject(controlPlane)}`);
+      return incompatible(
+        `contains ${kind.type.kind}. Add spec.${name} to ${describeObject(controlPlane)}, and create a new restore`,
+      );
     const { live, checkpoint } = services.find((service) => service.kind === kind) ?? {};
     const actual = specRelease(live) ?? release;
     if (actual !== release)
@@ -132,7 +120,7 @@ function checkCompatibility(scope: Scope, kinds: DataKinds, { id, releases }: Ch
     const message = `Waiting for ${describeObject(controlPlane)} to create the database of ${kind.type.kind}`;
     return waitFor(scope, controlPlane, message, 'DependencyNotReady');
   });
-  return results.find(({ blocked }) => blocked.stalled) ?? results[0];
+  return results.find(({ blocked }) => blocked.isFinal) ?? results[0];
 }
 
 const importJob = jobWithTimeout<Spec>({
@@ -141,13 +129,12 @@ const importJob = jobWithTimeout<Spec>({
     const mariadb = requireMariaDB(scope);
     if (isWaiting(mariadb)) return mariadb;
     const database = mariadb.status?.dataID;
-    const inputs = withCheckedBackup(scope, ({ id }) => ({ backup: id, database: database ?? '' }));
-    return isBlocked(inputs) || database !== undefined
-      ? inputs
+    return database !== undefined
+      ? { backup: getCheckedBackup(scope).id, database }
       : waitFor(scope, mariadb, `Waiting for the status of ${describeObject(mariadb)}`);
   },
   container: (scope) => {
-    const backup = { id: getCheckedBackup(scope)?.id };
+    const backup = { id: getCheckedBackup(scope).id };
     const download = archiveContainer(scope, 'download', backup, scope.cr.spec.privateKeySecretName);
     return { ...databaseContainer(scope, 'import', importScript), initContainers: [download] };
   },
@@ -158,7 +145,8 @@ const importJob = jobWithTimeout<Spec>({
 
 /** Declares the task that replaces the contents of one Secret with the keys in the backup. */
 function restoreKeys({ type: owner, service }: OpenStackServiceKind, suffix: string): ManagedResource<Spec> {
-  const next = (scope: Scope, { id, releases, keys }: CheckedBackup): TaskProgress => {
+  const next = (scope: Scope): TaskProgress => {
+    const { id, releases, keys } = getCheckedBackup(scope);
     if (!(service.name in releases)) return undefined;
     const { namespace, lookup, cr } = scope;
     const name = componentName(scope, suffix);
@@ -179,7 +167,7 @@ function restoreKeys({ type: owner, service }: OpenStackServiceKind, suffix: str
     type: Builtin.Secret,
     name: (scope) => componentName(scope, suffix),
     done: `The keys of ${owner.kind} match its database`,
-    next: (scope) => withImportedBackup(scope, (backup) => next(scope, backup)),
+    next,
   });
 }
 
@@ -187,10 +175,10 @@ function restoreKeys({ type: owner, service }: OpenStackServiceKind, suffix: str
  * Sets the `acceptData` annotation on the MariaDB resource, which makes the services rerun their setup Jobs against the
  * restored data. The task is done when the MariaDB status reports the same value.
  */
-function acceptData(scope: Scope, kinds: DataKinds, backup: CheckedBackup): TaskProgress {
+function acceptData(scope: Scope, kinds: DataKinds): TaskProgress {
   const mariadb = requireMariaDB(scope);
   if (isWaiting(mariadb)) return mariadb;
-  const releases = [...new Set(Object.values(backup.releases))];
+  const releases = [...new Set(Object.values(getCheckedBackup(scope).releases))];
   const suffix = [...(releases.length === 1 ? releases : []), scope.cr.metadata.uid?.slice(-8)].join(':');
   const value = `${mariadb.status?.dataID}=restored:${suffix}`;
   if (mariadb.status?.['acceptedData'] === value) return undefined;
@@ -206,15 +194,29 @@ function waitForControlPlane(scope: Scope): TaskProgress {
   return isResourceNotReady(controlPlane) ? waitFor(scope, controlPlane, message, 'DependencyNotReady') : undefined;
 }
 
-const restoredID = (scope: Scope): string | undefined =>
-  getMilestone(scope, 'completed') ?? getCheckedBackup(scope)?.id;
+/** Translates the annotations and the status that the operator version 0.1.0 wrote. */
+function migrateProgress(scope: Scope): OperationProgress | undefined {
+  const legacy = readLegacyStatus(scope);
+  if (getLegacyBackupID(scope) !== undefined || legacy?.state === 'Ready') return { outcome: { state: 'Succeeded' } };
+  if (Annotation.importedAt in (scope.cr.metadata.annotations ?? {})) return { stage: 2 };
+  if (legacy === undefined) return undefined;
+  const hasLock = restoreOf(getMariaDB(scope)) === scope.name && getCheckedBackup(scope).id !== '';
+  if (hasLock) return { stage: 1 };
+  if (scope.checkpoint.jobs['import'] !== undefined) return { stage: 2 };
+  const { reason } = legacy.cause ?? {};
+  const failure = { state: 'Failed', step: 'Compatible', message: legacy.waitingFor ?? '' } as const;
+  return reason === 'BackupIncompatible' ? { outcome: { ...failure, reason } } : undefined;
+}
+
+const getImportTime = ({ checkpoint, cr }: Scope): string =>
+  checkpoint.jobOutputs[importTimeKey] ?? cr.metadata.annotations?.[Annotation.importedAt] ?? '';
 
 export function defineRestore(kinds: DataKinds): KindDefinition {
   const controlPlaneTask = (id: string, done: string, next: (scope: Scope) => TaskProgress) =>
     task<Spec>({ id, type: controlPlaneType, name: (scope) => componentName(scope), done, next });
 
   const lock = useDatabaseLock<Spec>('restore', mariadbName);
-  const untilImported = runOnce<Spec>(type, 'importedAt', (scope) => scope.checkpoint.jobOutputs[importTimeKey] ?? '', {
+  const checks = {
     SecretsReady: {
       description: 'The Secrets with the private key and the storage credentials exist.',
       completeWhen: 'Secrets exist',
@@ -238,10 +240,12 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
       completeWhen: 'services and releases match',
       resources: [
         controlPlaneTask('compatibility', 'The control plane matches the backup', (scope) =>
-          withCheckedBackup(scope, (backup) => checkCompatibility(scope, kinds, backup)),
+          checkCompatibility(scope, kinds),
         ),
       ],
     },
+  };
+  const replacement = {
     ServicesStopped: {
       description: 'The services that use the databases are paused and have no running Pods.',
       completeWhen: 'Pods terminated',
@@ -265,48 +269,55 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
       lock,
       resources: [
         ...kinds.services.flatMap((kind) => listKeySecrets(kind).map((suffix) => restoreKeys(kind, suffix))),
-        controlPlaneTask('accept', 'The MariaDB has accepted the data', (scope) =>
-          withImportedBackup(scope, (backup) => acceptData(scope, kinds, backup)),
-        ),
+        controlPlaneTask('accept', 'The MariaDB has accepted the data', (scope) => acceptData(scope, kinds)),
       ],
     },
-  });
-
-  const untilCompleted = runOnce<Spec>(type, 'completed', (scope) => restoredID(scope) ?? 'unknown', {
+  };
+  const resumption = {
     ServicesResumed: {
       description: 'The services are resumed. They rerun their setup Jobs and start their Pods.',
       completeWhen: 'pause removed',
       lock,
-      resources: [controlPlaneTask('resume', 'The services are resumed', (scope) => resumeServices(scope, kinds))],
+      resources: [
+        controlPlaneTask('resume', 'The services are resumed', (scope) =>
+          resumeServices(scope, kinds, getImportTime(scope)),
+        ),
+      ],
     },
     Completed: {
       description: 'The control plane has become Ready with the restored data.',
       completeWhen: 'control plane Ready',
       resources: [controlPlaneTask('ready', 'The control plane is Ready', waitForControlPlane)],
     },
-  });
+  };
 
-  return defineKind(
+  return defineOperation(
     {
       operator: openStackOperator,
-      kind: type.kind,
-      plural: type.plural,
+      kind: 'OpenStackRestore',
+      plural: 'openstackrestores',
       shortNames: ['osrestore'],
       description:
         'OpenStackRestore replaces the databases and encryption keys of a control plane with a backup. It runs once, and stops the OpenStack APIs while it imports the data.',
       spec,
       minimalSpec: { ...minimalCommonSpec, privateKeySecretName: 'backup-private-key' },
       maxNameLength: 30,
-      rules: [immutableSpecRule],
       status: z.object({
         backupID: z.string().max(64).optional().describe('ID of the selected backup. Set when the backup is checked.'),
       }),
       columns: [{ name: 'Backup-ID', jsonPath: '.status.backupID' }],
     },
     {
-      version: 1,
-      steps: { ...untilImported, ...untilCompleted },
-      status: (scope) => (restoredID(scope) === undefined ? {} : { backupID: restoredID(scope) }),
+      version: 2,
+      startDeadlineMinutes: ({ startDeadlineMinutes }) => startDeadlineMinutes,
+      refusesRepetition: true,
+      migrate: migrateProgress,
+      checks,
+      stages: [replacement, resumption],
+      status: (scope) => {
+        const backupID = getLegacyBackupID(scope) ?? getCheckedBackup(scope).id;
+        return backupID === '' ? {} : { backupID };
+      },
     },
   );
 }

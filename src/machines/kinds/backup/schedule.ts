@@ -11,7 +11,7 @@ import { cronScheduleField, latestScheduledTime, nextScheduledTime } from '../..
 import { describeObject, isWaiting, requireMariaDB } from './cloud.ts';
 import { publicKeySecret, s3Credentials } from './containers.ts';
 import { backupFields, keepField, minimalCommonSpec } from './spec.ts';
-import { Annotation, openStackOperator } from '../../openstack/operator.ts';
+import { openStackOperator } from '../../openstack/operator.ts';
 
 const spec = z.strictObject({
   schedule: cronScheduleField.describe('Times of the backups, as a cron expression in UTC, such as 0 2 * * *.'),
@@ -36,7 +36,8 @@ const dayMs = 24 * 3_600_000;
 /** Returns the name suffix for a scheduled time, such as `202601020300`. */
 const suffixFor = (time: number): string => new Date(time).toISOString().replaceAll(/\D/g, '').slice(0, 12);
 const suffixOf = ({ metadata }: StoredResource): string => metadata.name.slice(-12);
-const isCompleted = ({ metadata }: StoredResource): boolean => Annotation.completed in (metadata.annotations ?? {});
+const isCompleted = ({ status }: StoredResource): boolean =>
+  status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
 const hasFailed = ({ status }: StoredResource): boolean => ['Retry', 'UserAction'].includes(status?.cause?.needs ?? '');
 /** Returns true if the backup has failed, or if the operator is retrying one of its Jobs. */
 const isFailing = (backup: StoredResource): boolean =>
@@ -138,9 +139,12 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
         },
       },
       status: (scope) => {
-        const lastBackupID = listBackups(scope).find(isCompleted)?.metadata.annotations?.[Annotation.completed];
+        const lastBackupID = listBackups(scope).find(isCompleted)?.status?.['backupID'];
         const next = new Date(nextScheduledTime(scope.cr.spec.schedule, scope.now));
-        return { nextBackupTime: next.toISOString().replace('.000', ''), ...(lastBackupID && { lastBackupID }) };
+        return {
+          nextBackupTime: next.toISOString().replace('.000', ''),
+          ...(lastBackupID !== undefined && { lastBackupID }),
+        };
       },
     },
   );

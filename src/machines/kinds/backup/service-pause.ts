@@ -13,7 +13,6 @@ import { readStoredStatus, type StoredResource } from '../../engine/status/store
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 import { hasPodFinished, isPodTerminating } from '../../resources/pods/pods.ts';
 import {
-  annotate,
   componentName,
   describeObject,
   getMariaDB,
@@ -25,7 +24,7 @@ import {
   type DataKinds,
 } from './cloud.ts';
 import type { CommonSpec } from './spec.ts';
-import { getMilestone, type TaskProgress } from './tasks.ts';
+import { annotate, type TaskProgress } from '../../resources/operation.ts';
 import { Annotation } from '../../openstack/operator.ts';
 
 type Scope = RenderContext<CommonSpec>;
@@ -77,11 +76,9 @@ function stopService(scope: Scope, { kind, live }: CloudService): TaskProgress {
 
 /**
  * Restarts the Pods that cache old data, resumes the services and unlocks the MariaDB, one request per call. Returns
- * the next request, a reason to wait, or undefined when the lock is released.
+ * the next request, a reason to wait, or undefined when the lock is released. `importedAt` is an RFC 3339 time.
  */
-export function resumeServices(scope: Scope, kinds: DataKinds): TaskProgress {
-  const importedAt = getMilestone(scope, 'importedAt');
-  if (importedAt === undefined) return waitFor(scope, scope.cr, 'Waiting for the import of the databases');
+export function resumeServices(scope: Scope, kinds: DataKinds, importedAt: string): TaskProgress {
   const mariadb = getMariaDB(scope);
   if (mariadb === undefined || restoreOf(mariadb) !== scope.name) return undefined;
   const stale = Object.entries(cachingComponents)

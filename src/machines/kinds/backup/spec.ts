@@ -1,7 +1,6 @@
 /** The spec fields that backups, schedules and restores share. */
 
 import * as z from 'zod';
-import type { CelValidationRule } from '../../engine/kind.ts';
 import { schedulingFields } from '../../openstack/config/spec-fields.ts';
 import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
 
@@ -55,6 +54,14 @@ export const commonFields = {
     'Name of the OpenStackControlPlane in this namespace.',
   ),
   storage: storageField,
+  startDeadlineMinutes: z
+    .int()
+    .min(1)
+    .max(10_080)
+    .default(60)
+    .describe(
+      'Time after the creation of a backup or restore within which it must pass its checks and start, in minutes. Otherwise it fails and changes nothing. Defaults to 60.',
+    ),
   timeoutMinutes: z
     .int()
     .min(1)
@@ -83,8 +90,3 @@ export const backupFields = {
 };
 
 export const minimalCommonSpec = { controlPlaneRef: 'cloud', storage: { claimName: 'backups' } };
-
-export const immutableSpecRule: CelValidationRule = {
-  rule: 'self == oldSelf',
-  message: 'spec must not change, because this resource runs only once. Delete the resource and create a new one',
-};

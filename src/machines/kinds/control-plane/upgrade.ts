@@ -295,7 +295,7 @@ function buildWorkflow(
       const description = `The operator ${verb} ${kind}, and waits until it is Ready.`;
       const isSkipped = (scope: Scope): boolean => listProgress(scope).every((service) => service.kind !== kind);
       const runs = services.flatMap(({ type, service }) => (type.kind === kind ? service.name : []));
-      const common = { runs, lock, progress, isSkipped };
+      const common = { runs, lock, progress, isSkipped, rollsBack: !isUpgrade };
       states[stateOf(kind)] = { description, ...common, transitions };
       if (!isUpgrade || kind !== irreversibleKind) return;
 
@@ -320,6 +320,7 @@ function buildWorkflow(
     name: upgradeWorkflowName,
     description: 'Upgrades or rolls back the OpenStack services, one at a time.',
     activity: 'Upgrading',
+    request: targetRelease,
     guards,
     states: {
       Idle: {
@@ -338,6 +339,7 @@ function buildWorkflow(
       [rollbackRejectedState]: {
         description: 'A service cannot return to the older release. Set spec.release back to the newer release.',
         category: 'fault',
+        refuses: true,
       },
     },
   });

@@ -95,6 +95,7 @@ export function defineCredentialRotation<Spec>(
       },
       Pending: {
         description: 'The Secret stays unchanged until MariaDB, Memcached, RabbitMQ and Keystone are Ready.',
+        rollsBack: true,
         transitions: [{ guard: 'dependencies Ready', target: 'GeneratingCredential' }],
       },
       GeneratingCredential: {

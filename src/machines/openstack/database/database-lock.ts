@@ -107,12 +107,13 @@ function restartsPods(action: Action, pods: readonly CachedPod[]): boolean {
 
 /**
  * Returns the restore that has stopped the services. It keeps the lock even if it loses its status or is deleted,
- * because the databases may be incomplete. Another restore takes over from a deleted one.
+ * because the databases may be incomplete. Another restore takes over from a deleted or failed one.
  */
 function findUnfinishedRestore(scope: Scope, mariadb: string): LockHolder | undefined {
   const name = scope.getCustomResource(databaseLock.kind, mariadb)?.metadata.annotations?.[Annotation.restore];
   if (name === undefined) return undefined;
-  const isTakenOver = scope.kind === restoreKind && scope.getCustomResource(restoreKind, name) === undefined;
+  const restore = scope.getCustomResource(restoreKind, name);
+  const isTakenOver = scope.kind === restoreKind && (restore === undefined || restore.status?.state === 'Failed');
   // Without a claim or a running import, the restore must not block a repair of the MariaDB.
   const isImport = (pod: CachedPod) => isPodOf(restoreKind, 'import', pod) && isMigrating(pod);
   return isTakenOver ? undefined : { kind: restoreKind, name, hasFailed: !findPod(scope, mariadb, isImport) };

@@ -18,14 +18,14 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
   },
   RestoreInProgress: {
     description:
-      'An OpenStackRestore has stopped the service, and resumes it after the import of the databases. Do not resume the service during the import. If the OpenStackRestore was deleted before it finished, create a new one.',
+      'An OpenStackRestore has stopped the service, and resumes it after the import of the databases. Do not resume the service during the import. If the OpenStackRestore has failed, or was deleted before it finished, create a new one.',
     commands: ['kubectl -n $NS get openstackrestores'],
     docsPage: 'operate/restore.md',
   },
   BackupIncompatible: {
     requiresUserAction: true,
     description:
-      'The backup contains a service that the control plane lacks, or it belongs to another OpenStack release. Nothing has been changed. The restore continues as soon as the control plane matches, so delete the OpenStackRestore if you no longer want it.',
+      'The backup contains a service that the control plane lacks, or it belongs to another OpenStack release. Nothing has been changed. The restore has ended. When the control plane matches, create a new OpenStackRestore.',
     commands: [describeResourceCommand],
     docsPage: 'operate/restore.md',
   },

@@ -161,7 +161,7 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<S
       states[state] = {
         description,
         runs: [...workloads, ...(job ? [job.id] : [])],
-        ...(stages === rollback && { holds: { 'upgrades of workloads': hold } }),
+        ...(stages === rollback && { rollsBack: true, holds: { 'upgrades of workloads': hold } }),
         isSkipped: (scope) => isNeeded?.(scope) === false,
         progress: (scope) => ({
           step: index + 1,
@@ -192,6 +192,7 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<S
     states[releaseRejectedState] = {
       description: 'The requested release cannot run on this database. The Pods keep their current release.',
       category: 'fault',
+      refuses: true,
     };
   }
   const workflow = defineWorkflow<Spec, string, string>({
@@ -200,6 +201,7 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<S
     activity: 'Upgrading',
     guards,
     reserves: hold,
+    request: (scope) => declared.map(({ desiredImage }) => desiredImage?.(scope)),
     states: { Idle: { description: 'No upgrade or rollback is in progress.', transitions: entries }, ...states },
   });
   return workflow;

@@ -49,6 +49,8 @@ export function withoutRotationRequest<Spec>(scope: RenderContext<Spec>): Render
 interface GeneratedSecretOptions<Spec> {
   readonly id: string;
   readonly keys: SecretGenerators | ((spec: Spec, scope: RenderContext<Spec>) => SecretGenerators);
+  /** False if the Secret is deleted with its custom resource. Defaults to true. */
+  readonly retain?: boolean;
   /** Returns true if this spec does not need the Secret, for example because the user provides one. */
   readonly isUnused?: (spec: Spec) => boolean;
   /**
@@ -105,7 +107,7 @@ export function generatedSecret<Spec>(options: GeneratedSecretOptions<Spec>): Ma
     id: options.id,
     type: Builtin.Secret,
     verb: 'generate',
-    retain: true,
+    retain: options.retain ?? true,
     ...(options.rotate === undefined
       ? {}
       : { rotationTargets: [options.rotate.target, ...(options.rotate.separateKeys ?? [])] }),

@@ -25,7 +25,7 @@ export function observeFailedJob<Spec>(
   live: CachedJob,
   failed: { reason?: string; message?: string; lastTransitionTime?: string },
   pods: readonly CachedPod[],
-  involvedObject: Observation['involvedObject'],
+  maxAttempts = Infinity,
 ): Observation {
   const attempt = attemptOf(scope, live);
   const failedAt = Date.parse(failed.lastTransitionTime ?? '');
@@ -35,16 +35,17 @@ export function observeFailedJob<Spec>(
   const timeoutNote =
     failed.reason === 'DeadlineExceeded' ? `, deadline of ${scope.settings.jobDeadlineSeconds} s exceeded` : '';
   const retryTime = new Date(retryAt).toISOString();
-  const message = `Job/${live.metadata.name} failed (attempt ${attempt}${timeoutNote}): ${cause}; the operator retries the Job at ${retryTime}`;
+  const message = `Job/${live.metadata.name} failed (attempt ${attempt}${timeoutNote}): ${cause}`;
   const base: Observation = {
     health: 'failed',
     completed: false,
     reason: failed.reason === 'DeadlineExceeded' ? 'JobDeadlineExceeded' : 'JobFailed',
-    message,
-    involvedObject,
+    message: `${message}; the operator retries the Job at ${retryTime}`,
+    involvedObject: { kind: 'Job', name: live.metadata.name },
     failures: attempt,
     ...(attempt >= stalledAfterAttempts ? { stalled: true } : {}),
   };
+  if (attempt >= maxAttempts) return { ...base, reason: 'BackoffLimitExceeded', message, isFinal: true };
   const retryNonce = scope.pendingRequest('retry');
   if (retryNonce !== undefined && live.metadata.annotations?.[scope.operator.annotations.retriedFor] !== retryNonce) {
     return {

@@ -77,6 +77,8 @@ interface JobOptions<Spec> {
    * blocks the eviction of its Pod.
    */
   readonly isMigration?: true;
+  /** For a run-once operation: the number of failed runs after which the operation fails. Defaults to no limit. */
+  readonly maxAttempts?: number;
 }
 
 /**
@@ -333,7 +335,7 @@ function checkMissingOutput<Spec>(job: JobState<Spec>, live: CachedJob): Observa
   if (!isPodExitObserved && scope.now < waitUntil)
     return { ...waitingObservation(involvedObject, notObservedMessage, 'PodNotSeen'), requeueAt: waitUntil };
   const message = `the container exited successfully, but its termination message is invalid: ${options.output?.missingMessage}`;
-  return observeFailedJob(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, involvedObject);
+  return observeFailedJob(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, options.maxAttempts);
 }
 
 function checkSucceeded<Spec>(job: JobState<Spec>, live: CachedJob): Observation | undefined {
@@ -347,11 +349,11 @@ function checkSucceeded<Spec>(job: JobState<Spec>, live: CachedJob): Observation
 }
 
 /** A failed container counts as a failure of the Job, even before the Job controller reports it. */
-function checkFailed<Spec>({ scope, involvedObject, pods }: JobState<Spec>, live: CachedJob): Observation | undefined {
+function checkFailed<Spec>({ scope, options, pods }: JobState<Spec>, live: CachedJob): Observation | undefined {
   const [exit] = pods.flatMap((pod) => (isPodOwnedByJob(pod, live) && findMainContainerFailure(pod)) || []);
   const failure =
     conditionOf(live, 'Failed') ?? (exit && (exit.finishedAt ? { lastTransitionTime: exit.finishedAt } : {}));
-  return failure && observeFailedJob(scope, live, failure, pods, involvedObject);
+  return failure && observeFailedJob(scope, live, failure, pods, options.maxAttempts);
 }
 
 /**

@@ -1,6 +1,5 @@
 import type { CachedPod } from '../../engine/render-context.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { Label } from '../../engine/annotations.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import { serverSideAppliedResource } from '../applied-resource.ts';

@@ -1,0 +1,152 @@
+import { describe, expect, it } from 'vitest';
+import {
+  backupSpec,
+  checkOutput,
+  keys,
+  readKeys,
+  restoreSpec,
+  startCloud,
+  type Cloud,
+} from '../../../../test/support/backup-cloud.ts';
+import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { Annotation } from '../../openstack/operator.ts';
+
+const [kind, minute] = ['OpenStackRestore', 60_000];
+const ref = { namespace, name: 'r' };
+const statusOf = ({ cr }: Cloud) => cr(kind, 'r')?.status;
+const reach = (cloud: Cloud, state: string) => cloud.until(() => statusOf(cloud)?.state === state);
+
+async function startRestore(release?: string, spec: object = {}): Promise<Cloud> {
+  const cloud = await startCloud();
+  cloud.override('check', checkOutput(release));
+  await cloud.apply(kind, 'r', { ...restoreSpec, ...spec });
+  return cloud;
+}
+
+/** Returns a function that lists the imports and the changes of Deployments since this call. */
+function watchChanges({ world }: Cloud): () => string[] {
+  const changes = new Set<string>();
+  world.api.store.subscribe(undefined, ({ type, object: { kind: objectKind, metadata }, previous }) => {
+    const isImport = objectKind === 'Job' && type === 'ADDED' && metadata.name.endsWith('-import');
+    const isScaled = objectKind === 'Deployment' && metadata.generation !== previous?.metadata.generation;
+    if (isImport || isScaled) changes.add(metadata.name);
+  });
+  return () => [...changes];
+}
+
+async function deleteRestore(cloud: Cloud): Promise<void> {
+  await cloud.admin.delete(cloud.typeOf(kind), ref);
+  await cloud.until(() => cloud.cr(kind, 'r') === undefined);
+}
+
+describe('a restore runs once', () => {
+  it('refuses the same manifest after a deletion, and accepts it under a new name', async () => {
+    const cloud = await startRestore();
+    await reach(cloud, 'Succeeded');
+    expect(statusOf(cloud)).toMatchObject({ startTime: expect.any(String), completionTime: expect.any(String) });
+    const listChanges = watchChanges(cloud);
+    for (let round = 0; round < 2; round++) {
+      await deleteRestore(cloud);
+      await cloud.apply(kind, 'r', restoreSpec);
+      await reach(cloud, 'Failed');
+      expect(statusOf(cloud)?.cause?.reason).toBe('Duplicate');
+    }
+    expect(listChanges()).toEqual([]);
+    await cloud.apply(kind, 'other', restoreSpec);
+    await cloud.until(() => listChanges().includes('other-import'));
+  });
+
+  it('stays refused when the control plane matches later, and can then be created again', async () => {
+    const cloud = await startRestore('2026.1');
+    await reach(cloud, 'Failed');
+    await cloud.patch('OpenStackControlPlane', 'c', { spec: { release: '2026.1' } });
+    await cloud.until(() => cloud.controlPlane()?.status?.['release'] === '2026.1' && isReady(cloud.controlPlane()));
+    await cloud.restartOperator(() =>
+      cloud.admin.mergePatch(cloud.typeOf(kind), ref, { status: null }, { subresource: 'status' }),
+    );
+    await cloud.clock.advance(minute);
+    expect(statusOf(cloud)).toMatchObject({ state: 'Failed', cause: { reason: 'BackupIncompatible' } });
+    expect(cloud.job('r-import')).toBeUndefined();
+    await deleteRestore(cloud);
+    await cloud.apply(kind, 'r', restoreSpec);
+    await reach(cloud, 'Succeeded');
+  });
+
+  it('fails at its start deadline, and does not start when its key appears later', async () => {
+    const cloud = await startRestore(undefined, { privateKeySecretName: 'late', startDeadlineMinutes: 5 });
+    await cloud.clock.advance(4 * minute);
+    expect(statusOf(cloud)?.state).toBe('Pending');
+    await reach(cloud, 'Failed');
+    expect(conditionOf(cloud.cr(kind, 'r'), 'Stalled')).toMatchObject({
+      reason: 'StartDeadlineExceeded',
+      message: expect.stringContaining('Secret/late'),
+    });
+    const { data = {} } = cloud.get(Builtin.Secret, 'keys') ?? {};
+    const metadata = { namespace, name: 'late' };
+    await cloud.admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data });
+    await cloud.clock.advance(minute);
+    expect([statusOf(cloud)?.state, cloud.job('r-check')]).toEqual(['Failed', undefined]);
+  });
+
+  it('ignores the deadline after its start, fails after ten imports, and lets another restore take over', async () => {
+    const cloud = await startRestore(undefined, { startDeadlineMinutes: 2 });
+    const repair = cloud.override('import', { exitCode: 1 });
+    await cloud.clock.advance(35 * minute);
+    await reach(cloud, 'Failed');
+    expect(statusOf(cloud)).toMatchObject({ cause: { reason: 'BackoffLimitExceeded' } });
+    expect(statusOf(cloud)?.locks).toBeUndefined();
+    expect(cloud.get(Builtin.Deployment, 'c-keystone-api')?.spec?.replicas).toBe(0);
+    repair();
+    await cloud.apply(kind, 'second', restoreSpec);
+    await cloud.until(() => isReady(cloud.cr(kind, 'second')));
+    expect([statusOf(cloud)?.state, readKeys(cloud)]).toEqual(['Failed', keys]);
+  });
+});
+
+it('an exported copy of a backup fails without running', async () => {
+  const { apply, cr, job, until } = await startCloud();
+  await apply('OpenStackBackup', 'b', backupSpec);
+  await until(() => isReady(cr('OpenStackBackup', 'b')));
+  await apply('OpenStackBackup', 'copy', backupSpec, { annotations: cr('OpenStackBackup', 'b')?.metadata.annotations });
+  await until(() => cr('OpenStackBackup', 'copy')?.status?.cause?.reason === 'Duplicate');
+  expect(job('copy-upload')).toBeUndefined();
+});
+
+describe('an upgrade from the operator version 0.1.0', () => {
+  /** Rewrites the restore as that version stores it, and starts the operator after the start deadline. */
+  async function upgradeOperator(cloud: Cloud, state: string, annotations: object): Promise<void> {
+    await cloud.restartOperator(async () => {
+      const outputs = Object.keys(statusOf(cloud)?.machine?.checkpoint.jobOutputs ?? {});
+      const jobOutputs = Object.fromEntries(outputs.flatMap((key) => (key.includes('/') ? [[key, null]] : [])));
+      const status = { state, machine: { version: 1, value: { Provisioning: state }, checkpoint: { jobOutputs } } };
+      await cloud.admin.mergePatch(cloud.typeOf(kind), ref, { status }, { subresource: 'status' });
+      await cloud.patch(kind, 'r', { metadata: { annotations: { ...annotations, [Annotation.originalUID]: null } } });
+      await cloud.admin.delete(Builtin.Secret, { namespace, name: 'r-osrestore' });
+      await cloud.clock.advance(61 * minute);
+    });
+  }
+  const imported = { [Annotation.importedAt]: '2026-01-01T00:00:00Z' };
+
+  it.each([
+    { state: 'Ready', from: 'Succeeded', annotations: { ...imported, [Annotation.completed]: 'b-1' } },
+    { state: 'ServicesResumed', from: 'ServicesResumed', annotations: imported },
+    { state: 'ServicesStopped', from: 'ServicesStopped', annotations: {} },
+  ])('completes a restore in the state $state without a new import', async ({ state, from, annotations }) => {
+    const cloud = await startRestore();
+    await cloud.until(() => statusOf(cloud)?.state === from && cloud.job('r-import') !== undefined);
+    const listChanges = watchChanges(cloud);
+    await upgradeOperator(cloud, state, annotations);
+    await reach(cloud, 'Succeeded');
+    expect([statusOf(cloud)?.['backupID'], readKeys(cloud)]).toEqual(['b-1', keys]);
+    expect(listChanges()).not.toContain('r-import');
+  });
+
+  it('ends a refused restore', async () => {
+    const cloud = await startRestore('2026.1', { startDeadlineMinutes: 1000 });
+    await reach(cloud, 'Failed');
+    await upgradeOperator(cloud, 'Checked', {});
+    await reach(cloud, 'Failed');
+    expect([statusOf(cloud)?.cause?.reason, cloud.job('r-import')]).toEqual(['BackupIncompatible', undefined]);
+  });
+});

@@ -1,0 +1,133 @@
+/** Defines custom resources that run once, and the tasks with which they change objects that they do not own. */
+
+import * as z from 'zod';
+import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { defineKind, type CrdDefinition, type ReconcilePlan, type TypedKind } from '../engine/kind.ts';
+import type { Action, ManagedResource, Observation } from '../engine/managed-resource.ts';
+import { getOperationTimes, type Operation } from '../engine/operation.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import { generatedSecret } from './data/secret.ts';
+import type { BlockedResult } from './jobs/job.ts';
+
+type Steps<Spec> = ReconcilePlan<Spec, never>['steps'];
+
+interface OperationPlan<Spec>
+  extends Pick<ReconcilePlan<Spec>, 'version' | 'status'>, Pick<Operation<Spec>, 'startDeadlineMinutes' | 'migrate'> {
+  /** The steps that change nothing. They are evaluated until the first action of `stages`, which starts the operation. */
+  readonly checks: Steps<Spec>;
+  /** Groups of steps. A step repeats if its result is lost, but only until the next group has started. */
+  readonly stages: readonly Steps<Spec>[];
+  /**
+   * Set if a second run would do harm. The record then outlives the custom resource, and a new custom resource with the
+   * name and the spec of a successful one fails.
+   */
+  readonly refusesRepetition?: true;
+}
+
+const timeField = (description: string) => z.string().max(32).optional().describe(description);
+
+/**
+ * Defines a kind that runs its steps once, and then stays in the final state `Succeeded` or `Failed`. Its spec is
+ * immutable. It fails if it misses its start deadline, or if a resource reports `isFinal`. The progress is recorded in
+ * the status and in the Secret `<name>-<short name of the kind>`.
+ *
+ * @throws Error if the plan is inconsistent. See `defineKind`.
+ */
+export function defineOperation<S extends z.ZodObject>(
+  declaration: CrdDefinition<S>,
+  { version, checks, stages, status, refusesRepetition, ...options }: OperationPlan<z.output<S>>,
+): TypedKind<z.input<S>, unknown> {
+  type Spec = z.output<S>;
+  const { operator, kind, plural, shortNames, rules = [] } = declaration;
+  const type = { group: operator.group, version: operator.version, kind, plural, namespaced: true };
+  const secret = generatedSecret<Spec>({
+    id: shortNames?.[0] ?? kind.toLowerCase(),
+    keys: {},
+    retain: refusesRepetition === true,
+  });
+  const { originalUID } = operator.annotations;
+  const identity = task<Spec>({
+    id: 'uid',
+    type,
+    name: ({ name }) => name,
+    done: `The annotation ${originalUID} is set`,
+    next: ({ cr }) =>
+      cr.metadata.annotations?.[originalUID] === undefined
+        ? annotate(type, cr, { [originalUID]: cr.metadata.uid ?? '' }, 'recording the UID, which identifies copies')
+        : undefined,
+  });
+  const records = [secret, identity];
+  const entries = [checks, ...stages].flatMap((steps, stage) =>
+    Object.entries(steps).map(([name, step]) => ({ name, step, stage })),
+  );
+  const message =
+    'spec must not change, because this resource runs only once. Delete the resource and create a new one';
+  return defineKind(
+    {
+      ...declaration,
+      rules: [...rules, { rule: 'self == oldSelf', message }],
+      status: z.object({
+        ...declaration.status?.shape,
+        startTime: timeField('Time of the first change, in RFC 3339 format. Omitted until the operation has started.'),
+        completionTime: timeField('Time at which the operation succeeded or failed, in RFC 3339 format.'),
+      }),
+    },
+    {
+      version,
+      checkpointSecret: secret.id,
+      operation: {
+        ...options,
+        records,
+        refusesRepetition: refusesRepetition === true,
+        stageOf: Object.fromEntries(entries.map(({ name, stage }) => [name, stage])),
+      },
+      steps: Object.fromEntries(
+        entries.map(({ name, step }, index) => [
+          name,
+          index === 0 ? { ...step, resources: [...records, ...step.resources] } : step,
+        ]),
+      ),
+      status: (scope) => ({ ...status?.(scope), ...getOperationTimes(scope) }),
+    },
+  );
+}
+
+/** The next step of a task: an API request, a reason to wait, or undefined if the task is done. */
+export type TaskProgress = Action | BlockedResult | undefined;
+
+/** Declares a task that checks or changes objects that the custom resource does not own. */
+export function task<Spec>(options: {
+  readonly id: string;
+  /** `type` and `name` identify the object that the task checks or changes. */
+  readonly type: ResourceType;
+  readonly name: (scope: RenderContext<Spec>) => string;
+  /** The status message of the finished task. */
+  readonly done: string;
+  readonly next: (scope: RenderContext<Spec>) => TaskProgress;
+}): ManagedResource<Spec> {
+  const { id, type, name, done, next } = options;
+  const observe = (scope: RenderContext<Spec>): Observation => {
+    const progress = next(scope);
+    const involvedObject = { kind: type.kind, name: name(scope) };
+    if (progress === undefined)
+      return { health: 'ready', completed: true, reason: 'Succeeded', message: done, involvedObject };
+    if ('blocked' in progress) return { ...progress.blocked, health: 'blocked', completed: false };
+    const message = `The operator is ${'why' in progress ? progress.why : 'working'}`;
+    return { health: 'progressing', completed: false, reason: 'Waiting', message, involvedObject, action: progress };
+  };
+  return { id, type, verb: 'apply', retain: false, isForeign: true, name, observe };
+}
+
+/**
+ * Returns a patch action that sets annotations on `object`. A null value removes the annotation. The patch fails if the
+ * object has changed since it was read.
+ */
+export function annotate(
+  type: ResourceType,
+  object: KubeObject,
+  annotations: Readonly<Record<string, string | null>>,
+  why: string,
+): Action {
+  const { uid, resourceVersion } = object.metadata;
+  return { verb: 'patch', type, ref: refOf(object), patch: { metadata: { uid, resourceVersion, annotations } }, why };
+}
