@@ -1,4 +1,5 @@
 import { createDataSafetyChecker } from './invariants/data.ts';
+import { createDatabaseLockChecker } from './invariants/database-lock.ts';
 import { createDeletionChecker } from './invariants/deletion.ts';
 import { createJobEffectChecker } from './invariants/job-effects.ts';
 import { createJobOrderChecker } from './invariants/jobs.ts';
@@ -44,6 +45,7 @@ import type { InvariantChecker, InvariantContext } from './invariant-context.ts'
  * - I18 (releases): The services of a control plane change their release one at a time, in order.
  * - I19 (status): The Progressing and Degraded conditions match the state. A planned change without faults never reports
  * Degraded or an outage, and never returns a deployed resource to the state of a step.
+ * - I20 (database-lock): Nothing changes the databases, their server or their keys during a restore or a dump.
  *
  * Liveness (L1, L3), the final state and the object counts are checked at the end of a run.
  */
@@ -54,6 +56,7 @@ export function createInvariantCheckers(ctx: InvariantContext, log: readonly str
     createRolloutChecker(ctx),
     createJobEffectChecker(ctx),
     createDataSafetyChecker(ctx),
+    createDatabaseLockChecker(ctx),
     createOwnershipChecker(ctx),
     createUnownedObjectChecker(ctx),
     createClusterMembershipChecker(ctx),

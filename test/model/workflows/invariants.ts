@@ -71,6 +71,8 @@ export class InvariantMonitor {
     if (kindsWithoutInvariants.includes(object.kind)) return;
     this.#notifyCheckers(change);
     if (object.kind !== 'Job') return;
+    // After a restore, the setup Jobs run again on the restored data.
+    if (object.metadata.name.endsWith('-import')) this.jobRuns.clear();
     const run = `Job/${object.metadata.name} with the inputs ${object.metadata.annotations?.[Annotation.key]}`;
     if (type === 'ADDED' && this.jobRuns.has(run)) this.violations.add(`${run} runs twice`);
     if (type === 'ADDED') this.jobRuns.add(run);

@@ -3,7 +3,7 @@ import type { Workflow } from '../../../src/machines/engine/workflow.ts';
 import { transitionName } from '../../../src/testing/model/graph.ts';
 import { runReplay, type Replay, type WorkflowReport, type WorkflowUnderTest } from './replay.ts';
 
-/** A workflow in which one declared transition, or the guard of that transition, is removed. */
+/** A workflow in which one declared transition, the guard of that transition, or one hold is removed. */
 export interface WorkflowMutant {
   /** Describes the mutation, such as `Stopping → Migrating without its guard`. */
   readonly name: string;
@@ -28,6 +28,27 @@ export function generateWorkflowMutants(workflow: Workflow<unknown>): WorkflowMu
       ),
     ),
   );
+}
+
+/** Returns one mutant for each hold of a workflow, and one without `reserves`. */
+export function generateHoldMutants(workflow: Workflow<unknown>): WorkflowMutant[] {
+  const { reserves, ...withoutReserves } = workflow;
+  const states = Object.entries(workflow.states);
+  const names = new Set(states.flatMap(([, { holds = {} }]) => Object.keys(holds)));
+  const withoutHold = (name: string): WorkflowMutant => ({
+    name: `hold of ${name} removed`,
+    from: states.find(([, { holds = {} }]) => name in holds)?.[0] ?? '',
+    workflow: {
+      ...workflow,
+      states: Object.fromEntries(
+        states.map(([key, state]) => [key, { ...state, holds: { ...state.holds, [name]: () => undefined } }]),
+      ),
+    },
+  });
+  return [
+    ...[...names].map(withoutHold),
+    ...(reserves ? [{ name: 'reserves removed', from: '', workflow: withoutReserves }] : []),
+  ];
 }
 
 /**

@@ -59,7 +59,7 @@ export async function replayPair(
 }
 
 /** Returns the scenario `outer` with an initial cluster in which `inner` can also start. */
-function withSetupOf(outer: WorkflowScenario, inner: WorkflowScenario): WorkflowScenario {
+export function withSetupOf(outer: WorkflowScenario, inner: WorkflowScenario): WorkflowScenario {
   const innerSpecs = outer.kind === inner.kind ? inner.specs : { [outer.kind]: inner.alsoDuring?.[outer.kind] };
   const nodes = outer.nodes ?? inner.nodes;
   return {

@@ -79,18 +79,23 @@ const readyClusters = new Map<string, Promise<RunSnapshot>>();
 
 /** Returns the replay that starts a scenario. Each test process deploys each initial cluster only once. */
 export async function startReplay(scenario: WorkflowScenario, allKinds: readonly KindDefinition[]): Promise<Replay> {
-  const { kind, specs = {}, nodes, settings, title, start } = scenario;
+  const { kind, specs = {}, nodes, settings, hasBackups, title, start } = scenario;
   const names = new Map<KindDefinition, string>();
   const add = (definition: KindDefinition, name = testResourceName(definition)): void => {
     names.set(definition, name);
     for (const dependency of defaultDependenciesOf(withFixture(definition), allKinds))
       add(dependency.kind, dependency.name);
   };
-  for (const each of allKinds) if (each.type.kind === kind || each.type.kind in specs) add(each);
+  for (const each of allKinds)
+    if (hasBackups ? each.type.kind in specs : each.type.kind === kind || each.type.kind in specs)
+      add(each, hasBackups && 'c');
   const children = [...names.keys()].flatMap(({ managedResources }) =>
     managedResources.map((resource) => kindOfManagedResource(resource, allKinds)),
   );
-  const options = { ...scenario, kinds: allKinds.filter((each) => names.has(each) || children.includes(each)) };
+  const options = {
+    ...scenario,
+    kinds: allKinds.filter((each) => hasBackups || names.has(each) || children.includes(each)),
+  };
   const resources = [...names].map(([{ type }, name]) => ({
     apiVersion: `${API_GROUP}/${API_VERSION}`,
     kind: type.kind,
@@ -105,7 +110,7 @@ export async function startReplay(scenario: WorkflowScenario, allKinds: readonly
     if (run.problems.length > 0) throw new Error(`cannot deploy the scenario '${title}': ${run.problems.join('\n')}`);
     return run.snapshot();
   };
-  const key = JSON.stringify([resources, nodes, settings]);
+  const key = JSON.stringify([resources, nodes, settings, hasBackups]);
   if (!readyClusters.has(key)) readyClusters.set(key, deploy());
   const ready = await readyClusters.get(key)!;
   const cr = ready.world.api.store.objects.find(({ object }) => object.kind === kind);

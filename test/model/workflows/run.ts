@@ -2,25 +2,33 @@
  * Replays the generated tests of the workflows whose titles match PATTERN, such as `Keystone Upgrade`. See
  * docs/contributing/workflows.md.
  *
- * Usage: npx node test/model/workflows/run.ts [PATTERN] [--exhaustive] [--mutants] [--overlaps] [--write]
+ * Usage: npx node test/model/workflows/run.ts [PATTERN] [--exhaustive] [--mutants] [--overlaps] [--operations] [--write]
  */
 import { writeFileSync } from 'node:fs';
 import { parseScriptArgs } from '../../support/script-args.ts';
 import { coveragePagePath, readCoverageRows, renderCoveragePage, type CoverageRow } from './coverage-page.ts';
 import { checkSurvivors, findSurvivingMutants, generateWorkflowMutants } from './mutants.ts';
+import { operationPairs, replayOperation, replayOperationPair } from './operations.ts';
 import { listPairs, replayPair } from './overlaps.ts';
 import { replayWorkflow } from './replay.ts';
 import { registeredWorkflows } from './scenarios/index.ts';
+import { backup, restore, schedule } from './scenarios/operations.ts';
 
 const flag = { type: 'boolean', default: false } as const;
 const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
-  options: { exhaustive: flag, mutants: flag, overlaps: flag, write: flag },
+  options: { exhaustive: flag, mutants: flag, overlaps: flag, operations: flag, write: flag },
 });
 const pattern = new RegExp(positionals[0] ?? '', 'i');
-const selected = (values.overlaps ? listPairs(registeredWorkflows) : registeredWorkflows).filter(({ title }) =>
-  pattern.test(title),
-);
+const subjects = values.operations
+  ? [
+      ...[backup, schedule, restore].map((each) => ({ title: each.title, replay: () => replayOperation(each) })),
+      ...operationPairs.map((pair) => ({ title: pair.title, replay: () => replayOperationPair(pair) })),
+    ]
+  : values.overlaps
+    ? listPairs(registeredWorkflows)
+    : registeredWorkflows;
+const selected = subjects.filter(({ title }) => pattern.test(title));
 if (selected.length === 0 || (values.write && values.overlaps)) {
   console.error('PATTERN must match a workflow, and --write cannot be combined with --overlaps');
   process.exit(2);
@@ -46,6 +54,11 @@ async function record(counts: CoverageRow): Promise<void> {
 }
 
 for (const subject of selected) {
+  if ('replay' in subject) {
+    const { runs, problems } = await subject.replay();
+    print(`${subject.title}: ${runs} runs`, problems);
+    continue;
+  }
   if ('first' in subject) {
     print(subject.title, await replayPair(subject).catch((error: unknown) => [String(error)]));
     continue;

@@ -1,5 +1,6 @@
 import type { KubeClient } from '../../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../../src/kube/object.ts';
+import type { RenderContext } from '../../../src/machines/engine/render-context.ts';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
 import type { PodBehavior } from '../../../src/sandbox/nodes/behavior.ts';
 import type { SimulatedNode } from '../../../src/sandbox/nodes/nodes.ts';
@@ -14,6 +15,7 @@ export interface ScenarioCluster {
   /** Returns the custom resource of a kind. Throws if there is none. */
   cr(kind: string): StoredResource;
   list(type: ResourceType): readonly KubeObject[];
+  create(kind: string, name: string, spec: object): Promise<void>;
   /** Sends a JSON merge patch to the custom resource of a kind. */
   patch(kind: string, patch: object): Promise<void>;
   /** Overrides the behavior of the current and future Pods whose names match, for ten virtual minutes. */
@@ -34,6 +36,8 @@ export interface ScenarioSetup {
   /** Defaults to three nodes without labels. */
   readonly nodes?: readonly SimulatedNode[];
   readonly settings?: Partial<OperatorConfig>;
+  /** If set, the cluster starts with only a control plane named `c`, and has everything that backups and restores need. */
+  readonly hasBackups?: true;
 }
 
 /**
@@ -43,6 +47,8 @@ export interface ScenarioSetup {
 export interface WorkflowScenario extends ScenarioSetup {
   readonly workflow: string;
   readonly title: string;
+  /** Returns the current state, if `workflow` is not a workflow of the kind. */
+  readonly stateOf?: (scope: RenderContext<unknown>) => string;
   /** Starts the workflow after all custom resources have become Ready. */
   readonly start: ScenarioAction;
   /**

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from '../../../src/kube/client.ts';
-import { Builtin, type KubeObject, type ResourceType } from '../../../src/kube/object.ts';
+import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../../../src/kube/object.ts';
 import { VirtualClock } from '../../../src/kube/virtual-clock.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
 import type { RenderContext } from '../../../src/machines/engine/render-context.ts';
@@ -24,10 +24,12 @@ import { shortTransitionName } from './graph.ts';
 import { InvariantMonitor, type RecordedChange } from './invariants.ts';
 import type { ScenarioAction, ScenarioCluster, ScenarioSetup, WorkflowScenario } from './scenario.ts';
 import { createCephKeySecrets } from '../../support/ceph.ts';
+import { checkOutput, createBackupObjects } from '../../support/backup-cloud.ts';
 import { defaultOperatorConfig } from '../../../src/machines/openstack/operator.ts';
 
 /** The workflow that a run observes, and the cluster in which it runs. */
-export interface RunOptions extends ScenarioSetup, Pick<WorkflowScenario, 'workflow' | 'timeoutMs' | 'setUp'> {
+export interface RunOptions
+  extends ScenarioSetup, Pick<WorkflowScenario, 'workflow' | 'stateOf' | 'timeoutMs' | 'setUp'> {
   /** The kinds that the operator manages. */
   readonly kinds: readonly KindDefinition[];
   /** The virtual time that each entry of `WorkflowRun.effects` takes. Other requests take no time. Defaults to 0. */
@@ -72,6 +74,13 @@ export const defaultTimeoutMs = 120 * minuteMs;
 const delays = Object.fromEntries(
   Object.entries(REALISTIC_DELAYS).map(([name, [min]]) => [name, [min, min] as const]),
 ) as SimulationDelays;
+
+/** The dump, which is an init container, and the import last long enough for other work to start. */
+const backupPods: readonly (readonly [RegExp, PodBehavior])[] = [
+  [/-upload-/, { pullMs: 90_000 }],
+  [/^r-check-/, checkOutput()],
+  [/-import-/, { runMs: 90_000 }],
+];
 
 /**
  * Runs the real operator on a simulated cluster and observes one workflow. No guard is forced.
@@ -119,6 +128,9 @@ export class WorkflowRun implements ScenarioCluster {
     this.#network = this.#createNetwork();
     this.admin = this.#createAdminClient();
     for (const fault of snapshot?.podFaults ?? []) this.#injectPodFault(fault);
+    if (options.hasBackups)
+      for (const [names, behavior] of backupPods)
+        world.overridePodBehavior(({ metadata }) => names.test(metadata.name), behavior);
     world.api.store.subscribe(undefined, (event) => {
       // The operator retries failed Jobs.
       if (this.#podFaults.size > 0) monitor.jobRuns.clear();
@@ -134,6 +146,7 @@ export class WorkflowRun implements ScenarioCluster {
     for (const kind of this.#options.kinds)
       await this.admin.create(Builtin.CustomResourceDefinition, cachedCrdFor(kind));
     if (resources.some(({ spec }) => 'ceph' in (spec as object))) await createCephKeySecrets(this.admin, namespace);
+    if (this.#options.hasBackups) await createBackupObjects(this.admin);
     this.#startOperator();
     for (const resource of resources) await this.admin.create(this.#typeOf(resource.kind), resource);
   }
@@ -155,6 +168,18 @@ export class WorkflowRun implements ScenarioCluster {
 
   list(type: ResourceType): readonly KubeObject[] {
     return this.#world.api.store.list(type, type.namespaced ? namespace : undefined);
+  }
+
+  /** Counts the objects that were ever created and whose `Kind/name` matches. */
+  countCreations(pattern: RegExp): number {
+    return this.#monitor.changes.filter(
+      ({ event: { type, object } }) => type === 'ADDED' && pattern.test(`${object.kind}/${object.metadata.name}`),
+    ).length;
+  }
+
+  async create(kind: string, name: string, spec: object): Promise<void> {
+    const type = this.#typeOf(kind);
+    await this.admin.create(type, { apiVersion: apiVersionOf(type), kind, metadata: { namespace, name }, spec });
   }
 
   async patch(kind: string, patch: object): Promise<void> {
@@ -248,7 +273,10 @@ export class WorkflowRun implements ScenarioCluster {
   async #handleStop(handler: StopHandler | undefined): Promise<void> {
     // Let the writes in flight complete. They can move the workflow to the next state.
     await this.#clock.advance(100);
-    const isReported = () => this.#storedStates()[this.#options.workflow] === this.#state;
+    const { workflow, stateOf } = this.#options;
+    const isReported = () =>
+      (stateOf !== undefined && workflow !== 'Provisioning') ||
+      this.#storedStates()[workflow] === this.#state?.split(' ')[0];
     const hasStopped = await this.#waitFor(isReported, minuteMs);
     const state = this.#state ?? '';
     if (!hasStopped) this.#monitor.violations.add(`the status does not report the state ${state}`);
@@ -258,14 +286,14 @@ export class WorkflowRun implements ScenarioCluster {
   }
 
   #onEvaluation({ type, plan }: KindDefinition, scope: RenderContext<unknown>): void {
-    for (const workflow of plan.workflows ?? []) {
-      const state = scope.workflowState(workflow);
-      this.states.add(`${type.kind} ${workflow.name}.${state}`);
-      if (type.kind !== this.#options.kind || workflow.name !== this.#options.workflow) continue;
-      if (state !== this.#state && this.#shouldStop(state)) this.#unfreeze ??= this.#world.pause();
-      this.#state = state;
-      this.#evaluations++;
-    }
+    const { kind, workflow, stateOf } = this.#options;
+    const states = new Map((plan.workflows ?? []).map((each) => [each.name, scope.workflowState(each)]));
+    for (const [name, state] of states) this.states.add(`${type.kind} ${name}.${state}`);
+    const state = type.kind === kind ? (stateOf?.(scope) ?? states.get(workflow)) : undefined;
+    if (state === undefined) return;
+    if (state !== this.#state && this.#shouldStop(state)) this.#unfreeze ??= this.#world.pause();
+    this.#state = state;
+    this.#evaluations++;
   }
 
   #startOperator(): void {
@@ -368,8 +396,8 @@ export class WorkflowRun implements ScenarioCluster {
   }
 
   #storedStates(): Readonly<Record<string, unknown>> {
-    const { Provisioning: _, ...workflows } = this.cr(this.#options.kind).status?.machine?.value ?? {};
-    return workflows;
+    const { Provisioning, ...workflows } = this.cr(this.#options.kind).status?.machine?.value ?? {};
+    return this.#options.workflow === 'Provisioning' ? { Provisioning } : workflows;
   }
 
   #listUnfinished(): StoredResource[] {
@@ -377,7 +405,7 @@ export class WorkflowRun implements ScenarioCluster {
       .flatMap(({ type }): readonly StoredResource[] => this.list(type))
       .filter(
         (cr) =>
-          !isReady(cr) ||
+          !(isReady(cr) || cr.status?.state === 'Failed') ||
           cr.status?.observedGeneration !== cr.metadata.generation ||
           (cr.status?.workflows ?? []).length > 0,
       );
