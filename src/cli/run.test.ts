@@ -340,6 +340,17 @@ describe('kubectl openstack', () => {
     expectOutputSnapshot();
   });
 
+  it('retry refuses an operation that has finished', async () => {
+    await startCliFixtureWithKeystone();
+    const spec = { controlPlaneRef: 'typo', storage: { claimName: 'backups' }, publicKeySecretName: 'key' };
+    await cliTestCluster.apply('OpenStackBackup', 'b', { ...spec, startDeadlineMinutes: 1 });
+    await cliTestCluster.clock.advanceUntil(
+      () => cliTestCluster.cr('OpenStackBackup', 'b')?.status?.state === 'Failed',
+    );
+    expect(await runCliCommand('retry', 'openstackbackup/b')).toBe(3);
+    expect(capturedStderr).toMatch(mentions('OpenStackBackup/b', 'only once'));
+  });
+
   it('rotate requests the given credential, and lists the credentials if none is given', async () => {
     await startCliFixtureWithKeystone();
     const annotations = () => cliTestCluster.cr('Keystone', 'keystone')?.metadata.annotations;

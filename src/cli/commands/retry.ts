@@ -14,6 +14,8 @@ export const retryCommand: CommandDefinition = {
     const { entry } = await loadResource(context, 'text');
     const { kind, namespace, name, paused } = entry.summary;
     const resourceName = resourceDisplayName(entry);
+    if (['Succeeded', 'Failed'].includes(entry.summary.state))
+      throw new CommandError(`${resourceName} runs only once, and has finished. To repeat it, create a new ${kind}`);
     if (paused) {
       const resumeCommand = `kubectl openstack resume -n ${namespace} ${kind.toLowerCase()}/${name}`;
       throw new CommandError(

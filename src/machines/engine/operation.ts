@@ -1,7 +1,6 @@
 /** The progress and the outcome of a custom resource that runs once, such as a backup (ADR 58). */
 
 import { containsPatch, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';
-import { unkeyedHash } from './digest.ts';
 import type { MachineInput } from './machine/machine-input.ts';
 import type { ManagedResource, Observation } from './managed-resource.ts';
 import type { RenderContext } from './render-context.ts';
@@ -15,7 +14,7 @@ export interface Operation<Spec> {
   /** The resources that record the operation. They are reconciled in every state. */
   readonly records: readonly ManagedResource<Spec>[];
   readonly startDeadlineMinutes: (spec: Spec) => number;
-  /** If true, a custom resource fails if one with the same name and spec has succeeded before. */
+  /** If true, a custom resource fails if an earlier one with the same name has completed its first stage. */
   readonly refusesRepetition: boolean;
   /** Returns the progress that an older operator version recorded in another way, if there is any. */
   readonly migrate?: ((scope: RenderContext<Spec>) => OperationProgress | undefined) | undefined;
@@ -32,14 +31,14 @@ export type OperationOutcome =
   /** `step` is the step that failed. It defaults to the first step. */
   | { readonly state: 'Failed'; readonly reason: string; readonly message: string; readonly step?: string };
 
-/** The entries of `checkpoint.jobOutputs` that record an operation. Only `succeededSpec` outlives its UID. */
+/** The entries of `checkpoint.jobOutputs` that record an operation. Only `isSpent` outlives its UID. */
 const Key = {
   uid: 'operation/uid',
   stage: 'operation/stage',
   outcome: 'operation/outcome',
   startTime: 'operation/start-time',
   completionTime: 'operation/completion-time',
-  succeededSpec: 'operation/succeeded-spec',
+  isSpent: 'operation/spent',
 } as const;
 
 type Scope = RenderContext<unknown>;
@@ -54,7 +53,6 @@ interface OperationKind {
 }
 
 const getStage = ({ checkpoint }: Scope): number => Number(checkpoint.jobOutputs[Key.stage] ?? 0);
-const hashSpec = ({ cr }: Scope): string => unkeyedHash(JSON.stringify(cr.spec));
 const formatTime = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 
 /** Returns the recorded outcome, or undefined if the operation has not ended. */
@@ -89,22 +87,22 @@ export function openRecord({ plan: { operation } }: OperationKind, scope: Scope)
   if (recordedUid === cr.metadata.uid) return stored && { jobOutputs: { [Key.outcome]: serializeOutcome(stored) } };
   const clear = (entries: object) =>
     recordedUid === undefined ? {} : Object.fromEntries(Object.keys(entries).map((key) => [key, undefined]));
-  const { [Key.succeededSpec]: _, ...outputs } = checkpoint.jobOutputs;
+  const { [Key.isSpent]: _, ...outputs } = checkpoint.jobOutputs;
   const { stage, outcome = stored ?? findRepetition(scope) } = operation.migrate?.(scope) ?? {};
   return {
     jobs: clear(checkpoint.jobs),
     jobOutputs: {
       ...clear(outputs),
       [Key.uid]: cr.metadata.uid,
-      [Key.stage]: stage?.toString(),
+      ...(stage !== undefined && enterStage(operation, scope, stage, cr.metadata.creationTimestamp).jobOutputs),
       [Key.outcome]: outcome && serializeOutcome(outcome),
-      ...(outcome?.state === 'Succeeded' && rememberSpec(operation, scope)),
+      ...(outcome?.state === 'Succeeded' && markAsSpent(operation)),
     },
   };
 }
 
-function rememberSpec({ refusesRepetition }: Operation<unknown>, scope: Scope): Record<string, string> {
-  return refusesRepetition ? { [Key.succeededSpec]: hashSpec(scope) } : {};
+function markAsSpent({ refusesRepetition }: Operation<unknown>): Record<string, string> {
+  return refusesRepetition ? { [Key.isSpent]: 'true' } : {};
 }
 
 /** Returns the outcome that the status shows. The machine never leaves a final state, so the record must follow it. */
@@ -114,13 +112,13 @@ function readFinalState({ cr }: Scope): OperationOutcome | undefined {
   return state === 'Failed' ? { state, reason: cause?.reason ?? state, message } : undefined;
 }
 
-/** Returns a failure if the custom resource is an exported copy of another one, or repeats one that has succeeded. */
+/** Returns a failure if the custom resource is an exported copy of another one, or repeats an earlier one. */
 function findRepetition(scope: Scope): OperationOutcome | undefined {
   const { kind, name, cr, operator, checkpoint } = scope;
   const fail = (message: string) => ({ state: 'Failed', reason: 'Duplicate', message }) as const;
-  if (checkpoint.jobOutputs[Key.succeededSpec] === hashSpec(scope))
+  if (checkpoint.jobOutputs[Key.isSpent] !== undefined)
     return fail(
-      `An earlier ${kind}/${name} with the same spec has succeeded, so this one changed nothing. To run it again, create it with another name`,
+      `An earlier ${kind}/${name} has already done its work, so this one changed nothing. To run it again, create it with another name`,
     );
   const { originalUID } = operator.annotations;
   if ((cr.metadata.annotations?.[originalUID] ?? cr.metadata.uid) === cr.metadata.uid) return undefined;
@@ -162,7 +160,7 @@ export function selectStepResources(
     return replaceWith({ health: 'ready', completed: true, reason: 'Succeeded', message: 'This step has completed' });
   if (stage === 0) return resources;
   // The first action of a stage can undo the result of an earlier stage, so the stage is saved before the action runs.
-  const { jobOutputs } = enterStage(scope, stage);
+  const { jobOutputs } = enterStage(operation, scope, stage);
   return resources.map((resource) =>
     mapObservation(resource, ({ action, ...observation }) => {
       if (action === undefined) return observation;
@@ -176,9 +174,10 @@ function mapObservation(resource: ManagedResource<unknown>, map: (observation: O
   return { ...resource, observe: (scope: Scope) => map(resource.observe(scope)) };
 }
 
-function enterStage(scope: Scope, stage: number) {
-  const startTime = scope.checkpoint.jobOutputs[Key.startTime] ?? formatTime(scope.now);
-  return { jobOutputs: { [Key.stage]: String(stage), [Key.startTime]: startTime } };
+function enterStage(operation: Operation<unknown>, scope: Scope, stage: number, time = formatTime(scope.now)) {
+  const startTime = scope.checkpoint.jobOutputs[Key.startTime] ?? time;
+  const entries = { [Key.stage]: String(stage), [Key.startTime]: startTime };
+  return { jobOutputs: { ...entries, ...(stage > 1 && markAsSpent(operation)) } };
 }
 
 /** Returns the time at which the operation fails, in milliseconds since the epoch, or undefined if it has started. */
@@ -207,9 +206,9 @@ export function advanceOperation(
   });
   const index = kind.stepNames.findIndex((name) => steps[name]?.progress !== 'done');
   const step = kind.stepNames[index];
-  if (step === undefined) return end({ state: 'Succeeded' }, rememberSpec(operation, scope));
+  if (step === undefined) return end({ state: 'Succeeded' }, markAsSpent(operation));
   const reachedStage = operation.stageOf[kind.stepNames[index - 1] ?? ''] ?? 0;
-  if (reachedStage > getStage(scope)) return enterStage(scope, reachedStage);
+  if (reachedStage > getStage(scope)) return enterStage(operation, scope, reachedStage);
   const final = observations.find(({ isFinal }) => isFinal === true);
   if (final !== undefined) return end({ state: 'Failed', step, reason: final.reason, message: final.message });
   if (scope.now < (getStartDeadline(kind, scope) ?? Infinity)) return undefined;

@@ -18,8 +18,8 @@ interface OperationPlan<Spec>
   /** Groups of steps. A step repeats if its result is lost, but only until the next group has started. */
   readonly stages: readonly Steps<Spec>[];
   /**
-   * Set if a second run would do harm. The record then outlives the custom resource, and a new custom resource with the
-   * name and the spec of a successful one fails.
+   * Set if a second run would do harm. The record then outlives the custom resource, and a new custom resource fails if an
+   * earlier one with the same name has completed its first stage.
    */
   readonly refusesRepetition?: true;
 }

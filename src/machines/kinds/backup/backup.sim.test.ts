@@ -33,10 +33,10 @@ describe('OpenStackBackup', () => {
     expect(job('b-prune')).toBeDefined();
   });
 
-  it('does not run again if the operator version 0.1.0 has completed it', async () => {
+  it('does not run again when it is exported from version 0.1.0 and imported', async () => {
     const { apply, clock, cr, job, until } = await startCloud();
     await apply('OpenStackBackup', 'b', backupSpec, { annotations: { [Annotation.completed]: 'b-1' } });
-    await until(() => isReady(cr('OpenStackBackup', 'b')));
+    await until(() => reasonOf(cr('OpenStackBackup', 'b')) === 'Duplicate');
     await clock.advance(minute);
     expect([cr('OpenStackBackup', 'b')?.status?.['backupID'], job('b-upload')]).toEqual(['b-1', undefined]);
   });

@@ -26,6 +26,7 @@ import {
   listKeySecrets,
   listServices,
   mariadbName,
+  migrateOutcome,
   readLegacyStatus,
   requireAvailableMariaDB,
   waitFor,
@@ -183,12 +184,8 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
     {
       version: 2,
       startDeadlineMinutes: ({ startDeadlineMinutes }) => startDeadlineMinutes,
-      migrate: (scope) => {
-        const legacy = readLegacyStatus(scope);
-        if (getLegacyBackupID(scope) !== undefined || legacy?.state === 'Ready')
-          return { outcome: { state: 'Succeeded' } };
-        return legacy && getLiveJob(scope, backupJob.id) && { stage: 1 };
-      },
+      migrate: (scope) =>
+        migrateOutcome(scope) ?? (readLegacyStatus(scope) && getLiveJob(scope, backupJob.id) && { stage: 1 }),
       checks: {
         SecretsReady: {
           description: 'The Secrets with the public key and the storage credentials exist.',

@@ -28,6 +28,7 @@ import {
   listKeySecrets,
   listServices,
   mariadbName,
+  migrateOutcome,
   readLegacyStatus,
   requireAvailableMariaDB,
   requireMariaDB,
@@ -60,6 +61,9 @@ type Scope = RenderContext<Spec>;
 
 /** The key in `checkpoint.jobOutputs` that stores the creation time of the Job that imported the databases. */
 const importTimeKey = 'import-time';
+
+/** The key in `checkpoint.jobOutputs` that stores the UID of the control plane that matched the backup. */
+const controlPlaneKey = 'control-plane';
 
 /** The result of the `check` Job. */
 interface CheckedBackup {
@@ -114,7 +118,7 @@ function checkCompatibility(scope: Scope, kinds: DataKinds): TaskProgress {
     const actual = specRelease(live) ?? release;
     if (actual !== release)
       return incompatible(
-        `contains ${kind.type.kind} ${release}, but ${describeObject(controlPlane)} runs ${actual}. Restore the backup into a control plane with spec.release "${release}"`,
+        `contains ${kind.type.kind} ${release}, but ${describeObject(controlPlane)} is set to ${actual}. Restore the backup into a control plane with spec.release "${release}"`,
       );
     if (checkpoint?.jobs[dbSyncJobId] !== undefined) return [];
     const message = `Waiting for ${describeObject(controlPlane)} to create the database of ${kind.type.kind}`;
@@ -159,6 +163,11 @@ function restoreKeys({ type: owner, service }: OpenStackServiceKind, suffix: str
     if (live.metadata.annotations?.[Annotation.rotatedFor] === nonce) return undefined;
     const keySecret = { namespace, name: cr.spec.privateKeySecretName };
     const { resourceVersion } = lookup.get(Builtin.Secret, keySecret)?.metadata ?? {};
+    if (resourceVersion === undefined) {
+      const message = `Secret/${keySecret.name} (spec.privateKeySecretName) does not exist. The services stay stopped until you recreate it`;
+      const involvedObject = { kind: 'Secret', name: keySecret.name };
+      return { blocked: { reason: 'SecretNotFound', message, involvedObject, stalled: true } };
+    }
     const generator = { generate: 'backup', encrypted: keys, privateKey: { ...keySecret, resourceVersion } } as const;
     return { ...rotateAction(scope, live, { [suffix]: generator }, `restoring the keys of backup ${id}`), nonce };
   };
@@ -187,6 +196,14 @@ function acceptData(scope: Scope, kinds: DataKinds): TaskProgress {
     : annotate(kinds.mariadb.type, mariadb, { [Annotation.acceptData]: value }, 'confirming the restored data');
 }
 
+/** Fails the restore if its control plane was deleted. Nothing has checked that a new one matches the backup. */
+function checkSameControlPlane(scope: Scope): BlockedResult | undefined {
+  const uid = scope.checkpoint.jobOutputs[controlPlaneKey];
+  if (uid === undefined || uid === getControlPlane(scope)?.metadata.uid) return undefined;
+  const message = `OpenStackControlPlane/${componentName(scope)} was deleted during the restore, so its databases may be incomplete. Create a new restore`;
+  return { blocked: { ...waitFor(scope, scope.cr, message, 'ControlPlaneDeleted').blocked, isFinal: true } };
+}
+
 function waitForControlPlane(scope: Scope): TaskProgress {
   const controlPlane = getControlPlane(scope);
   if (controlPlane === undefined) return requireMariaDB(scope) as BlockedResult;
@@ -194,10 +211,9 @@ function waitForControlPlane(scope: Scope): TaskProgress {
   return isResourceNotReady(controlPlane) ? waitFor(scope, controlPlane, message, 'DependencyNotReady') : undefined;
 }
 
-/** Translates the annotations and the status that the operator version 0.1.0 wrote. */
+/** Returns the progress of an unfinished restore that the operator version 0.1.0 started. */
 function migrateProgress(scope: Scope): OperationProgress | undefined {
   const legacy = readLegacyStatus(scope);
-  if (getLegacyBackupID(scope) !== undefined || legacy?.state === 'Ready') return { outcome: { state: 'Succeeded' } };
   if (Annotation.importedAt in (scope.cr.metadata.annotations ?? {})) return { stage: 2 };
   if (legacy === undefined) return undefined;
   const hasLock = restoreOf(getMariaDB(scope)) === scope.name && getCheckedBackup(scope).id !== '';
@@ -214,6 +230,15 @@ const getImportTime = ({ checkpoint, cr }: Scope): string =>
 export function defineRestore(kinds: DataKinds): KindDefinition {
   const controlPlaneTask = (id: string, done: string, next: (scope: Scope) => TaskProgress) =>
     task<Spec>({ id, type: controlPlaneType, name: (scope) => componentName(scope), done, next });
+  const startedTask = (id: string, done: string, next: (scope: Scope) => TaskProgress) =>
+    controlPlaneTask(id, done, (scope) => checkSameControlPlane(scope) ?? next(scope));
+  const compatibility = controlPlaneTask('compatibility', 'The control plane matches the backup', (scope) =>
+    checkCompatibility(scope, kinds),
+  );
+  const recordControlPlane = (scope: Scope) => ({
+    ...compatibility.observe(scope),
+    checkpointPatch: { jobOutputs: { [controlPlaneKey]: getControlPlane(scope)?.metadata.uid } },
+  });
 
   const lock = useDatabaseLock<Spec>('restore', mariadbName);
   const checks = {
@@ -238,11 +263,7 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
     Compatible: {
       description: 'The control plane has the services and releases of the backup. Nothing has been changed.',
       completeWhen: 'services and releases match',
-      resources: [
-        controlPlaneTask('compatibility', 'The control plane matches the backup', (scope) =>
-          checkCompatibility(scope, kinds),
-        ),
-      ],
+      resources: [{ ...compatibility, observe: recordControlPlane }],
     },
   };
   const replacement = {
@@ -251,7 +272,7 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
       completeWhen: 'Pods terminated',
       lock,
       resources: [
-        controlPlaneTask('stop', 'The services are stopped', (scope) => {
+        startedTask('stop', 'The services are stopped', (scope) => {
           const mariadb = requireAvailableMariaDB(scope);
           return isWaiting(mariadb) ? mariadb : stopServices(scope, kinds, mariadb);
         }),
@@ -279,7 +300,7 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
       completeWhen: 'pause removed',
       lock,
       resources: [
-        controlPlaneTask('resume', 'The services are resumed', (scope) =>
+        startedTask('resume', 'The services are resumed', (scope) =>
           resumeServices(scope, kinds, getImportTime(scope)),
         ),
       ],
@@ -287,7 +308,7 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
     Completed: {
       description: 'The control plane has become Ready with the restored data.',
       completeWhen: 'control plane Ready',
-      resources: [controlPlaneTask('ready', 'The control plane is Ready', waitForControlPlane)],
+      resources: [startedTask('ready', 'The control plane is Ready', waitForControlPlane)],
     },
   };
 
@@ -311,7 +332,7 @@ export function defineRestore(kinds: DataKinds): KindDefinition {
       version: 2,
       startDeadlineMinutes: ({ startDeadlineMinutes }) => startDeadlineMinutes,
       refusesRepetition: true,
-      migrate: migrateProgress,
+      migrate: (scope) => migrateOutcome(scope) ?? migrateProgress(scope),
       checks,
       stages: [replacement, resumption],
       status: (scope) => {

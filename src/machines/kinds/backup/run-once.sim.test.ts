@@ -41,20 +41,52 @@ async function deleteRestore(cloud: Cloud): Promise<void> {
 }
 
 describe('a restore runs once', () => {
-  it('refuses the same manifest after a deletion, and accepts it under a new name', async () => {
+  it('refuses the same name after a deletion, and accepts it under a new name', async () => {
     const cloud = await startRestore();
     await reach(cloud, 'Succeeded');
     expect(statusOf(cloud)).toMatchObject({ startTime: expect.any(String), completionTime: expect.any(String) });
     const listChanges = watchChanges(cloud);
     for (let round = 0; round < 2; round++) {
       await deleteRestore(cloud);
-      await cloud.apply(kind, 'r', restoreSpec);
+      await cloud.apply(kind, 'r', { ...restoreSpec, ...(round === 0 && { backupID: 'b-1' }) });
       await reach(cloud, 'Failed');
       expect(statusOf(cloud)?.cause?.reason).toBe('Duplicate');
     }
     expect(listChanges()).toEqual([]);
     await cloud.apply(kind, 'other', restoreSpec);
     await cloud.until(() => listChanges().includes('other-import'));
+  });
+
+  it('refuses the same name if it was deleted after the services had resumed', async () => {
+    const cloud = await startRestore();
+    await reach(cloud, 'ServicesResumed');
+    await deleteRestore(cloud);
+    await cloud.apply(kind, 'r', restoreSpec);
+    await reach(cloud, 'Failed');
+    expect(statusOf(cloud)?.cause?.reason).toBe('Duplicate');
+  });
+
+  it('fails if its control plane is deleted, so that it cannot import into a new one', async () => {
+    const cloud = await startRestore();
+    cloud.override('import', { exitCode: 1 });
+    await cloud.until(() => statusOf(cloud)?.cause?.reason === 'JobFailed');
+    await cloud.admin.delete(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'c' });
+    await reach(cloud, 'Failed');
+    expect(statusOf(cloud)?.cause?.reason).toBe('ControlPlaneDeleted');
+  });
+
+  it('reports a private key that was deleted during the import, and continues when it is back', async () => {
+    const cloud = await startRestore();
+    cloud.override('import', { runMs: minute });
+    await cloud.until(() => cloud.job('r-import')?.status?.ready === 1);
+    const { data = {} } = cloud.get(Builtin.Secret, 'keys') ?? {};
+    const metadata = { namespace, name: 'keys' };
+    await cloud.admin.delete(Builtin.Secret, metadata);
+    await cloud.until(() => conditionOf(cloud.cr(kind, 'r'), 'Stalled')?.status === 'True');
+    expect(statusOf(cloud)?.cause).toMatchObject({ kind: 'Secret', name: 'keys', needs: 'UserAction' });
+    await cloud.admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data });
+    await reach(cloud, 'Succeeded');
+    expect(readKeys(cloud)).toEqual(keys);
   });
 
   it('stays refused when the control plane matches later, and can then be created again', async () => {

@@ -9,6 +9,12 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: ['kubectl -n $NS get openstackcontrolplanes'],
     docsPage: 'operate/backup.md',
   },
+  ControlPlaneDeleted: {
+    description:
+      'The control plane was deleted while a restore was running, so the restore has failed. Apply the control plane again, and create an OpenStackRestore with a new name.',
+    commands: [describeResourceCommand],
+    docsPage: 'operate/restore.md',
+  },
   BackupRequired: {
     requiresUserAction: true,
     description:
