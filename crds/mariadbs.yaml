@@ -731,6 +731,37 @@ spec:
                         type: string
                         maxLength: 64
                       description: Internal. Hash of the setting that each workflow last applied.
+                    pendingOutcomes:
+                      type: array
+                      maxItems: 32
+                      items:
+                        type: object
+                        properties:
+                          workflow:
+                            type: string
+                            maxLength: 1024
+                            description: Name of the workflow.
+                          outcome:
+                            type: string
+                            enum:
+                              - Completed
+                              - RolledBack
+                              - Refused
+                              - Failed
+                            description: Result of the run. After Failed, the operator keeps retrying, so another outcome can follow.
+                          state:
+                            type: string
+                            maxLength: 1024
+                            description: Last state of the run.
+                          time:
+                            type: string
+                            maxLength: 64
+                            description: Time of the outcome.
+                          message:
+                            type: string
+                            maxLength: 32768
+                            description: Human-readable explanation of the outcome.
+                      description: Internal. Outcomes that are reported when the custom resource is Ready.
                     history:
                       type: array
                       maxItems: 200

@@ -221,6 +221,10 @@ const machine = (application: string) =>
       'Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.',
     ),
     requests: internal(map(string(64)), 'Hash of the setting that each workflow last applied.'),
+    pendingOutcomes: internal(
+      { type: 'array', maxItems: 32, items: outcome },
+      'Outcomes that are reported when the custom resource is Ready.',
+    ),
     history: internal(
       { type: 'array', maxItems: 200, items: transition },
       'Most recent state changes, at most 20 for provisioning and for each workflow.',

@@ -89,8 +89,8 @@ export interface ObservedState {
    * The IDs of the workflow states that the current spec skips, as `<workflow>.<state>`.
    */
   readonly skippedStates?: readonly string[];
-  /** The hash of the `request` of each workflow that declares one. */
-  readonly workflowRequests?: Readonly<Record<string, string>>;
+  /** The hash of the `request` of each workflow that declares one, and whether it is refused. */
+  readonly workflowRequests?: Readonly<Record<string, { readonly hash: string; readonly isRefused: boolean }>>;
 }
 
 /**
@@ -185,8 +185,15 @@ function claimLocks({ plan }: KindDefinition, scope: RenderContext<unknown>, ste
 }
 
 function describeWorkflows({ plan: { workflows = [] } }: KindDefinition, scope: RenderContext<unknown>) {
-  const requests = workflows.flatMap(({ name, request }) =>
-    request === undefined ? [] : [[name, unkeyedHash(JSON.stringify([request(scope)]))] as const],
+  const requests = workflows.flatMap(({ name, request, isRefused }) =>
+    request === undefined
+      ? []
+      : [
+          [
+            name,
+            { hash: unkeyedHash(JSON.stringify([request(scope)])), isRefused: isRefused?.(scope) === true },
+          ] as const,
+        ],
   );
   return {
     skippedStates: workflows.flatMap((workflow) => listSkippedStates(workflow, scope)),

@@ -36,6 +36,8 @@ export interface Workflow<Spec, State extends string = string, GuardName extends
    * run, the outcome of that run is `RolledBack` instead of `Completed`.
    */
   readonly request?: (scope: RenderContext<Spec>) => unknown;
+  /** Returns true while the operator rejects the `request`. The outcome of the run is then `Refused`. */
+  readonly isRefused?: (scope: RenderContext<Spec>) => boolean;
 }
 
 /** `Upgrading` describes a change of the software version, and `Progressing` describes any other planned change. */
@@ -57,8 +59,6 @@ export interface WorkflowState<State extends string, GuardName extends string, S
    * `idle` for the first state, and to `planned` for all others.
    */
   readonly category?: WorkflowStateCategory;
-  /** Set if the state rejects the request. Entering it records the outcome `Refused`. */
-  readonly refuses?: boolean;
   /** Set if a run that ends in this state has left or restored the previous configuration. Its outcome is `RolledBack`. */
   readonly rollsBack?: boolean;
   /**

@@ -25,10 +25,8 @@ export function eventsForStatusChange(
   const recorded = takenTransitions.filter((transition) => !isOutageTransition(transition));
   const outages = outageEvents(before, after);
   const regions = Map.groupBy(recorded, ({ workflow }) => workflow).values();
-  const transitionEvents = [...regions].map(
-    (transitions) => outcomeEvent(before, after, transitions) ?? transitionEvent(kind, after, transitions),
-  );
-  const changeEvents = [...transitionEvents, ...outages.events];
+  const transitionEvents = [...regions].map((transitions) => transitionEvent(kind, after, transitions));
+  const changeEvents = [...transitionEvents, ...outages.events, ...outcomeEvents(before, after)];
   const hasWarning = changeEvents.some(({ type }) => type === 'Warning');
   return {
     transitions: [...recorded, ...outages.transitions],
@@ -36,20 +34,12 @@ export function eventsForStatusChange(
   };
 }
 
-/** Returns the Event for transitions that end the run of a workflow, such as `UpgradeCompleted`. */
-function outcomeEvent(
-  before: CustomResourceStatus | undefined,
-  after: CustomResourceStatus,
-  transitions: readonly TransitionRecord[],
-): EventSpec | undefined {
-  const { workflow, from } = transitions[0] ?? {};
-  const [previous, latest] = [before, after].map((status) =>
-    status?.outcomes?.findLast((each) => each.workflow === workflow),
-  );
-  const isActive = after.workflows?.some(({ name }) => name === workflow) === true;
-  if (latest === undefined || isActive || isDeepStrictEqual(latest, previous)) return undefined;
-  const message = `${from} → ${transitions.at(-1)?.to}: ${latest.message}`;
-  return { type: 'Normal', reason: latest.workflow + latest.outcome, message };
+/** Returns an Event, such as `UpgradeCompleted`, for each new outcome. A failure or refusal already has a Warning. */
+function outcomeEvents(before: CustomResourceStatus | undefined, { outcomes = [] }: CustomResourceStatus): EventSpec[] {
+  return outcomes
+    .filter(({ outcome }) => outcome === 'Completed' || outcome === 'RolledBack')
+    .filter((record) => before?.outcomes?.some((old) => isDeepStrictEqual(old, record)) !== true)
+    .map(({ workflow, outcome, message }) => ({ type: 'Normal', reason: workflow + outcome, message }));
 }
 
 /**

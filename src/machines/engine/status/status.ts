@@ -8,7 +8,7 @@ import { assessHealth, type HealthAssessment } from './health.ts';
 import type { ObservedState } from '../observe.ts';
 import { outageRecordingTime, updateOutages, type OutageInput } from './outages.ts';
 import { classifyBlocker } from './blocker-category.ts';
-import { trackRequests, updateOutcomes } from './workflow-outcomes.ts';
+import { updateOutcomes } from './workflow-outcomes.ts';
 import { truncateMessage } from './truncate.ts';
 import {
   type NotReadyCause,
@@ -83,15 +83,15 @@ export function buildStatus(
     healthCondition(health, progress, blocker),
   );
   const outages = updateOutages(previous?.outages ?? [], outageInput);
-  const outcomeInput = {
+  const { outcomes, machine: outcomeFields } = updateOutcomes(kind.plan.workflows ?? [], {
     previous,
     observed,
     value: decision.value,
     transitions: takenTransitions,
     problem: findLastingProblem(stalled, blocker, outages),
+    isReady: blocker === undefined,
     time: toKubernetesTime(now),
-  };
-  const { workflows: declared = [] } = kind.plan;
+  });
   return {
     conditions: desiredConditions.map(({ requeueAt: _, ...condition }) => {
       const old = previous?.conditions.find((candidate) => candidate.type === condition.type);
@@ -111,7 +111,7 @@ export function buildStatus(
       cause,
       outages: omitIfEmpty(outages),
       workflows: omitIfEmpty(workflows),
-      outcomes: omitIfEmpty(updateOutcomes(declared, outcomeInput)),
+      outcomes: omitIfEmpty(outcomes),
       locks: omitIfEmpty(observed.locks ?? []),
     }),
     ...observed.kindStatus,
@@ -122,7 +122,7 @@ export function buildStatus(
       ...servingAndRetryFields(observed),
       checkpoint: observed.checkpoint,
       ...signatureField(observed.checkpoint, sign),
-      ...trackRequests(declared, outcomeInput),
+      ...outcomeFields,
       history: limitHistory([
         ...(previous?.machine.history ?? []),
         ...takenTransitions.filter((transition) => !isOutageTransition(transition)),

@@ -18,8 +18,10 @@ export interface MachineStatus extends PersistedState {
    * those entries.
    */
   readonly signature?: string;
-  /** Maps a workflow to the hash of its `request` when it was last idle. */
+  /** Maps a workflow to the hash of its `request` when it was last idle. See `trackRequests`. */
   readonly requests?: Readonly<Record<string, string>>;
+  /** The results of finished runs, which move to `status.outcomes` when the resource is Ready. */
+  readonly pendingOutcomes?: readonly OutcomeRecord[];
   readonly history: readonly TransitionRecord[];
 }
 

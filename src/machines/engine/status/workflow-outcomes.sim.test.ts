@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createReadyCluster, isReady, keystoneStack, namespace } from '../../../../test/support/test-cluster.ts';
+import { startCloud } from '../../../../test/support/backup-cloud.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation } from '../../openstack/operator.ts';
 
@@ -43,6 +44,15 @@ describe('status.outcomes', () => {
     }
     expect(outcomes()).toEqual(['Upgrade Refused', 'Upgrade Completed', 'Upgrade RolledBack']);
     expect(world.api.store.list(Builtin.Event).map(({ reason }) => reason)).toContain('UpgradeCompleted');
+  });
+
+  it.each(['2025.1', '2026.2'])('lists only the refusal if a control plane is set to %s and back', async (release) => {
+    const { controlPlane, patch, until, clock } = await startCloud();
+    await patch('OpenStackControlPlane', 'c', { spec: { release } });
+    await clock.advance(300_000);
+    await patch('OpenStackControlPlane', 'c', { spec: { release: '2025.2' } });
+    await until(() => isReady(controlPlane()) && controlPlane()?.status?.workflows === undefined);
+    expect(controlPlane()?.status?.outcomes?.map(({ outcome }) => outcome)).toEqual(['Refused']);
   });
 
   it('reports an upgrade that is withdrawn during its migration as failed and rolled back', async () => {

@@ -321,6 +321,8 @@ function buildWorkflow(
     description: 'Upgrades or rolls back the OpenStack services, one at a time.',
     activity: 'Upgrading',
     request: targetRelease,
+    isRefused: (scope) =>
+      listProgress(scope).some(({ state, isAtTarget }) => isAtTarget && state === releaseRejectedState),
     guards,
     states: {
       Idle: {
@@ -339,7 +341,6 @@ function buildWorkflow(
       [rollbackRejectedState]: {
         description: 'A service cannot return to the older release. Set spec.release back to the newer release.',
         category: 'fault',
-        refuses: true,
       },
     },
   });

@@ -192,7 +192,6 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<S
     states[releaseRejectedState] = {
       description: 'The requested release cannot run on this database. The Pods keep their current release.',
       category: 'fault',
-      refuses: true,
     };
   }
   const workflow = defineWorkflow<Spec, string, string>({
@@ -201,6 +200,7 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<S
     activity: 'Upgrading',
     guards,
     reserves: hold,
+    isRefused: (scope): boolean => scope.workflowState(workflow) === releaseRejectedState,
     request: (scope) => declared.map(({ desiredImage }) => desiredImage?.(scope)),
     states: { Idle: { description: 'No upgrade or rollback is in progress.', transitions: entries }, ...states },
   });
