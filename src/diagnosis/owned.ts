@@ -36,7 +36,9 @@ export interface ResourceWithSummary {
 
 /** Returns the names of the custom resource kinds that this kind creates. The list is empty for most kinds. */
 export function getOwnedCustomKinds(kind: KindDefinition): readonly string[] {
-  return kind.managedResources.flatMap(({ type }) => (type.group === kind.operator.group ? [type.kind] : []));
+  return kind.managedResources.flatMap(({ type, isForeign }) =>
+    type.group === kind.operator.group && !isForeign ? [type.kind] : [],
+  );
 }
 
 /** Returns true if `cr` has a controller owner reference to `owner`. */

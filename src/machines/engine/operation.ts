@@ -213,6 +213,6 @@ export function advanceOperation(
   if (final !== undefined) return end({ state: 'Failed', step, reason: final.reason, message: final.message });
   if (scope.now < (getStartDeadline(kind, scope) ?? Infinity)) return undefined;
   const minutes = operation.startDeadlineMinutes(scope.cr.spec);
-  const message = `${scope.kind}/${scope.name} did not start within ${minutes} minutes, and changed nothing. Its last status was: ${steps[step]?.message}`;
+  const message = `${scope.kind}/${scope.name} did not start within its deadline of ${minutes} min, and changed nothing. Its last status was: ${steps[step]?.message}`;
   return end({ state: 'Failed', step, reason: 'StartDeadlineExceeded', message });
 }

@@ -361,7 +361,8 @@ function buildConditions(
   const available: ConditionInput = { type: 'Available', status: isAvailable ? 'True' : 'False', reason, message };
   return [
     ready,
-    available,
+    // An operation serves no requests.
+    ...(kind.plan.operation ? [] : [available]),
     ...(health === undefined ? [] : [health]),
     ...reconciling,
     stalled,
