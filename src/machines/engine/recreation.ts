@@ -80,6 +80,8 @@ export function trackMissingDependencies(
   let hasMissingDependency = false;
   const getCustomResource: ClusterSnapshot['getCustomResource'] = (kind, name) => {
     const found = snapshot.getCustomResource(kind, name);
+    // A resource must not wait for its own status, because writing that status triggers no reconcile.
+    if (found?.metadata.uid === cr.metadata.uid) return found;
     hasMissingDependency ||= found === undefined || readStoredStatus(found) === undefined;
     return found;
   };

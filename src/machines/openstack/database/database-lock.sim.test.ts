@@ -55,6 +55,19 @@ describe('The database lock', () => {
     await cloud.until(() => isReady(cloud.cr('OpenStackRestore', 'r')));
   });
 
+  it('does not block the update of a MariaDB that has lost its status', async () => {
+    const cloud = await startCloud();
+    const readPodUid = () => cloud.get(Builtin.Pod, 'c-mariadb-0')?.metadata.uid;
+    const uid = readPodUid();
+    await cloud.patch('OpenStackControlPlane', 'c', { metadata: { annotations: { [Annotation.paused]: 'true' } } });
+    await cloud.restartOperator(async () => {
+      await cloud.patch('MariaDB', 'c-mariadb', { spec: { resources: { requests: { memory: '1Gi' } } } });
+      const ref = { namespace, name: 'c-mariadb' };
+      await cloud.admin.mergePatch(cloud.typeOf('MariaDB'), ref, { status: null }, { subresource: 'status' });
+    });
+    expect(await cloud.clock.advanceUntil(() => readPodUid() !== uid, 30_000)).toBe(true);
+  });
+
   it('reports a CRD that cannot store it', async () => {
     const cloud = await startCloud();
     const ref = { name: 'openstackcontrolplanes.openstack.k8s.io' };
