@@ -3,11 +3,12 @@
 import { kinds } from '../../../src/machines/index.ts';
 import { Annotation } from '../../../src/machines/openstack/operator.ts';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
+import { conditionOf } from '../../support/test-cluster.ts';
 import { getKindByName } from '../suite.ts';
 import { withSetupOf } from './overlaps.ts';
 import { runReplay, startReplay, stopInNewStates, type Replay } from './replay.ts';
 import type { ScenarioAction } from './scenario.ts';
-import { cloudWorkflows, operations, restore, type CloudChange } from './scenarios/operations.ts';
+import { backup, cloudWorkflows, operations, restore, type CloudChange } from './scenarios/operations.ts';
 import { whilePaused } from './scenarios/rotation.ts';
 import { interruptions, type RunSnapshot, type WorkflowRun } from './workflow-run.ts';
 
@@ -49,13 +50,19 @@ function verify(run: WorkflowRun, ...changes: readonly CloudChange[]): string[] 
   const resources = kinds.flatMap(({ type }): readonly StoredResource[] => run.list(type));
   const isRefused = resources.some(({ status }) => status?.cause?.reason === 'BackupIncompatible');
   const imports = run.countCreations(/^Job\/.*-import$/);
-  const isRefusalCorrect = isRefused && imports === 0 && changes.some(({ changesRelease }) => changesRelease);
+  const dumps = run.countCreations(/^Job\/.*-upload$/);
+  const isPartlyMigrated = resources.some((cr) => conditionOf(cr, 'SchemaConsistent')?.status === 'False');
+  // A restore must not import a backup of another release, and a backup must not dump a partly migrated schema.
+  const isCorrectlyRefused = (change: CloudChange): boolean =>
+    change === restore
+      ? isRefused && imports === 0 && changes.some(({ changesRelease }) => changesRelease)
+      : change === backup && isPartlyMigrated && dumps === 0;
   return [
     ...run.problems,
-    ...changes.flatMap((change) => (change === restore && isRefusalCorrect ? [] : (change.verify?.(run) ?? []))),
+    ...changes.flatMap((change) => (isCorrectlyRefused(change) ? [] : (change.verify?.(run) ?? []))),
     ...resources.flatMap(({ kind, status }) => (status?.locks === undefined ? [] : [`${kind} still claims a lock`])),
     ...(imports > 1 ? [`the backup is imported ${imports} times`] : []),
-    ...(run.countCreations(/^Job\/.*-upload$/) > 1 ? ['the databases are dumped twice'] : []),
+    ...(dumps > 1 ? ['the databases are dumped twice'] : []),
   ];
 }
 
