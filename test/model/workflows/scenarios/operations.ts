@@ -23,9 +23,9 @@ const controlPlane = 'OpenStackControlPlane';
 
 function inCloud(scenario: Omit<CloudChange, 'specs'>, spec: object = {}): CloudChange {
   return {
+    timeoutMs: 30 * 60_000,
     ...scenario,
     hasBackups: true,
-    timeoutMs: 30 * 60_000,
     specs: { [controlPlane]: { release: '2025.2', barbican: {}, ...spec } },
   };
 }
@@ -118,6 +118,8 @@ const failedUpgrade = inCloud({
   ...upgrade,
   workflow: 'FailedUpgrade',
   title: 'failed upgrade and rollback',
+  // A backup that starts after the failed migration ends at its start deadline.
+  timeoutMs: 60 * 60_000,
   stateOf: ({ cr }) => {
     const { status } = cr as StoredResource;
     const isRollingBack = status?.workflows?.some(({ state }) => state.startsWith('RollingBack')) === true;
