@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { rollbackStatePrefix } from '../../../src/machines/openstack/upgrade/upgrade-workflow.ts';
 import { everyNthInNightly } from '../../support/tier.ts';
 import { findSurvivingMutants, generateHoldMutants } from './mutants.ts';
 import { replayWorkflow } from './replay.ts';
@@ -10,7 +11,8 @@ const subjects = registeredWorkflows.filter(({ title }) => titles.includes(title
 
 describe('removing a hold changes what the operator writes', () => {
   it.each(everyNthInNightly(3, subjects))('$title', async (subject) => {
-    const mutants = generateHoldMutants(subject.workflow);
+    // The hold of a rollback state needs two workloads with different releases. `upgrade-workflow.test.ts` tests it.
+    const mutants = generateHoldMutants(subject.workflow).filter(({ from }) => !from.startsWith(rollbackStatePrefix));
     expect(mutants).not.toEqual([]);
     expect(await findSurvivingMutants(subject, await replayWorkflow(subject, false), mutants)).toEqual([]);
   });
