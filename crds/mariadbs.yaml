@@ -740,7 +740,7 @@ spec:
                           workflow:
                             type: string
                             maxLength: 1024
-                            description: Name of the workflow.
+                            description: Internal. Name of the workflow.
                           outcome:
                             type: string
                             enum:
@@ -748,19 +748,19 @@ spec:
                               - RolledBack
                               - Refused
                               - Failed
-                            description: Result of the run. After Failed, the operator keeps retrying, so another outcome can follow.
+                            description: Internal. Result of the run. After Failed, the operator keeps retrying, so another outcome can follow.
                           state:
                             type: string
                             maxLength: 1024
-                            description: Last state of the run.
+                            description: Internal. Last state of the run.
                           time:
                             type: string
                             maxLength: 64
-                            description: Time of the outcome.
+                            description: Internal. Time of the outcome.
                           message:
                             type: string
                             maxLength: 32768
-                            description: Human-readable explanation of the outcome.
+                            description: Internal. Human-readable explanation of the outcome.
                       description: Internal. Outcomes that are reported when the custom resource is Ready.
                     history:
                       type: array

@@ -96,6 +96,15 @@ const outcome = object({
   message: text(MAX_MESSAGE_LENGTH, 'Human-readable explanation of the outcome.'),
 });
 
+const pendingOutcome = object(
+  Object.fromEntries(
+    Object.entries(outcome['properties'] as Properties).map(([name, field]) => [
+      name,
+      internal(field, String(field['description'])),
+    ]),
+  ),
+);
+
 const lock = object({
   lock: text(MAX_NAME_LENGTH, 'Object that the lock protects, in the format KIND/NAME.'),
   mode: text(MAX_NAME_LENGTH, 'Type of work that needs the lock, such as upgrade.'),
@@ -222,7 +231,7 @@ const machine = (application: string) =>
     ),
     requests: internal(map(string(64)), 'Hash of the setting that each workflow last applied.'),
     pendingOutcomes: internal(
-      { type: 'array', maxItems: 32, items: outcome },
+      { type: 'array', maxItems: 32, items: pendingOutcome },
       'Outcomes that are reported when the custom resource is Ready.',
     ),
     history: internal(
