@@ -51,6 +51,10 @@ spec:
           jsonPath: .status.backupID
           type: string
           priority: 0
+        - name: Release
+          jsonPath: .status.release
+          type: string
+          priority: 0
         - name: Age
           jsonPath: .metadata.creationTimestamp
           type: date
@@ -216,7 +220,7 @@ spec:
                   description: Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for the restored data. Defaults to false.
                   type: boolean
                 keep:
-                  description: Number of backups to keep, including this one. After this backup is verified, the operator deletes older backups that have the same schedule, or the same name if there is no schedule. If omitted, nothing is deleted.
+                  description: Number of backups to keep, including this one. After this backup is verified, the operator deletes older backups that this control plane wrote with the same schedule, or with the same name if there is no schedule. It keeps the newest backup of each public key. If omitted, nothing is deleted.
                   type: integer
                   minimum: 1
                   maximum: 200
@@ -452,6 +456,15 @@ spec:
                   description: ID of the backup, for spec.backupID of an OpenStackRestore. Set when the backup is verified.
                   type: string
                   maxLength: 64
+                release:
+                  description: OpenStack release of the data in the backup. Lists several releases if the services differ.
+                  type: string
+                  maxLength: 64
+                sizeBytes:
+                  description: Size of the stored files, in bytes. Set when the backup is verified.
+                  type: integer
+                  minimum: -9007199254740991
+                  maximum: 9007199254740991
                 startTime:
                   description: Time of the first change, in RFC 3339 format. Omitted until the operation has started.
                   type: string

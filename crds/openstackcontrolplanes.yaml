@@ -100,7 +100,7 @@ spec:
                     - "2026.1"
                     - "2026.2"
                 backupBeforeUpgrade:
-                  description: If set, an upgrade of spec.release starts only when a recent backup exists. The operator does not create that backup. An empty object ({}) is enough to require it.
+                  description: If set, an upgrade of spec.release starts only when a recent backup exists. An empty object ({}) is enough to require it.
                   type: object
                   properties:
                     maxAgeMinutes:
@@ -109,6 +109,14 @@ spec:
                       type: integer
                       minimum: 1
                       maximum: 10080
+                    scheduleRef:
+                      description: Name of an OpenStackBackupSchedule of this control plane. If set, that schedule creates the backup as soon as an upgrade needs one. If omitted, the upgrade waits until a backup exists.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of an OpenStackBackupSchedule must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 availability:
                   description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
                   type: string

@@ -58,7 +58,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: OpenStackRestore replaces the databases and encryption keys of a control plane with a backup. It runs once, and stops the OpenStack APIs while it imports the data.
+          description: OpenStackRestore replaces the databases and encryption keys of a control plane with a backup. It runs once, after a user has confirmed it. It stops the OpenStack APIs, and briefly interrupts the traffic of instances.
           properties:
             apiVersion:
               type: string
@@ -83,11 +83,11 @@ spec:
                       message: the name of an OpenStackControlPlane must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                   description: Name of the OpenStackControlPlane in this namespace.
                 storage:
+                  description: Location of the backup in backupID. Specify either s3 or claimName. Omit it with backupRef.
                   type: object
                   x-kubernetes-validations:
                     - rule: has(self.s3) != has(self.claimName)
                       message: storage must specify exactly one of s3 and claimName
-                  description: Location of the backups. Specify either s3 or claimName.
                   properties:
                     s3:
                       description: S3-compatible bucket that stores the backups.
@@ -204,13 +204,21 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                 backupID:
-                  description: ID of the backup to restore. Defaults to the newest verified backup of the control plane in the storage.
+                  description: ID of the backup to restore. Requires storage. To list the IDs, run kubectl openstack backup list.
                   type: string
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: the name of a backup must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                backupRef:
+                  description: Name of the OpenStackBackup to restore. Specify either this field, or backupID and storage.
+                  type: string
+                  maxLength: 63
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                      message: the name of an OpenStackBackup must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 privateKeySecretName:
                   type: string
                   maxLength: 63
@@ -219,12 +227,21 @@ spec:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: the name of a Secret must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                   description: Name of a Secret whose key private.pem holds the RSA private key that decrypts the backup. Delete the Secret after the restore.
+                backupCurrentState:
+                  default: true
+                  description: Whether to back up the current data first, so that you can undo the restore. That backup uses the same storage and key. Defaults to true.
+                  type: boolean
+                allowLegacyFormat:
+                  default: false
+                  description: Whether to accept a backup that version 0.1.0 of the operator wrote. That format does not prove that the files of a backup belong together. Defaults to false.
+                  type: boolean
               required:
                 - controlPlaneRef
-                - storage
                 - privateKeySecretName
               description: Desired state of the OpenStackRestore resource.
               x-kubernetes-validations:
+                - rule: has(self.backupRef) != has(self.backupID) && has(self.backupID) == has(self.storage)
+                  message: "spec must specify either backupRef, or backupID and storage. To list the stored backups, run: kubectl openstack backup list"
                 - rule: self == oldSelf
                   message: spec must not change, because this resource runs only once. Delete the resource and create a new one
             status:
@@ -449,6 +466,21 @@ spec:
                         description: Progress of the claim. The work proceeds only in the phase Held.
                 backupID:
                   description: ID of the selected backup. Set when the backup is checked.
+                  type: string
+                  maxLength: 64
+                backupTime:
+                  description: Time of the backup, in RFC 3339 format. Later changes are lost.
+                  type: string
+                  maxLength: 32
+                release:
+                  description: OpenStack release of the data in the backup. Lists several releases if the services differ.
+                  type: string
+                  maxLength: 64
+                isFromOtherInstallation:
+                  description: Set if a control plane with another UID wrote the backup, such as the original of a recovered cloud.
+                  type: boolean
+                undoBackupID:
+                  description: ID of the backup of the replaced data. To undo the restore, restore that backup.
                   type: string
                   maxLength: 64
                 startTime:

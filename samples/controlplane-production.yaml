@@ -19,7 +19,7 @@ spec:
     fsid: 11111111-2222-4333-8444-555555555555
     monitors: [192.0.2.1, 192.0.2.2, 192.0.2.3]
   housekeeping: { schedule: '0 3 * * *', retentionDays: 30 }
-  backupBeforeUpgrade: { maxAgeMinutes: 60 }
+  backupBeforeUpgrade: { maxAgeMinutes: 60, scheduleRef: nightly }
   ovnNetwork: {}
   glance: { rbd: {} }
   cinder: { backup: {} }

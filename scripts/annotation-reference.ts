@@ -57,7 +57,18 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: 'MariaDB',
     value: 'RFC 3339 timestamp',
     description:
-      'Records the time of the last backup of all databases. Each OpenStackBackup and `kubectl openstack backup` set it. Set it yourself if you use another backup tool.',
+      'Records the time of the last backup of all databases. Each OpenStackBackup sets it. Set it yourself if you use another backup tool.',
+  },
+  confirmRestore: {
+    on: 'OpenStackRestore',
+    value: 'The `metadata.uid` of that resource',
+    description:
+      'Allows the restore to [replace the data of the control plane](../operate/restore.md#restore-with-a-manifest). A recreated restore has another UID, so the value is valid for one run.',
+  },
+  audit: {
+    on: 'Glance, Cinder and Nova',
+    value: newValue,
+    description: 'Runs the [audit](../operate/after-restore.md) of the service. `kubectl openstack audit` sets it.',
   },
   restore: {
     on: 'MariaDB and services',

@@ -89,6 +89,15 @@ groups:
           summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has no recent backup"
           description: No database backup is recorded, or the latest backup is older than `spec.mariadb.backupMaxAgeHours` (48 by default).
           runbook_url: docs/troubleshooting/alerts.md#openstackbackuptooold
+      - alert: OpenStackDataInconsistent
+        expr: max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition="DataConsistent", kind!="OpenStackControlPlane"}) == 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The database of {{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} may not match its instances, volumes or images
+          description: The audit after a restore has found differences that need a repair, or has not been able to finish.
+          runbook_url: docs/troubleshooting/alerts.md#openstackdatainconsistent
       - alert: OpenStackCertificateExpiring
         expr: max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"CertificateExpiring"}) == 1
         for: 10m

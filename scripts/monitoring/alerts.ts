@@ -151,6 +151,16 @@ const alerts: readonly AlertDefinition[] = [
     ],
   },
   {
+    name: 'OpenStackDataInconsistent',
+    severity: 'warning',
+    // A control plane repeats the condition of its services.
+    expr: `${perResource('resource_condition', 'condition="DataConsistent", kind!="OpenStackControlPlane"')} == 0`,
+    for: '30m',
+    summary: `The database of ${resource} may not match its instances, volumes or images`,
+    meaning: 'The audit after a restore has found differences that need a repair, or has not been able to finish.',
+    steps: ['Run `kubectl openstack audit -n NAMESPACE`, and [repair each difference](../operate/after-restore.md).'],
+  },
+  {
     name: 'OpenStackCertificateExpiring',
     severity: 'warning',
     expr: `${condition('CertificateExpiring')} == 1`,

@@ -7,7 +7,10 @@ import { version } from '../version.ts';
 import type { CliEnvironment } from './environment.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from './command.ts';
 import { adoptCommand } from './commands/adopt.ts';
-import { backupCommand } from './commands/backup.ts';
+import { auditCommand } from './commands/backup/audit.ts';
+import { backupCommand } from './commands/backup/backup.ts';
+import { restoreCommand } from './commands/backup/restore.ts';
+import { dumpCommand } from './commands/dump.ts';
 import { cloudsYamlCommand } from './commands/clouds-yaml.ts';
 import { addCompletionCommands } from './commands/completion.ts';
 import { graphCommand } from './commands/graph.ts';
@@ -40,7 +43,6 @@ const commandGroups: Readonly<Record<string, readonly CommandDefinition[]>> = {
   ],
   'Operate:': [
     cloudsYamlCommand,
-    backupCommand,
     rotateCommand,
     evacuateCommand,
     retryCommand,
@@ -48,6 +50,7 @@ const commandGroups: Readonly<Record<string, readonly CommandDefinition[]>> = {
     resumeCommand,
     adoptCommand,
   ],
+  'Back up and restore:': [backupCommand, restoreCommand, auditCommand, dumpCommand],
   'Delete:': [teardownCommand, retainedCommand],
   'Other:': [versionCommand],
 };

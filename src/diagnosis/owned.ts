@@ -41,6 +41,11 @@ export function getOwnedCustomKinds(kind: KindDefinition): readonly string[] {
   );
 }
 
+/** Returns true for a kind that deploys other custom resources. A schedule and a restore only create backups. */
+export function isControlPlaneKind(kind: KindDefinition): boolean {
+  return getOwnedCustomKinds(kind).some((owned) => owned !== 'OpenStackBackup');
+}
+
 /** Returns true if `cr` has a controller owner reference to `owner`. */
 export function isControlledBy(cr: KubeObject, owner: KubeObject): boolean {
   return (cr.metadata.ownerReferences ?? []).some(

@@ -1,17 +1,26 @@
-import { createDecipheriv, createPrivateKey, privateDecrypt } from 'node:crypto';
+import {
+  createDecipheriv,
+  createPrivateKey,
+  createPublicKey,
+  hkdfSync,
+  privateDecrypt,
+  type KeyObject,
+} from 'node:crypto';
 import * as z from 'zod';
 import { TerminalError } from '../kube/errors.ts';
 
 const tagBytes = 16;
 /**
- * The AES-GCM nonce of the key file. Backup files are encrypted in chunks, and the key file has only one. The nonce is
- * the 11-byte chunk index (0), followed by a byte that marks the last chunk (1).
+ * The nonce of the key file. Backup files are encrypted in chunks, and the key file has only one. The nonce is the
+ * 11-byte chunk index (0), followed by a byte that marks the last chunk (1).
  */
 const nonce = Buffer.from([...Array<number>(11).fill(0), 1]);
-const keyFileSchema = z.record(z.string(), z.record(z.string(), z.string()));
+const secretsSchema = z.record(z.string(), z.record(z.string(), z.string()));
+const ageHeader = /^age-encryption\.org\/v1\n-> ssh-rsa \S+\n([^-]+)--- \S+\n/;
 
 /**
- * Decrypts the key file of a backup, and returns the entries of one Secret from it. ADR 49 describes the file format.
+ * Decrypts the key file of a backup, and returns the entries of one Secret from it. The `check` Job has authenticated
+ * the file. docs/reference/backup-format.md describes its format.
  *
  * @param encrypted The key file, in base64.
  * @param secret The name of the Secret in the key file.
@@ -29,16 +38,43 @@ export function decryptBackupKeys(encrypted: string, privateKeyPem: string, secr
  * Decrypts and parses the key file. Returns undefined on any error. The error is discarded, because the message of a
  * parsing error can contain the decrypted keys.
  */
-function decryptKeyFile(file: Buffer, privateKeyPem: string): z.output<typeof keyFileSchema> | undefined {
+function decryptKeyFile(file: Buffer, privateKeyPem: string): z.output<typeof secretsSchema> | undefined {
   try {
     const key = createPrivateKey(privateKeyPem);
-    const headerBytes = Math.ceil((key.asymmetricKeyDetails?.modulusLength ?? 0) / 8);
-    const fileKey = privateDecrypt({ key, oaepHash: 'sha256' }, file.subarray(0, headerBytes));
-    const decipher = createDecipheriv('aes-256-gcm', fileKey, nonce, { authTagLength: tagBytes });
+    const header = ageHeader.exec(file.toString('latin1'));
+    const { decipher, start } = header === null ? openLegacyFile(file, key) : openAgeFile(file, key, header);
     decipher.setAuthTag(file.subarray(-tagBytes));
-    const text = Buffer.concat([decipher.update(file.subarray(headerBytes, -tagBytes)), decipher.final()]).toString();
-    return keyFileSchema.parse(JSON.parse(text));
+    const text = Buffer.concat([decipher.update(file.subarray(start, -tagBytes)), decipher.final()]).toString();
+    const content = JSON.parse(text) as { secrets?: unknown };
+    return secretsSchema.parse(header === null ? content : content.secrets);
   } catch {
     return undefined;
+  }
+}
+
+/** Returns the cipher of the payload, and the offset at which the payload starts. */
+function openAgeFile(file: Buffer, key: KeyObject, [header, wrappedKey = '']: RegExpExecArray) {
+  const oaepLabel = Buffer.from('age-encryption.org/v1/ssh-rsa');
+  const fileKey = privateDecrypt({ key, oaepHash: 'sha256', oaepLabel }, Buffer.from(wrappedKey, 'base64'));
+  const start = header.length + 16;
+  const payloadKey = Buffer.from(hkdfSync('sha256', fileKey, file.subarray(header.length, start), 'payload', 32));
+  return { decipher: createDecipheriv('chacha20-poly1305', payloadKey, nonce, { authTagLength: tagBytes }), start };
+}
+
+function openLegacyFile(file: Buffer, key: KeyObject) {
+  const start = Math.ceil((key.asymmetricKeyDetails?.modulusLength ?? 0) / 8);
+  const fileKey = privateDecrypt({ key, oaepHash: 'sha256' }, file.subarray(0, start));
+  return { decipher: createDecipheriv('aes-256-gcm', fileKey, nonce, { authTagLength: tagBytes }), start };
+}
+
+/**
+ * Returns the public key of a private key. Both are in PEM format.
+ * @throws TerminalError if the private key is invalid or has a passphrase.
+ */
+export function derivePublicKey(privateKeyPem: string): string {
+  try {
+    return createPublicKey(createPrivateKey(privateKeyPem)).export({ type: 'spki', format: 'pem' }).toString();
+  } catch {
+    throw new TerminalError('private.pem must be a private key without a passphrase');
   }
 }

@@ -1,6 +1,6 @@
 import type { Random } from '../kube/clock.ts';
 import type { SecretGenerator, SecretGenerators, SecretVersionRef } from '../machines/engine/managed-resource.ts';
-import { decryptBackupKeys } from './backup-keys.ts';
+import { decryptBackupKeys, derivePublicKey } from './backup-keys.ts';
 import { issueCertificate, generatePrivateKeyPem } from './certificate.ts';
 
 const fernetKeyBytes = 32;
@@ -19,10 +19,10 @@ export type SourceSecretData = Readonly<Record<string, Readonly<Record<string, s
  */
 export function listSourceSecrets(keys: SecretGenerators): readonly SecretVersionRef[] {
   const sources = Object.values(keys).map((generator) =>
-    generator.generate === 'copy' || generator.generate === 'backup'
-      ? generator.privateKey
-      : generator.generate === 'certificate'
-        ? generator.issuer
+    generator.generate === 'certificate'
+      ? generator.issuer
+      : 'privateKey' in generator
+        ? generator.privateKey
         : undefined,
   );
   return [...new Set(sources)].filter((source) => source !== undefined);
@@ -102,6 +102,8 @@ function generateValue(
       return generator.text;
     case 'copy':
       return decodeBase64(sourceData[generator.privateKey.name]?.[generator.key]);
+    case 'publicKey':
+      return derivePublicKey(decodeBase64(sourceData[generator.privateKey.name]?.['private.pem']));
     case 'certificate': {
       const { privateKey, request, issuer: by } = generator;
       const signer = by === undefined ? undefined : (sourceData[by.name] ?? {});

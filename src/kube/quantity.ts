@@ -51,3 +51,9 @@ export function toStoredMilliValue(quantity: unknown): bigint | undefined {
 
 /** A Kubernetes resource quantity, as an integer or a string. `parseQuantity` parses both forms. */
 export type Quantity = string | number;
+
+/** Formats a number of bytes for a reader, such as `1.5 MiB`. */
+export function formatBytes(bytes: number): string {
+  const exponent = Math.min(4, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
+  return exponent === 0 ? `${bytes} B` : `${(bytes / 1024 ** exponent).toFixed(1)} ${' KMGT'[exponent]}iB`;
+}

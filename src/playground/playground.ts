@@ -20,16 +20,20 @@ import type { WebPage } from '../web/pages/page.ts';
 import { renderWorkflowProgress } from '../web/pages/workflows.ts';
 import { summarizeResource } from '../diagnosis/summary.ts';
 import type { WebUiExtension } from '../web/web.ts';
+import { findNewestBackup, startBackup, startRestore } from './backups.ts';
 import {
+  backupScenario,
+  restoreScenario,
+  type Scenario,
   listChangeScenarios,
   listFaultScenarios,
-  type ChangeScenario,
   type ControlPlane,
   type FaultScenario,
 } from './scenarios.ts';
 
 const path = '/playground';
 const controlPlaneKind = 'OpenStackControlPlane';
+const backupMissing = 'Create a backup first';
 
 /**
  * Creates the playground, a web UI page on which sandbox users inject faults and start changes. It acts on the first
@@ -46,6 +50,10 @@ export function createPlayground(world: SimulatedCluster): WebUiExtension {
 
 function findControlPlane(context: WebContext): ControlPlane | undefined {
   return context.view.all(requireStateMachine(context, controlPlaneKind).kind)[0];
+}
+
+function findBackup(context: WebContext) {
+  return findNewestBackup(context.view.all(requireStateMachine(context, 'OpenStackBackup').kind));
 }
 
 function mountActions(app: Express, world: SimulatedCluster, context: WebContext): void {
@@ -75,6 +83,20 @@ function mountActions(app: Express, world: SimulatedCluster, context: WebContext
   addAction('/clear-faults', () => {
     world.faults.clear();
     return path;
+  });
+  const targetOf = (kind: string) => {
+    const controlPlane = findControlPlane(context);
+    if (controlPlane === undefined) throw new HttpProblemError(404, 'Not found', 'The sandbox has no control plane.');
+    const { type } = requireStateMachine(context, kind).kind;
+    return { client: world.client({ manager: 'playground' }), type, controlPlane, now: context.view.now() };
+  };
+  addAction('/backup', async () =>
+    resourcePagePath(getResourceIdentity(await startBackup(targetOf('OpenStackBackup')))),
+  );
+  addAction('/restore', async () => {
+    const backup = findBackup(context);
+    if (backup === undefined) throw new HttpProblemError(409, 'Restore not available', `${backupMissing}.`);
+    return resourcePagePath(getResourceIdentity(await startRestore(targetOf('OpenStackRestore'), backup)));
   });
   addAction('/changes/:id', async (id) => {
     const requestId = new Date(context.view.now()).toISOString();
@@ -128,7 +150,11 @@ function renderScenarios(activeFaults: readonly string[], context: WebContext, c
       ${listFaultScenarios(cr).map((scenario) => renderFault(scenario, activeFaults.includes(scenario.fault)))}
     </div>
     <h2>Start a change</h2>
-    <div class="cards">${listChangeScenarios(cr, '').map(renderChange)}</div>`;
+    <div class="cards">
+      ${listChangeScenarios(cr, '').map((scenario) => renderChange(scenario, `/changes/${scenario.id}`, scenario.unavailable))}
+      ${renderChange(backupScenario, '/backup')}
+      ${renderChange(restoreScenario, '/restore', findBackup(context) === undefined ? backupMissing : undefined)}
+    </div>`;
 }
 
 function renderFault(scenario: FaultScenario, isActive: boolean): Html {
@@ -141,17 +167,16 @@ function renderFault(scenario: FaultScenario, isActive: boolean): Html {
   );
 }
 
-function renderChange(scenario: ChangeScenario): Html {
-  const { id, title, unavailable } = scenario;
+function renderChange(scenario: Scenario, route: string, unavailable?: string): Html {
   return renderScenarioCard(
     scenario,
     unavailable === undefined
-      ? renderButton(`/changes/${id}`, 'Start', `Start: ${title}`)
+      ? renderButton(route, 'Start', `Start: ${scenario.title}`)
       : html`<button class="button small" disabled>Start</button><span class="note">${unavailable}</span>`,
   );
 }
 
-function renderScenarioCard({ id, title, icon, description }: FaultScenario | ChangeScenario, footer: Html): Html {
+function renderScenarioCard({ id, title, icon, description }: Scenario, footer: Html): Html {
   return html`<article class="card action-card" id="${id}">
     <header>
       <span class="avatar">${renderIcon(icon)}</span>

@@ -6,7 +6,7 @@ import { Annotation } from '../machines/openstack/operator.ts';
 /** The fields of an OpenStackControlPlane that the scenarios read. */
 export type ControlPlane = StoredResource<{ tls: { enabled?: boolean } }>;
 
-interface Scenario {
+export interface Scenario {
   readonly id: string;
   readonly title: string;
   readonly icon: IconName;
@@ -21,7 +21,7 @@ export interface FaultScenario extends Scenario {
 }
 
 /** A change that the user can start. `patch` is a JSON merge patch for `target`, by default the control plane. */
-export interface ChangeScenario extends Scenario {
+interface ChangeScenario extends Scenario {
   readonly target?: { readonly kind: string; readonly name: string };
   readonly patch: object;
   /** The reason why the change cannot start, such as `Enable TLS first`. Undefined if it can start. */
@@ -107,3 +107,17 @@ export function listChangeScenarios({ metadata: { name }, spec }: ControlPlane, 
     },
   ];
 }
+
+export const backupScenario: Scenario = {
+  id: 'backup',
+  title: 'Back up the cloud',
+  icon: 'download',
+  description: 'Dump the databases, encrypt them together with the keys of the services, and verify the stored files.',
+};
+
+export const restoreScenario: Scenario = {
+  id: 'restore',
+  title: 'Restore the last backup',
+  icon: 'history',
+  description: 'Back up the current data, stop the services, import the backup, and audit the result.',
+};

@@ -10,6 +10,7 @@ import { mountAssets } from './assets.ts';
 import { listVisibleNamespaces, type WebContext } from './context.ts';
 import { renderActivityPage } from './pages/activity.ts';
 import { hasNarrowScreen } from './pages/canvas.ts';
+import { renderBackupsPage } from './pages/backups.ts';
 import { renderDependenciesPage } from './pages/dependencies.ts';
 import { renderErrorPage } from './pages/error.ts';
 import { renderHelpPage } from './pages/help.ts';
@@ -88,6 +89,7 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
     renderDependenciesPage(context, authorizer, query['namespace'], hasNarrowScreen(request)),
   );
   addPage('/activity', (authorizer, query) => renderActivityPage(context, authorizer, query));
+  addPage('/backups', (authorizer, query) => renderBackupsPage(context, authorizer, query['namespace']));
   addPage('/help', () => renderHelpPage());
   if (extension !== undefined) {
     addPage(extension.link.href, (authorizer) => extension.render(context, authorizer));

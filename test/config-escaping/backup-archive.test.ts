@@ -1,12 +1,15 @@
 /** Runs the backup and restore programs with a real MariaDB and a directory as the storage. */
 
+import { createHash, createPublicKey } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { decryptBackupKeys } from '../../src/effects/backup-keys.ts';
 import { asset } from '../../src/machines/engine/asset.ts';
 import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
-import { generateBackupKeyPair } from '../support/backup-keys.ts';
+import { commandsUnderHeadings } from '../e2e/support/docs-shell.ts';
+import { encryptLegacyFile, generateBackupKeyPair } from '../support/backup-keys.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { runSubprocess } from './subprocess.ts';
 
@@ -17,7 +20,8 @@ const succeeded = { code: 0, stderr: '' };
 const schema = `CREATE DATABASE keystone; USE keystone;
   CREATE TABLE alembic_version (version_num VARCHAR(32)); INSERT INTO alembic_version VALUES ('r1');
   CREATE TABLE role (id TEXT, name TEXT, domain_id TEXT); INSERT INTO role VALUES ('cloud-1', 'admin', '<<null>>');
-  CREATE TABLE data (value BLOB) SELECT RANDOM_BYTES(1024) AS value FROM seq_1_to_1500`;
+  CREATE TABLE data (value BLOB) SELECT RANDOM_BYTES(1024) AS value FROM seq_1_to_1500;
+  CREATE DATABASE deleted__barbican; CREATE TABLE deleted__barbican.secrets (id INT)`;
 
 let server: MariaDBTestServer;
 let dumped: string;
@@ -31,12 +35,24 @@ function writeFiles(directory: string, files: Readonly<Record<string, string>>):
 function runShell(script: 'dump.sh' | 'import.sh', work: string, env: Record<string, string> = {}) {
   const command = ['bash', '--norc', '-c', asset(scripts, script), script, server.clientCommand('admin.cnf')[1] ?? ''];
   const PATH = `${path('bin')}:${process.env['PATH']}:/usr/sbin`;
-  return runSubprocess(command, '', { PATH, WORK: work, KEYS: path('keys'), KEYSTONE_DATABASE: 'keystone', ...env });
+  const databases = {
+    KEYSTONE_DATABASE: 'keystone',
+    ENCRYPTED_DATABASES: '(^|__)(keystone|barbican)$',
+    DATABASES_WITH_KEYS: 'keystone',
+  };
+  return runSubprocess(command, '', { PATH, WORK: work, KEYS: path('keys'), ...databases, ...env });
 }
 
 function runArchive(command: string, backup: object = {}, work = mkdtempSync(path('work-'))) {
   return runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', asset(scripts, 'archive.py'), command], '', {
-    BACKUP: JSON.stringify({ controlPlane: 'c', series: 's', releases: { keystone: '2026.1' }, ...backup }),
+    BACKUP: JSON.stringify({
+      controlPlane: 'c',
+      writer: 'uid-1',
+      series: 's',
+      releases: { keystone: '2026.1' },
+      createdAt: new Date().toISOString(),
+      ...backup,
+    }),
     STORAGE: JSON.stringify({ path: path('storage') }),
     SECRETS: path('secrets'),
     WORK: work,
@@ -44,7 +60,10 @@ function runArchive(command: string, backup: object = {}, work = mkdtempSync(pat
   });
 }
 
-async function upload(id: string, { cloud = 'cloud-1', ...fields }: { cloud?: string; series?: string } = {}) {
+async function upload(
+  id: string,
+  { cloud = 'cloud-1', ...fields }: { cloud?: string; series?: string; writer?: string } = {},
+) {
   const work = mkdtempSync(path('work-'));
   cpSync(dumped, work, { recursive: true });
   writeFileSync(join(work, 'cloud-id'), cloud);
@@ -56,9 +75,48 @@ async function createBackup(id: string, fields: Parameters<typeof upload>[1] = {
   expect(await runArchive('verify', { id })).toMatchObject(succeeded);
 }
 
+const [dumpFile, keyFile] = ['databases.sql.gz.age', 'keys.json.age'];
+const sha256 = (data: Buffer): string => createHash('sha256').update(data).digest('hex');
+
+/** Truncates the dump after its first chunk. */
 function truncateDump(id: string): void {
-  const file = path('storage', id, 'databases.sql.gz.enc');
-  writeFileSync(file, readFileSync(file).subarray(0, 256 + 2 ** 20 + 16));
+  const content = readFileSync(path('storage', id, dumpFile));
+  const payload = content.indexOf('\n', content.indexOf('\n---') + 1) + 17;
+  writeFileSync(path('storage', id, dumpFile), content.subarray(0, payload + 2 ** 16 + 16));
+}
+
+/** Changes fields of a manifest and corrects its checksums, as a client with write access to the storage can. */
+function editManifest(id: string, fields: object = {}): void {
+  const file = path('storage', id, 'manifest.json');
+  const stored = readdirSync(path('storage', id)).map((name) => [
+    name,
+    sha256(readFileSync(path('storage', id, name))),
+  ]);
+  const manifest = JSON.parse(readFileSync(file, 'utf8')) as object;
+  writeFileSync(file, JSON.stringify({ ...manifest, sha256: Object.fromEntries(stored) as object, ...fields }));
+}
+
+/** Checks and downloads a backup, and imports it. Returns the fields of the result of the check. */
+async function restore(id: string): Promise<string[]> {
+  expect(await runArchive('check', { id })).toMatchObject(succeeded);
+  const output = readFileSync(path('output'), 'utf8');
+  expect(output).toMatch(jobOutputPatterns.backup);
+  const [fields, work] = [output.split(' ').slice(1), mkdtempSync(path('work-'))];
+  expect(await runArchive('download', { id, keys: fields[2] }, work)).toMatchObject(succeeded);
+  expect(await runShell('import.sh', work)).toMatchObject(succeeded);
+  return fields;
+}
+
+/** Stores a backup of version 0.1.0 whose dump contains `sql`. */
+function storeLegacyBackup(id: string, sql: string): void {
+  const publicKey = keyPair['public.pem'];
+  const publicKeySHA256 = sha256(createPublicKey(publicKey).export({ type: 'spki', format: 'der' }));
+  const fields = { controlPlane: 'c', series: 's', cloudID: 'cloud-1', releases: { keystone: '2026.1' } };
+  const manifest = { format: 1, id, ...fields, createdAt: '2020-01-01T00:00:00.000+00:00', publicKeySHA256 };
+  writeFiles(`storage/${id}`, { 'manifest.json': JSON.stringify(manifest) });
+  writeFileSync(path('storage', id, 'databases.sql.gz.enc'), encryptLegacyFile(gzipSync(sql), publicKey));
+  writeFileSync(path('storage', id, 'keys.json.enc'), encryptLegacyFile('{"barbican-kek": {"kek": "old"}}', publicKey));
+  editManifest(id);
 }
 
 beforeAll(async () => {
@@ -77,32 +135,84 @@ beforeEach(() => {
 });
 afterAll(() => server.stop());
 
-it('restores the rows and the keys of the newest verified backup, and drops newer tables', async () => {
+it('restores the rows and the keys of a backup, drops newer tables, and leaves a database without keys alone', async () => {
   const checksum = await server.query('CHECKSUM TABLE keystone.data');
-  await createBackup('b-old');
-  await createBackup('a-new');
-  await upload('unverified');
-  await server.query('DELETE FROM keystone.data; CREATE TABLE keystone.later (id INT)');
+  await createBackup('b');
+  expect(readFileSync(path('output'), 'utf8')).toMatch(jobOutputPatterns.verification);
+  await server.query(
+    'DELETE FROM keystone.data; CREATE TABLE keystone.later (id INT); INSERT INTO deleted__barbican.secrets VALUES (1)',
+  );
 
-  expect(await runArchive('check')).toMatchObject(succeeded);
-  const output = readFileSync(path('output'), 'utf8');
-  expect(output).toMatch(jobOutputPatterns.backup);
-  const [, id = '', releases, keys = ''] = output.split(' ');
-  expect([id, releases]).toEqual(['a-new', 'keystone=2026.1']);
+  const [id, releases, keys = '', , writer] = await restore('b');
+  expect([id, releases, writer]).toEqual(['b', 'keystone=2026.1', 'uid-1']);
   expect(decryptBackupKeys(keys, keyPair['private.pem'], 'barbican-kek')).toEqual({
     kek: 'current',
     'old-kek': 'previous',
   });
-  expect(JSON.parse(readFileSync(path('storage', id, 'manifest.json'), 'utf8'))).toMatchObject({
+  expect(JSON.parse(readFileSync(path('storage/b/manifest.json'), 'utf8'))).toMatchObject({
     schemaRevisions: { keystone: ['r1'] },
   });
   expect(readFileSync(join(dumped, 'cloud-id'), 'utf8')).toBe('cloud-1\n');
-
-  const work = mkdtempSync(path('work-'));
-  expect(await runArchive('download', { id }, work)).toMatchObject(succeeded);
-  expect(await runShell('import.sh', work)).toMatchObject(succeeded);
   expect(await server.query('CHECKSUM TABLE keystone.data')).toEqual(checksum);
   expect(await server.query("SHOW TABLES FROM keystone LIKE 'later'")).toEqual([]);
+  expect(await server.query('SELECT id FROM deleted__barbican.secrets')).toHaveLength(1);
+});
+
+it('lists only verified backups, and never selects one that is not named', async () => {
+  await createBackup('old');
+  await createBackup('damaged');
+  await upload('unverified');
+  writeFiles('storage/damaged', { 'manifest.json': '{' });
+  expect((await runArchive('list')).stdout.match(/"id": "\w+"/g)).toEqual(['"id": "old"']);
+  for (const id of [undefined, 'damaged', 'unverified'])
+    expect(await runArchive('check', { id })).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('no verified'),
+    });
+  expect(await runArchive('download', { id: 'old', keys: 'other' })).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('replaced'),
+  });
+});
+
+it('opens a backup with the documented commands', async () => {
+  await createBackup('b');
+  writeFiles('storage/b', { 'private.pem': keyPair['private.pem'] });
+  const commands = commandsUnderHeadings('docs/reference/backup-format.md', 'Open a backup');
+  const result = await runSubprocess([
+    'bash',
+    '-eo',
+    'pipefail',
+    '-c',
+    [`cd ${path('storage/b')}`, ...commands].join('\n'),
+  ]);
+  expect(result).toMatchObject({ ...succeeded, stdout: 'databases.sql.gz: OK\nmanifest.canonical: OK\n' });
+  expect(readFileSync(path('storage/b/databases.sql'), 'utf8')).toContain('CREATE TABLE `role`');
+  expect(JSON.parse(readFileSync(path('storage/b/keys.json'), 'utf8'))).toMatchObject({
+    secrets: { 'barbican-kek': { kek: 'current' } },
+  });
+});
+
+it('restores a backup of version 0.1.0, reports its format, and locks its instances once', async () => {
+  const reason = 'Locked by a restore until the compute node confirms the instance';
+  storeLegacyBackup(
+    'old',
+    `CREATE DATABASE cell; USE cell;
+     CREATE TABLE instances (uuid TEXT, host TEXT, locked BOOL, locked_by TEXT, deleted INT);
+     CREATE TABLE instance_system_metadata (created_at DATETIME, instance_uuid TEXT, \`key\` TEXT, value TEXT, deleted INT);
+     INSERT INTO instances VALUES ('a', 'n', 0, NULL, 0), ('b', 'n', 1, 'owner', 0), ('c', 'n', 1, 'admin', 0), ('shelved', NULL, 0, NULL, 0);
+     INSERT INTO instance_system_metadata VALUES (NULL, 'b', 'locked_reason', 'mine', 0), (NULL, 'c', 'locked_reason', '${reason}', 0);`,
+  );
+  const [, , keys = '', , writer] = await restore('old');
+  expect([writer, decryptBackupKeys(keys, keyPair['private.pem'], 'barbican-kek')]).toEqual(['legacy', { kek: 'old' }]);
+  const locks = await server.query(`SELECT CONCAT_WS(' ', uuid, locked, locked_by, value) FROM cell.instances
+    LEFT JOIN cell.instance_system_metadata ON uuid = instance_uuid ORDER BY 1; DROP DATABASE cell`);
+  expect(locks.flat()).toEqual([
+    `a 1 admin ${reason}`,
+    `b 1 admin ${reason}; previous lock: owner: mine`,
+    `c 1 admin ${reason}`,
+    'shelved 0',
+  ]);
 });
 
 it.each<{ problem: string; damage: () => unknown; error: RegExp }>([
@@ -112,24 +222,54 @@ it.each<{ problem: string; damage: () => unknown; error: RegExp }>([
     error: /another key/,
   },
   { problem: 'a truncated dump', damage: () => truncateDump('b'), error: /checksum/ },
-  { problem: 'a missing file', damage: () => rmSync(path('storage/b/keys.json.enc')), error: /incomplete/ },
+  { problem: 'a missing file', damage: () => rmSync(path('storage/b', keyFile)), error: /incomplete/ },
   {
     problem: 'a dump that is truncated between two chunks and matches its checksum',
-    damage: async () => {
-      const sha256 = async () => (await runSubprocess(['sha256sum', path('storage/b/databases.sql.gz.enc')])).stdout;
-      const before = await sha256();
+    damage: () => {
       truncateDump('b');
-      const manifest = readFileSync(path('storage/b/manifest.json'), 'utf8');
-      writeFiles('storage/b', {
-        'manifest.json': manifest.replace(before.slice(0, 64), (await sha256()).slice(0, 64)),
-      });
+      editManifest('b');
+    },
+    error: /cannot be decrypted/,
+  },
+  {
+    problem: 'an edited manifest',
+    damage: () => editManifest('b', { releases: { keystone: '2025.1' } }),
+    error: /do not belong together/,
+  },
+  {
+    problem: 'the key file of another backup',
+    damage: async () => {
+      await createBackup('other');
+      cpSync(path('storage/other', keyFile), path('storage/b', keyFile));
+      editManifest('b');
+    },
+    error: /do not belong together/,
+  },
+  {
+    problem: 'the dump of another backup',
+    damage: async () => {
+      const work = mkdtempSync(path('work-'));
+      cpSync(dumped, work, { recursive: true });
+      writeFileSync(join(work, 'databases.sql.gz'), gzipSync('SELECT 1'));
+      await runArchive('upload', { id: 'other' }, work);
+      cpSync(path('storage/other', dumpFile), path('storage/b', dumpFile));
+      editManifest('b');
+    },
+    error: /do not belong together/,
+  },
+  {
+    problem: 'the file names and the format number of version 0.1.0',
+    damage: () => {
+      for (const file of [dumpFile, keyFile])
+        cpSync(path('storage/b', file), path('storage/b', file.replace('.age', '.enc')));
+      editManifest('b', { format: 1 });
     },
     error: /cannot be decrypted/,
   },
 ])('rejects a backup with $problem', async ({ damage, error }) => {
   await createBackup('b');
   await damage();
-  expect(await runArchive('check')).toMatchObject({ code: 1, stderr: expect.stringMatching(error) });
+  expect(await runArchive('check', { id: 'b' })).toMatchObject({ code: 1, stderr: expect.stringMatching(error) });
 });
 
 it('prunes only after a verified backup, and only the backups of the same series and cloud', async () => {
@@ -146,6 +286,18 @@ it('prunes only after a verified backup, and only the backups of the same series
   await createBackup('third');
   expect(await runArchive('prune', { id: 'third', keep: 2 })).toMatchObject(succeeded);
   expect(readdirSync(path('storage')).toSorted()).toEqual(['manual', 'other-cloud', 'second', 'third']);
+});
+
+it('keeps the backups of another installation, those of version 0.1.0, and the newest one of each key', async () => {
+  storeLegacyBackup('legacy', '');
+  await createBackup('production', { writer: 'uid-2' });
+  await createBackup('old-key-1');
+  await createBackup('old-key-2');
+  writeFiles('secrets/encryption', generateBackupKeyPair());
+  await createBackup('new-key-1');
+  await createBackup('new-key-2');
+  expect(await runArchive('prune', { id: 'new-key-2', keep: 1 })).toMatchObject(succeeded);
+  expect(readdirSync(path('storage')).toSorted()).toEqual(['legacy', 'new-key-2', 'old-key-2', 'production']);
 });
 
 it.each([

@@ -30,7 +30,8 @@ sys.modules["nova.cmd.compute"] = Object(main=lambda: Driver()._report_state(ser
 class Service:
     def start(self):
         pass
-sys.modules["nova"] = Object(service=Object(Service=Service), utils=Object(), exception=Object(InstanceNotFound=KeyError))
+sys.modules["nova"] = Object(service=Object(Service=Service), utils=Object(), objects=Object(), exception=Object(InstanceNotFound=KeyError))
+sys.modules["nova.compute"] = Object(power_state=Object(NOSTATE=0, RUNNING=1, PAUSED=3))
 sys.modules["nova.servicegroup"] = Object(api=Object())
 sys.modules["nova.servicegroup.drivers"] = Object(db=Object(DbDriver=Driver), mc=Object(MemcachedDriver=Driver))
 `;
@@ -60,7 +61,7 @@ def refresh():
         raise KeyError()
     instance.task_state = state["later"]
 instance = Object(host=None, task_state=state["atStart"], refresh=refresh)
-Service.manager = Object(_set_instance_obj_error_state=lambda instance, clean_task_state: print("ERROR"))
+Service.manager = Object(_set_instance_obj_error_state=lambda instance, clean_task_state: print("ERROR"), periodic_tasks=None)
 Service.start = lambda self: self.manager._set_instance_obj_error_state(instance, clean_task_state=True)
 def main():
     Service().start()
@@ -80,6 +81,61 @@ it.each([
   const result = await runLauncher(program, 'nova-compute', { ...row, nodes: {} });
   expect(result).toMatchObject({ code: 0, stderr: '', stdout: row.output });
 });
+
+/**
+ * Extends the fake Nova with one locked instance and its domain. It runs the startup and the periodic tasks, prints each
+ * action that reaches Nova, and prints the lock at the end.
+ */
+const restoredInstance = `instance = Object(uuid="a", host="node", locked=True, locked_by="admin", launched_at="then", save=lambda: None,
+    vm_state=state["record"], task_state=state.get("task"), system_metadata={"locked_reason": state["reason"]})
+nova = sys.modules["nova"]
+nova.service.CONF, nova.service.LOG = Object(compute_driver="libvirt"), Object(warning=lambda *_, **__: None)
+nova.objects.Instance = Object(get_by_uuid=lambda *_, **__: instance)
+nova.objects.InstanceList = Object(get_by_filters=lambda *_, **__: [instance])
+class Manager:
+    host, _set_instance_obj_error_state = "node", None
+    driver = Object(manage_image_cache=lambda *_: print("purge"), list_instance_uuids=lambda: ["a", "orphan"])
+    _periodic_tasks = [("_reclaim_queued_deletes", lambda: print("reclaim"))]
+    def _get_power_state(self, instance): return state["domain"]
+    def _init_instance(self, context, instance): print("init")
+    def _sync_instance_power_state(self, context, instance): print("sync")
+    def _get_instances_on_driver(self): return [instance]
+    def periodic_tasks(self, context): [task() for _, task in self._periodic_tasks]
+def main():
+    manager = Service.manager = Manager()
+    Service().start()
+    manager._init_instance(None, instance)
+    manager._sync_instance_power_state(None, instance)
+    [print("destroy") for _ in manager._get_instances_on_driver()]
+    manager.periodic_tasks(None)
+    manager.driver.manage_image_cache(None, [instance])
+    print(instance.locked_by, instance.system_metadata.get("locked_reason", "")[:6])
+sys.modules["nova.cmd.compute"].main = main
+`;
+const reason = /^reason='(.*)'$/m.exec(readFileSync('src/machines/kinds/backup/scripts/import.sh', 'utf8'))?.[1];
+const [allActions, stillLocked] = ['init\nsync\ndestroy\nreclaim\n', 'admin Locked\n'];
+
+it.each([
+  { record: 'active', domain: 1, reason, output: `${allActions}None \n` },
+  {
+    record: 'stopped',
+    domain: 4,
+    reason: `${reason}; previous lock: owner: mine`,
+    output: `${allActions}owner mine\n`,
+  },
+  { record: 'active', domain: 0, reason: 'other', output: `${allActions}admin other\n` },
+  { record: 'active', domain: 0, reason, output: stillLocked },
+  { record: 'active', domain: 4, reason, output: stillLocked },
+  { record: 'stopped', domain: 1, reason, output: stillLocked },
+  { record: 'active', task: 'deleting', domain: 1, reason, output: stillLocked },
+])(
+  'nova-compute acts on a restored instance only if its domain matches: $record $task, power state $domain',
+  async (row) => {
+    const program = fakeNova + restoredInstance + Object.values(computeLauncher.files).flat().join('');
+    const result = await runLauncher(program, 'nova-compute', { ...row, nodes: {} });
+    expect(result).toMatchObject({ code: 0, stderr: '', stdout: row.output });
+  },
+);
 
 /** Replaces Cinder with a service that sends two heartbeats. It prints each capability report and its readiness. */
 const fakeCinder = `import json, os, sys

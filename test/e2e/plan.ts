@@ -54,7 +54,7 @@ export const parts = {
     sampled: [['ha/certificates'], ['ha/cluster-certificates'], ['ha/credentials'], ['smoke/galera']],
   },
   instances: {
-    always: [['guest/network', 'guest/migration'], ['storage/guest'], ['operations/operations']],
+    always: [['guest/network', 'guest/migration'], ['storage/guest', 'storage/restore'], ['operations/operations']],
     sampled: [
       ['day2/tls'],
       ['gateway/external-access'],

@@ -1,15 +1,17 @@
 import { onTestFinished } from 'vitest';
 import type { KubeClient } from '../../src/kube/client.ts';
-import { Builtin } from '../../src/kube/object.ts';
+import { Builtin, type ObjectRef, type ResourceType } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
+import { Annotation } from '../../src/machines/openstack/operator.ts';
+import { encryptKeyFile } from '../../src/sandbox/nodes/backup-behavior.ts';
 import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
-import { encryptKeyFile, generateBackupKeyPair } from './backup-keys.ts';
+import { encryptLegacyFile, generateBackupKeyPair } from './backup-keys.ts';
 import { conditionOf, createReadyCluster, namespace } from './test-cluster.ts';
 
 const keyPair = generateBackupKeyPair();
 const common = { controlPlaneRef: 'c', storage: { claimName: 'backups' } };
 export const backupSpec = { ...common, publicKeySecretName: 'keys' };
-export const restoreSpec = { ...common, privateKeySecretName: 'keys' };
+export const restoreSpec = { ...common, backupID: 'b-1', privateKeySecretName: 'keys' };
 const cloudSpec = { release: '2025.2', ovnNetwork: {}, nova: { virtType: 'fake' }, barbican: {} };
 const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
 
@@ -25,9 +27,18 @@ export async function createBackupObjects(admin: KubeClient): Promise<void> {
   });
 }
 
+/** Sets the annotation that lets the restore `name` start. */
+export async function confirmRestore(admin: KubeClient, type: ResourceType, ref: ObjectRef): Promise<void> {
+  const { uid } = (await admin.get(type, ref)).metadata;
+  await admin.mergePatch(type, ref, { metadata: { annotations: { [Annotation.confirmRestore]: uid } } });
+}
+
 /** Starts an operator on a Ready control plane named `c`, with the key Secret and the PVC for backups. */
-export async function startCloud() {
-  const cluster = await createReadyCluster([['OpenStackControlPlane', 'c', cloudSpec]], { delays: 'realistic', nodes });
+export async function startCloud(spec: object = {}) {
+  const cluster = await createReadyCluster([['OpenStackControlPlane', 'c', { ...cloudSpec, ...spec }]], {
+    delays: 'realistic',
+    nodes,
+  });
   const { admin, world, clock, cr, typeOf } = cluster;
   let operator = await cluster.start();
   onTestFinished(() => {
@@ -39,6 +50,15 @@ export async function startCloud() {
   return {
     ...cluster,
     controlPlane,
+    /** Creates and confirms a restore. `spec` is merged into `restoreSpec`, unless it has `backupRef`. */
+    restore: async (name: string, spec: object = {}) => {
+      const { storage: _, backupID: __, ...withoutSource } = restoreSpec;
+      await cluster.apply('OpenStackRestore', name, {
+        ...('backupRef' in spec ? withoutSource : restoreSpec),
+        ...spec,
+      });
+      await confirmRestore(admin, typeOf('OpenStackRestore'), { namespace, name });
+    },
     patch: (kind: string, name: string, body: object) => admin.mergePatch(typeOf(kind), { namespace, name }, body),
     names: (type: string) => world.api.store.list(typeOf(type)).map(({ metadata }) => metadata.name),
     job: (name: string) => cluster.get(Builtin.Job, name),
@@ -67,9 +87,15 @@ export const keys = {
   'barbican-kek': { kek: `${'k'.repeat(43)}=` },
 };
 /** Returns the behavior of a `check` Pod that finds a backup of these services. */
-export const checkOutput = (release = '2025.2', names = services) => ({
-  terminationMessage: `backup b-1 ${names.map((name) => `${name}=${release}`).join()} ${encryptKeyFile(keys, keyPair['public.pem'])}`,
-});
+export const checkOutput = (release = '2025.2', names = services, writer = 'other') => {
+  const publicKey = keyPair['public.pem'];
+  const file =
+    writer === 'legacy'
+      ? encryptLegacyFile(JSON.stringify(keys), publicKey).toString('base64')
+      : encryptKeyFile(keys, publicKey);
+  const releases = names.map((name) => `${name}=${release}`).join();
+  return { terminationMessage: `backup b-1 ${releases} ${file} 2025-12-31T02:00:00.000Z ${writer}` };
+};
 export const readKeys = ({ get }: Cloud) =>
   Object.fromEntries(
     Object.keys(keys).map((name) => {

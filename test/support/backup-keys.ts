@@ -10,10 +10,10 @@ export function generateBackupKeyPair(): { 'public.pem': string; 'private.pem': 
   return { 'public.pem': publicKey, 'private.pem': privateKey };
 }
 
-/** Returns the key file of a backup in base64, for simulated Jobs. `archive.py` writes the real one. */
-export function encryptKeyFile(secrets: object, publicKey: string): string {
+/** Encrypts up to 1 MiB as version 0.1.0 does. */
+export function encryptLegacyFile(content: string | Buffer, publicKey: string): Buffer {
   const key = randomBytes(32);
   const cipher = createCipheriv('aes-256-gcm', key, Buffer.concat([Buffer.alloc(11), Buffer.of(1)]));
-  const body = [cipher.update(JSON.stringify(secrets)), cipher.final(), cipher.getAuthTag()];
-  return Buffer.concat([publicEncrypt({ key: publicKey, oaepHash: 'sha256' }, key), ...body]).toString('base64');
+  const body = [cipher.update(Buffer.from(content)), cipher.final(), cipher.getAuthTag()];
+  return Buffer.concat([publicEncrypt({ key: publicKey, oaepHash: 'sha256' }, key), ...body]);
 }

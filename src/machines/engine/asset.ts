@@ -16,6 +16,15 @@ export function asset(moduleUrl: string, path: `${string}.${'py' | 'sh'}`): stri
   return path.endsWith('.py') ? stripPython(source) : stripShell(source);
 }
 
+/**
+ * Returns a self-contained Python program: the source of each module, followed by `script` without its imports of them.
+ * Each import must have the form `from MODULE import NAMES` on one line.
+ */
+export function withPythonModules(modules: Readonly<Record<string, string>>, script: string): string {
+  const imports = new RegExp(`^from (${Object.keys(modules).join('|')}) import .*\n`, 'gm');
+  return Object.values(modules).join('') + script.replaceAll(imports, '');
+}
+
 /** Returns a command that runs a shell script with these positional parameters. The script exits on any error. */
 export function shellCommand(script: string, ...args: readonly (string | number)[]): string[] {
   return ['sh', '-ec', script, 'sh', ...args.map(String)];

@@ -136,9 +136,9 @@ export function observeCustomResource(
   const { hasWorkflowProgress, ...workflowInput } = observeWorkflows(kind, scope, snapshot, nextCheckpoint);
   const lockAttempts = outcome === undefined ? claimLocks(kind, scope, stepLock) : [];
   const deadline = { requeueAt: lifecycle === 'live' ? getStartDeadline(kind, scope) : undefined };
-  const requeueTimes = [...all, ...conditions, deadline, ...lockAttempts.flatMap(({ wait }) => wait ?? [])].flatMap(
-    ({ requeueAt }) => requeueAt ?? [],
-  );
+  const pauseCause = kind.operator.explainPause?.(scope);
+  const waits = [deadline, pauseCause, ...lockAttempts.map(({ wait }) => wait)];
+  const requeueTimes = [...all, ...conditions, ...waits].flatMap((each) => each?.requeueAt ?? []);
   return {
     machineInput: {
       lifecycle,
@@ -167,7 +167,7 @@ export function observeCustomResource(
     kindStatus: { ...kind.plan.status?.({ ...scope, checkpoint: nextCheckpoint }), ...scaleStatus(kind, scope) },
     availability: computeAvailability(kind, scope, observations),
     conditions,
-    pauseCause: kind.operator.explainPause?.(cr),
+    pauseCause,
     toleratedImageMessage: describeToleratedImage(kind, scope),
   };
 }

@@ -1,5 +1,6 @@
 /** The progress and the outcome of a custom resource that runs once, such as a backup (ADR 58). */
 
+import { toKubernetesTime } from '../../kube/clock.ts';
 import { containsPatch, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';
 import type { MachineInput } from './machine/machine-input.ts';
 import type { ManagedResource, Observation } from './managed-resource.ts';
@@ -24,6 +25,8 @@ export interface Operation<Spec> {
 export interface OperationProgress {
   readonly stage?: number;
   readonly outcome?: OperationOutcome;
+  /** Set if an earlier run with this name has done its work, whatever `outcome` is. */
+  readonly isSpent?: true;
 }
 
 export type OperationOutcome =
@@ -53,7 +56,6 @@ interface OperationKind {
 }
 
 const getStage = ({ checkpoint }: Scope): number => Number(checkpoint.jobOutputs[Key.stage] ?? 0);
-const formatTime = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 
 /** Returns the recorded outcome, or undefined if the operation has not ended. */
 export function getOutcome({ checkpoint }: Pick<Scope, 'checkpoint'>): OperationOutcome | undefined {
@@ -88,7 +90,7 @@ export function openRecord({ plan: { operation } }: OperationKind, scope: Scope)
   const clear = (entries: object) =>
     recordedUid === undefined ? {} : Object.fromEntries(Object.keys(entries).map((key) => [key, undefined]));
   const { [Key.isSpent]: _, ...outputs } = checkpoint.jobOutputs;
-  const { stage, outcome = stored ?? findRepetition(scope) } = operation.migrate?.(scope) ?? {};
+  const { stage, isSpent, outcome = stored ?? findRepetition(scope) } = operation.migrate?.(scope) ?? {};
   return {
     jobs: clear(checkpoint.jobs),
     jobOutputs: {
@@ -96,7 +98,7 @@ export function openRecord({ plan: { operation } }: OperationKind, scope: Scope)
       [Key.uid]: cr.metadata.uid,
       ...(stage !== undefined && enterStage(operation, scope, stage, cr.metadata.creationTimestamp).jobOutputs),
       [Key.outcome]: outcome && serializeOutcome(outcome),
-      ...(outcome?.state === 'Succeeded' && markAsSpent(operation)),
+      ...((outcome?.state === 'Succeeded' || isSpent) && markAsSpent(operation)),
     },
   };
 }
@@ -174,7 +176,7 @@ function mapObservation(resource: ManagedResource<unknown>, map: (observation: O
   return { ...resource, observe: (scope: Scope) => map(resource.observe(scope)) };
 }
 
-function enterStage(operation: Operation<unknown>, scope: Scope, stage: number, time = formatTime(scope.now)) {
+function enterStage(operation: Operation<unknown>, scope: Scope, stage: number, time = toKubernetesTime(scope.now)) {
   const startTime = scope.checkpoint.jobOutputs[Key.startTime] ?? time;
   const entries = { [Key.stage]: String(stage), [Key.startTime]: startTime };
   return { jobOutputs: { ...entries, ...(stage > 1 && markAsSpent(operation)) } };
@@ -202,7 +204,11 @@ export function advanceOperation(
   if (!containsPatch(scope.checkpoint, { jobs: next.jobs, jobOutputs: next.jobOutputs })) return {};
   if (lifecycle !== 'live') return undefined;
   const end = (outcome: OperationOutcome, entries = {}): CheckpointPatch => ({
-    jobOutputs: { [Key.outcome]: serializeOutcome(outcome), [Key.completionTime]: formatTime(scope.now), ...entries },
+    jobOutputs: {
+      [Key.outcome]: serializeOutcome(outcome),
+      [Key.completionTime]: toKubernetesTime(scope.now),
+      ...entries,
+    },
   });
   const index = kind.stepNames.findIndex((name) => steps[name]?.progress !== 'done');
   const step = kind.stepNames[index];

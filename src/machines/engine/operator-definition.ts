@@ -54,10 +54,21 @@ export interface OperatorDeclaration<Annotations> {
   /** The command of a kubectl plugin with the subcommands `adopt`, `resume` and `why`. Messages recommend it. */
   readonly plugin?: string;
   /** Explains why a custom resource is paused. Returns undefined if a user paused it. */
-  readonly explainPause?: (cr: KubeObject) => PauseCause | undefined;
+  readonly explainPause?: (scope: PauseContext) => PauseCause | undefined;
+}
+
+export interface PauseContext {
+  readonly cr: KubeObject;
+  /** The current time, in milliseconds since the epoch. */
+  readonly now: number;
+  readonly getCustomResource: (kind: string, name: string) => KubeObject | undefined;
 }
 
 export interface PauseCause {
+  /** Set if the pause ends only after an action of the user. */
+  readonly stalled?: true;
+  /** The time at which the cause must be determined again, in milliseconds since the epoch. */
+  readonly requeueAt?: number;
   readonly reason: string;
   readonly message: string;
   readonly involvedObject: { readonly kind: string; readonly name: string };

@@ -1,3 +1,5 @@
+const releases = String.raw`[-a-z0-9.]+=\d{4}\.\d(,[-a-z0-9.]+=\d{4}\.\d)*`;
+
 /** The allowed formats for the output of a successful Job. See `OperatorDeclaration.jobOutputs`. */
 export const jobOutputPatterns = {
   uuid: /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
@@ -9,8 +11,14 @@ export const jobOutputPatterns = {
    */
   drains: /^(none|[-a-z0-9.]+=\d+\/\d+(,[-a-z0-9.]+=\d+\/\d+|:[-0-9a-f]{36}=[a-z_]{1,20})*)$/,
   /**
-   * The result of a backup: `backup <ID> <service>=<release>,… <keys>`. `<keys>` holds the encryption keys of the
-   * services in base64. Only the user's private key can decrypt them.
+   * The result of a restore's check: `backup <ID> <service>=<release>,… <keys> <time> <writer>`. `<keys>` holds the
+   * encryption keys of the services in base64. Only the user's private key can decrypt them.
    */
-  backup: /^backup [-a-z0-9.]{1,63} [a-z]+=\d{4}\.\d(,[a-z]+=\d{4}\.\d)* [A-Za-z0-9+/]{344,}={0,2}$/,
+  backup: new RegExp(
+    `^backup [-a-z0-9.]{1,63} ${releases} [A-Za-z0-9+/]{344,}={0,2} [-+:.\\dTZ]{20,32} [-a-z0-9]{1,64}$`,
+  ),
+  /** The result of a backup's verification: `verified <size in bytes> <service>=<release>,…`. */
+  verification: new RegExp(`^verified \\d{1,15} ${releases}$`),
+  /** The counts of an audit: `audit none` or `audit <difference>:<type>=<count>,…`. `!` marks a dangerous type. */
+  audit: /^audit (none|[a-z]+:[a-z]+!?=\d+(,[a-z]+:[a-z]+!?=\d+)*)$/,
 } as const;

@@ -1,6 +1,7 @@
 import { defineOperator } from '../engine/operator-definition.ts';
 import { certificateSecrets } from '../tls/certificate-secrets.ts';
 import { secretEncodings } from './config/secret-encodings.ts';
+import { describeRestore } from './database/restore-state.ts';
 import { jobOutputPatterns } from './job-outputs.ts';
 import { runbook } from './runbook/runbook.ts';
 
@@ -22,6 +23,10 @@ const annotations = {
   backedUpAt: `${API_GROUP}/backed-up-at`,
   /** On a MariaDB or a service: the name of the OpenStackRestore that has locked or paused it. */
   restore: `${API_GROUP}/restore`,
+  /** On an OpenStackRestore: allows it to replace the data. The value must equal its `metadata.uid`. */
+  confirmRestore: `${API_GROUP}/confirm-restore`,
+  /** On a Glance, Cinder or Nova: a new value requests an audit of its data. */
+  audit: `${API_GROUP}/audit`,
   /** Only the operator version 0.1.0 sets `importedAt` and `completed`. They record the progress of an operation. */
   importedAt: `${API_GROUP}/imported-at`,
   completed: `${API_GROUP}/completed`,
@@ -69,14 +74,13 @@ export const openStackOperator = defineOperator({
     'CertificateExpiring',
     'RotationPending',
     'BackedUp',
+    'DataConsistent',
     'HousekeepingSucceeded',
   ],
   plugin: 'kubectl openstack',
-  explainPause: ({ metadata }) => {
-    const name = metadata.annotations?.[annotations.restore];
-    if (name === undefined) return undefined;
-    const message = `OpenStackRestore/${name} has stopped the service to restore its database`;
-    return { reason: 'RestoreInProgress', message, involvedObject: { kind: 'OpenStackRestore', name } };
+  explainPause: (scope) => {
+    const name = scope.cr.metadata.annotations?.[annotations.restore];
+    return name === undefined ? undefined : describeRestore(scope, name);
   },
 });
 

@@ -97,7 +97,7 @@ function rejectUnsupportedPodFeatures(spec: JsonObject): void {
     const isSupported = {
       nodeAffinity: hasOnlySupportedNodeTerms,
       podAntiAffinity: hasOnlyLabelTerms,
-      podAffinity: () => false,
+      podAffinity: hasOnlyLabelTerms,
     }[kind];
     if (required !== undefined && !isSupported(required)) throw notEmulatedError(`required ${kind}`);
   }
@@ -111,7 +111,7 @@ function rejectUnsupportedPodFeatures(spec: JsonObject): void {
 }
 
 /**
- * Returns true if every Pod anti-affinity term has only a label selector and a topology key. Such terms apply only to
+ * Returns true if every Pod affinity term has only a label selector and a topology key. Such terms apply only to
  * the Pod's own namespace.
  */
 function hasOnlyLabelTerms(required: unknown): boolean {

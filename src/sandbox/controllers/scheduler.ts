@@ -52,7 +52,7 @@ function schedulePod(api: SandboxApi, key: string): boolean {
   const nodes = api.store.list(Builtin.Node);
   const requested = requestedResourcesByNode(api);
   const pvcProblem = findPvcProblem(api, pod);
-  const excluded = nodesExcludedByAntiAffinity(api, pod);
+  const excluded = nodesExcludedByPodAffinity(api, pod);
   const rejections = nodes.map((node) => filterNode(pod, node, requested, excluded));
   const feasible = nodes.filter((_, i) => rejections[i]?.length === 0);
   const node = pvcProblem === undefined ? leastLoadedNode(feasible, requested) : undefined;
@@ -102,7 +102,7 @@ function filterNode(
   pod: KubeObject,
   node: KubeObject,
   requested: RequestedByNode,
-  excluded: ReadonlySet<unknown>,
+  excluded: ReadonlyMap<string, string>,
 ): readonly string[] {
   const spec = recordAt(pod, 'spec');
   const tolerations = recordsAt(spec, 'tolerations');
@@ -110,30 +110,32 @@ function filterNode(
   if (!toleratesNodeTaints(node, tolerations)) return ['node(s) had untolerated taint(s)'];
   if (!matchesNodeSelection(spec, node)) return ["node(s) didn't match Pod's node affinity/selector"];
   const shortages = findInsufficientResources(pod, node, requested.get(node.metadata.name));
-  if (shortages.length === 0 && excluded.has(node.metadata.name))
-    return ["node(s) didn't match pod anti-affinity rules"];
-  return shortages;
+  const violation = excluded.get(node.metadata.name);
+  return shortages.length === 0 && violation !== undefined ? [violation] : shortages;
 }
 
 /**
- * Returns the names of the nodes that violate the Pod's required anti-affinity. A node violates it if its topology
- * domain already contains a matching Pod.
+ * Maps the name of each node that violates the Pod's required affinity or anti-affinity to the reason. Affinity needs a
+ * matching Pod in the node's topology domain, and anti-affinity needs none.
  */
-function nodesExcludedByAntiAffinity(api: SandboxApi, pod: KubeObject): ReadonlySet<unknown> {
-  const rule = recordAt(pod, 'spec', 'affinity', 'podAntiAffinity');
-  const terms = recordsAt(rule, 'requiredDuringSchedulingIgnoredDuringExecution');
-  if (terms.length === 0) return new Set();
-  const others = api.store.list(Builtin.Pod, pod.metadata.namespace).filter((other) => !isPodFinished(other));
-  const nodes = api.store.list(Builtin.Node);
-  const excluded = terms.flatMap(({ labelSelector, topologyKey }) => {
-    const zoneOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[String(topologyKey)];
-    const hosts = others.flatMap((other) =>
-      matchesLabelSelector(other, labelSelector) ? recordAt(other, 'spec')['nodeName'] : [],
-    );
-    const occupiedZones = nodes.filter(({ metadata }) => hosts.includes(metadata.name)).map(zoneOf);
-    return nodes.filter((node) => zoneOf(node) !== undefined && occupiedZones.includes(zoneOf(node)));
-  });
-  return new Set(excluded.map(({ metadata }) => metadata.name));
+function nodesExcludedByPodAffinity(api: SandboxApi, pod: KubeObject): ReadonlyMap<string, string> {
+  const excluded = (['podAntiAffinity', 'podAffinity'] as const).flatMap((kind) =>
+    recordsAt(pod, 'spec', 'affinity', kind, 'requiredDuringSchedulingIgnoredDuringExecution').flatMap((term) => {
+      const nodes = api.store.list(Builtin.Node);
+      const zoneOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[String(term['topologyKey'])];
+      const hosts = api.store
+        .list(Builtin.Pod, pod.metadata.namespace)
+        .filter((other) => !isPodFinished(other) && matchesLabelSelector(other, term['labelSelector']))
+        .map((other) => recordAt(other, 'spec')['nodeName']);
+      const occupiedZones = nodes.filter(({ metadata }) => hosts.includes(metadata.name)).map(zoneOf);
+      const isOccupied = (node: KubeObject) => zoneOf(node) !== undefined && occupiedZones.includes(zoneOf(node));
+      const reason = `node(s) didn't match pod ${kind === 'podAffinity' ? '' : 'anti-'}affinity rules`;
+      return nodes
+        .filter((node) => isOccupied(node) !== (kind === 'podAffinity'))
+        .map(({ metadata }) => [metadata.name, reason] as const);
+    }),
+  );
+  return new Map(excluded);
 }
 
 type RequestedByNode = ReturnType<typeof requestedResourcesByNode>;

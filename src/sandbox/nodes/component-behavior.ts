@@ -8,6 +8,7 @@ import { emulateNodeMaintenance } from './drain-behavior.ts';
  * images, so it emulates their output.
  */
 const terminationMessages: Readonly<Record<string, (pod: KubeObject) => string>> = {
+  audit: () => 'audit none',
   'availability-zones': () => 'none',
   'cell-setup': ({ metadata: { uid = '' } }) => uid,
   'deregister-hosts': () => 'none',

@@ -15,6 +15,7 @@ import {
   type SimulatedContainer,
   stopContainer,
 } from './container.ts';
+import { BackupStorageSimulator, type StoredBackups } from './backup-behavior.ts';
 import type { DelaySampler } from './delays.ts';
 import { NODE_HOST_IP, buildPodStatus } from './pod-status.ts';
 import { isMemberCountSecret, emulateComponentBehavior } from './component-behavior.ts';
@@ -33,6 +34,7 @@ interface SimulatedPod {
 export interface KubeletSnapshot {
   readonly pods: ReadonlyMap<string, SimulatedPod>;
   readonly allocatedIpCount: number;
+  readonly backups: StoredBackups;
 }
 
 type BehaviorOverride = (pod: KubeObject) => PodBehavior | undefined;
@@ -49,6 +51,7 @@ export class Kubelet {
   readonly #defaultBehavior: BehaviorResolver;
   readonly #pods = new Map<string, SimulatedPod>();
   readonly #blockedPods = new Set<string>();
+  readonly #backups = new BackupStorageSimulator();
   readonly #overrides: BehaviorOverride[] = [];
   /** The unreachable nodes. The kubelet skips the Pods on these nodes, so the Pod status does not change. */
   readonly #unreachableNodes = new Set<string>();
@@ -104,10 +107,12 @@ export class Kubelet {
     return {
       pods: new Map([...this.#pods].map(([key, simulated]) => [key, cloneSimulatedPod(simulated)])),
       allocatedIpCount: this.#allocatedIpCount,
+      backups: this.#backups.snapshot(),
     };
   }
 
-  restore({ pods, allocatedIpCount }: KubeletSnapshot): void {
+  restore({ pods, allocatedIpCount, backups }: KubeletSnapshot): void {
+    this.#backups.restore(backups);
     this.#pods.clear();
     for (const [key, simulated] of pods) this.#pods.set(key, cloneSimulatedPod(simulated));
     this.#allocatedIpCount = allocatedIpCount;
@@ -128,9 +133,11 @@ export class Kubelet {
     const configured = { ...this.#defaultBehavior(pod, namespace?.metadata.annotations), ...matched };
     const getSecret = (name: string): KubeObject | undefined =>
       this.#api.find(Builtin.Secret, { namespace: pod.metadata.namespace ?? '', name });
-    return configured.exitCode === undefined
-      ? { ...emulateComponentBehavior(pod, getSecret, (name) => this.#api.find(Builtin.Node, { name })), ...configured }
-      : configured;
+    if (configured.exitCode !== undefined) return configured;
+    const getNode = (name: string) => this.#api.find(Builtin.Node, { name });
+    const isOverridden = configured.terminationMessage !== undefined;
+    const backup = isOverridden ? undefined : this.#backups.run(pod, getSecret);
+    return { ...(backup ?? emulateComponentBehavior(pod, getSecret, getNode)), ...configured };
   }
 
   #reconcile(key: string, queue: RequeueHandle): void {

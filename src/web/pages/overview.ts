@@ -8,7 +8,7 @@ import { buildAvailabilitySpans } from '../../diagnosis/history/availability.ts'
 import { html, type Html } from '../../markup/html.ts';
 import { groupIntoIncidents, healthBySeverity, type Incident } from '../../diagnosis/incidents.ts';
 import { formatResourceKey, getResourceIdentity } from '../../diagnosis/keys.ts';
-import { getOwnedCustomKinds } from '../../diagnosis/owned.ts';
+import { isControlPlaneKind } from '../../diagnosis/owned.ts';
 import { countReadyResources, getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
 import { collectUniqueWarnings } from '../../diagnosis/warnings.ts';
 import { isWithinHours, listActivity, renderActivityTable } from './activity.ts';
@@ -176,7 +176,7 @@ function renderSection<T>(
 function listControlPlanes({ view }: WebContext, all: readonly ResourceSummary[]): ControlPlane[] {
   const byOwner = Map.groupBy(all, ({ owner, namespace }) => owner && formatResourceKey({ ...owner, namespace }));
   return view.kinds
-    .filter((kind) => getOwnedCustomKinds(kind).length > 0)
+    .filter(isControlPlaneKind)
     .flatMap((kind) =>
       all
         .filter((summary) => summary.kind === kind.declaration.kind)

@@ -55,6 +55,7 @@ const navLinks: readonly NavLink[] = [
   { href: '/resources', label: 'Resources', icon: 'boxes', isNamespaced: true },
   { href: '/dependencies', label: 'Dependencies', icon: 'network', isNamespaced: true },
   { href: '/activity', label: 'Activity', icon: 'history', isNamespaced: true },
+  { href: '/backups', label: 'Backups', icon: 'database', isNamespaced: true },
   { href: '/statemachines', label: 'State machines', icon: 'workflow' },
 ];
 const helpLink: NavLink = { href: '/help', label: 'Help', icon: 'circle-help' };

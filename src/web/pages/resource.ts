@@ -6,7 +6,7 @@ import { abortSignalForRequest, listVisibleChildren, requireVisibleResource, typ
 import { diagnoseResource, type ResourceDiagnosis } from '../diagnosis.ts';
 import { isFailure } from '../../diagnosis/health.ts';
 import { html, type Html } from '../../markup/html.ts';
-import { getOwnedCustomKinds, summarizeOwnedResources } from '../../diagnosis/owned.ts';
+import { isControlPlaneKind, summarizeOwnedResources } from '../../diagnosis/owned.ts';
 import { describeState } from '../../diagnosis/summary.ts';
 import { getResourceWarnings } from '../../diagnosis/warnings.ts';
 import {
@@ -68,7 +68,7 @@ export async function renderResourcePage(
   const params = request.params as { kind: string; namespace: string; name: string; tab?: string };
   const found = requireVisibleResource(context, authorizer, params);
   const { kind, cr, summary } = found;
-  const isControlPlane = getOwnedCustomKinds(kind).length > 0;
+  const isControlPlane = isControlPlaneKind(kind);
   const tabs = isControlPlane ? [topologyTab, ...commonTabs] : commonTabs;
   const current = params.tab === undefined ? tabs[0] : tabs.find(({ id }) => id === params.tab);
   if (current === undefined)

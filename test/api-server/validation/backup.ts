@@ -51,15 +51,17 @@ const commonFields = {
   timeoutMinutes: integerFieldCases('timeoutMinutes', 2880, 1),
 };
 
+const booleanCases = (name: string): FieldValidationCases => ({
+  invalid: [invalidValueCase(name, 'yes', 'must be of type boolean: "string"')],
+  typical: true,
+  boundary: false,
+});
+
 const backupFields = {
   ...commonFields,
   keep: integerFieldCases('keep', 200, 1),
   publicKeySecretName: secretNameCases('publicKeySecretName'),
-  testRestore: {
-    invalid: [invalidValueCase('testRestore', 'yes', 'must be of type boolean: "string"')],
-    typical: true,
-    boundary: false,
-  },
+  testRestore: booleanCases('testRestore'),
 };
 
 const immutableSpec = {
@@ -87,6 +89,9 @@ function requiring(fields: object) {
   return { minimal, invalid };
 }
 
+const restore = requiring({ privateKeySecretName: 'key' });
+const withBackupRef = (backupRef: unknown) => ({ backupRef, backupID: null, storage: null });
+
 export const backupValidationCases = {
   OpenStackBackup: {
     ...requiring({ publicKeySecretName: 'key' }),
@@ -98,13 +103,30 @@ export const backupValidationCases = {
     fields: { ...backupFields, schedule: cronScheduleCases('schedule') },
   },
   OpenStackRestore: {
-    ...requiring({ privateKeySecretName: 'key' }),
+    minimal: { ...restore.minimal, backupID: 'b-1' },
+    invalid: [
+      ...restore.invalid.filter(({ field }) => field !== 'spec.storage'),
+      ...[{ storage: null }, { backupID: null }, { backupRef: 'b' }, { backupRef: 'b', backupID: null }].map(
+        (spec) => ({
+          description: `the source ${JSON.stringify(spec)}`,
+          spec,
+          field: 'spec',
+          expectedError: celRuleMatching('has(self.backupRef)'),
+        }),
+      ),
+    ],
     maxNameLength: 30,
     fields: {
       ...commonFields,
       ...immutableSpec,
       backupID: secretNameCases('backupID'),
+      backupRef: {
+        invalid: stringFieldCases({ path: 'backupRef', toSpec: withBackupRef }, 63, ['', 'Mine'], {}).invalid,
+        valid: [{ description: 'a backup that is named by its resource', spec: withBackupRef('b') }],
+      },
       privateKeySecretName: secretNameCases('privateKeySecretName'),
+      backupCurrentState: booleanCases('backupCurrentState'),
+      allowLegacyFormat: booleanCases('allowLegacyFormat'),
     },
   },
 };

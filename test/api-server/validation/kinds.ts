@@ -305,6 +305,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       ...cloudMetadataCases,
       backupBeforeUpgrade: objectFieldCases('backupBeforeUpgrade', {
         maxAgeMinutes: integerFieldCases('backupBeforeUpgrade.maxAgeMinutes', 10_080, 1),
+        scheduleRef: secretNameCases('backupBeforeUpgrade.scheduleRef'),
       }),
       availability: {
         ...enumFieldCases('availability', ['Single', 'HA']),

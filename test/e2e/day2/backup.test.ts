@@ -25,7 +25,7 @@ async function expectRestoreToRevertMigration(pods: readonly string[]): Promise<
       'SET wsrep_sync_wait = 15; SHOW TABLES IN service; CHECKSUM TABLE service.older; SHOW GRANTS FOR service',
     );
   const before = await describeData('m-0');
-  const { code, stdout: dump } = await spawnKubectlPlugin(readClusterInfo().kubeconfig, 'backup', '-n', galeraNamespace)
+  const { code, stdout: dump } = await spawnKubectlPlugin(readClusterInfo().kubeconfig, 'dump', '-n', galeraNamespace)
     .exited;
   expect(code).toBe(0);
 
@@ -42,8 +42,7 @@ it('a restore of one database does not drop the others', async () => {
   const forEachDatabase = (statement: string): string =>
     ['a', 'b', 'c'].map((name) => statement.replaceAll('$', name)).join(';');
   await sql(forEachDatabase('CREATE DATABASE $; CREATE TABLE $.t (id INT PRIMARY KEY); INSERT INTO $.t VALUES (1)'));
-  const { stdout: dump } = await spawnKubectlPlugin(readClusterInfo().kubeconfig, 'backup', '-n', galeraNamespace)
-    .exited;
+  const { stdout: dump } = await spawnKubectlPlugin(readClusterInfo().kubeconfig, 'dump', '-n', galeraNamespace).exited;
   await sql(forEachDatabase('INSERT INTO $.t VALUES (2)'));
   await runClient(dump, '--one-database', 'b');
   expect(await sql(forEachDatabase('SELECT COUNT(*) FROM $.t'))).toBe('2\n1\n2\n');

@@ -83,6 +83,9 @@ describe('Backup and restore', () => {
     await waitForCondition(namespace, controlPlane, 'BackedUp', 60);
     expect(listStoredBackups()).toEqual([await waitForBackup('manual')]);
 
+    await runSection('backup', 'List the stored backups');
+
+    prepareFiles(await waitForBackup('manual'));
     const metadata = { name: 'other-key', namespace };
     await applyObject({ apiVersion: 'v1', kind: 'Secret', metadata, stringData: generateBackupKeyPair() });
     await applyObject(variantOf('restore.yaml', 'wrong', { privateKeySecretName: metadata.name }));
@@ -123,18 +126,19 @@ describe('Backup and restore', () => {
 
   it('recovers the cloud from the bucket after the loss of etcd and all volumes', async () => {
     const uids = async () => (await listObjects(namespace, 'pvc')).map(({ metadata }) => metadata.uid);
-    const lostVolumes = await uids();
+    const [lostVolumes, backupID] = [await uids(), await waitForBackup('series')];
     // The new cluster erases every PersistentVolume. Ceph, the bucket and the disk of the compute node remain.
     runClusterScript('node-stop.sh');
     runClusterScript('stop.sh', '--name', 'node', '--wipe');
     runClusterScript('node-start.sh', ...allTestedReleases);
-    prepareFiles();
+    prepareFiles(backupID);
 
     const start = Date.now();
     await applyServicesCloud(cloudSpec);
     const computeLabel = 'openstack.k8s.io/compute';
     await kubectl(['label', 'node', '--all', `${computeLabel}-`]);
-    await runSection('backup', 'Create the keys and credentials', /backup-s3/);
+    await runSection('backup', 'Create the keys and credentials', /kubectl create/);
+    await runSection('restore', 'Store the private key');
     const labelComputeNode = async (): Promise<void> => {
       const isImported = async () =>
         conditionOf(await getObject(namespace, 'openstackrestore', 'restore'), 'Imported')?.status === 'True';
@@ -144,7 +148,7 @@ describe('Backup and restore', () => {
       await waitForCondition(namespace, 'openstackrestore/restore', 'Ready', 600);
       console.log(`Ready after ${(Date.now() - start) / 1000} s`);
     };
-    await Promise.all([runSection('restore', 'Restore a backup'), labelComputeNode()]);
+    await Promise.all([runSection('restore', 'Restore with a manifest'), labelComputeNode()]);
     expect((await uids()).filter((uid) => lostVolumes.includes(uid))).toEqual([]);
 
     resetApiClient();
@@ -173,5 +177,19 @@ describe('Backup and restore', () => {
       members.map((member) => sql('SELECT a.n > 0, a.n + z.n FROM bank.a, bank.z', member)),
     );
     expect(balances.map((text) => text.trim().split('\n').at(-1))).toEqual(members.map(() => '1\t0'));
+  });
+
+  // The recovered cloud is a second installation with the same name and data, as in a recovery drill.
+  it('keeps the backups of the original cloud when the copy prunes the same series', async () => {
+    const original = listStoredBackups();
+    const backUp = async () => {
+      await applyObject(variantOf('backup.yaml', 'series', { keep: 1, testRestore: false }));
+      const id = await waitForBackup('series');
+      await remove('openstackbackup/series');
+      return id;
+    };
+    await backUp();
+    const newest = await backUp();
+    expect(listStoredBackups().toSorted()).toEqual([...original, newest].toSorted());
   });
 });

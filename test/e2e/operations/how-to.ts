@@ -20,13 +20,13 @@ afterAll(() => rmSync(directory, { recursive: true }));
 const pathOf = (page: string): string => `docs/operate/${page}.md`;
 
 /** Starts the S3 server, and saves its credentials and the manifests of the pages in the working directory. */
-export function prepareFiles(): void {
+export function prepareFiles(backupID = 'unknown'): void {
   const endpoint = runClusterScript('s3.sh').trim();
   writeFileSync(join(directory, 'accessKeyID'), 'test-access-key');
   writeFileSync(join(directory, 'secretAccessKey'), 'test-secret-key');
   const text = ['backup', 'restore'].map((page) => readFileSync(pathOf(page), 'utf8')).join('');
   for (const [, name = '', body = ''] of text.matchAll(/```yaml\n +# (\S+)\n([^`]+)/g)) {
-    const manifest = body.replace('namespace: openstack', `namespace: ${namespace}`);
+    const manifest = body.replace('namespace: openstack', `namespace: ${namespace}`).replace('BACKUP_ID', backupID);
     writeFileSync(join(directory, name), manifest.replace('https://s3.example.org', endpoint));
   }
 }
@@ -46,7 +46,7 @@ export async function runSection(page: 'backup' | 'restore', heading: string, fi
     PATH: [resolve('bin'), bin, process.env['PATH']].join(delimiter),
   };
   for (const text of commandsUnderHeadings(pathOf(page), heading).filter((command) => filter.test(command))) {
-    const command = text.replace('-n openstack', `-n ${namespace}`);
+    const command = text.replaceAll('-n openstack', `-n ${namespace}`);
     const { stdout } = await promisify(execFile)('bash', ['--norc', '-c', command], { cwd: directory, env });
     console.log(`$ ${command}\n${stdout}`);
   }

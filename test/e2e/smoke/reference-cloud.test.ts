@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
+import { spawnKubectlPlugin } from '../../support/plugin.ts';
 import { isGate } from '../../support/tier.ts';
 import { openPage, submitPassword } from '../services/browser.ts';
 import { listStartedJobNames, waitForCondition } from '../support/cluster.ts';
@@ -8,7 +9,7 @@ import { patchControlPlaneSpec, showOvnNorthbound } from '../support/control-pla
 import { expectRecoveryFrom, rotateSecretAndWait, waitForStableReady } from '../support/disruption.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { requestThroughGateway, type OpenStackResource } from '../support/gateway.ts';
-import { applyObject, getObject, kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
+import { getObject, kubectl, kubectlTimeoutFlag, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
 import {
   controlPlaneName,
   controlPlaneNamespace as namespace,
@@ -236,19 +237,21 @@ describe('The reference cloud', () => {
 
   it.skipIf(isGate)('restores a backup from before a rotation of credentials and keys', async () => {
     const expectIntactWorkload = await createWorkload(cloud);
-    const { storage, backupID } = await runScheduledBackup();
+    const backupID = await runScheduledBackup();
     const later = await cloud.member.json('POST', 'network/v2.0/networks', { network: {} });
     for (const [service, target] of Object.entries({ barbican: 'kek', glance: 'app-credential', heat: 'broker-user' }))
       await rotateSecretAndWait(service, service, target, `${service}-${target}`);
     await waitForStableReady(300);
     await expectIntactWorkload();
-    await applyObject({
-      apiVersion: 'openstack.k8s.io/v1alpha1',
-      kind: 'OpenStackRestore',
-      metadata: { name: 'restore', namespace },
-      spec: { controlPlaneRef: controlPlaneName, privateKeySecretName: 'backup-private-key', storage, backupID },
+    const restore = ['restore', '-n', namespace, '--yes', backupID];
+    expect(await spawnKubectlPlugin(readClusterInfo().kubeconfig, ...restore).exited).toMatchObject({ code: 0 });
+    await expect(cloud.member.request('GET', 'network/v2.0/networks')).rejects.toThrow('HTTP 401');
+    await Promise.all([cloud.admin.logInAgain(), cloud.member.logInAgain()]);
+    expect(await getObject(namespace, 'oscp', controlPlaneName)).toMatchObject({
+      status: {
+        conditions: expect.arrayContaining([expect.objectContaining({ type: 'DataConsistent', status: 'True' })]),
+      },
     });
-    await waitForCondition(namespace, 'openstackrestore/restore', 'Ready', 400);
     await waitForStableReady(180);
     await expectIntactWorkload();
     await expect(cloud.member.request('GET', `network/v2.0/networks/${later.id}`)).rejects.toThrow('HTTP 404');
@@ -284,10 +287,9 @@ async function expectNoPodFailures(): Promise<void> {
 }
 
 /** Makes the backup schedule due now, and waits until its backup is verified. */
-async function runScheduledBackup(): Promise<{ storage: object; backupID: string }> {
+async function runScheduledBackup(): Promise<string> {
   const getSchedule = async () =>
     (await getObject(namespace, 'osbackupschedule', 'nightly')) as unknown as {
-      spec: { storage: object };
       status: { lastBackupID?: string };
     };
   const before = await getSchedule();
@@ -297,5 +299,5 @@ async function runScheduledBackup(): Promise<{ storage: object; backupID: string
     const { lastBackupID } = (await getSchedule()).status;
     return lastBackupID !== before.status.lastBackupID && lastBackupID;
   };
-  return { storage: before.spec.storage, backupID: await waitFor('the scheduled backup', 120, findNewBackup, 2000) };
+  return waitFor('the scheduled backup', 120, findNewBackup, 2000);
 }

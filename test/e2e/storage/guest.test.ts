@@ -2,72 +2,29 @@
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { RealCeph } from '../../support/real-ceph.ts';
 import {
-  addFloatingIP,
   api,
-  bootInstance,
-  computeNodes,
   connectHostToExternalNetwork,
   deleteInstance,
-  ensureCloud,
-  guestExec,
   namespace,
   openstack,
   tempestGuestFlags,
-  type Instance,
 } from '../guest/cloud.ts';
-import { waitForMigrationCertificates } from '../guest/libvirt.ts';
-import { startCeph } from '../support/ceph.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
 import { runTempest } from '../support/tempest.ts';
+import { bootGuest, create, ensureCephCloud, liveMigrate, waitForStatus, type Guest } from './guest-cloud.ts';
 
-const [host, otherHost] = computeNodes;
 const readChecksum = 'echo 3 >/proc/sys/vm/drop_caches; head -c 4194304 /dev/vdb | sha256sum';
 
 let ceph: RealCeph;
 let imageId: string;
 
 beforeAll(async () => {
-  await ensureCloud(async () => ({
-    ceph: (await startCeph(namespace)).spec,
-    glance: { rbd: {} },
-    cinder: { backup: {} },
-    nova: { virtType: 'qemu', rbd: {} },
-  }));
+  await ensureCephCloud();
   ceph = new RealCeph();
   imageId = (await api<{ images: { id: string }[] }>('image', 'GET', '/images?name=guest')).images[0]?.id ?? '';
 });
 beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dumpClusterState([namespace])), 120_000));
-
-type Guest = Instance & { readonly run: (command: string) => Promise<string> };
-
-async function bootGuest(name: string, bootVolume?: string): Promise<Guest> {
-  const instance = await bootInstance(name, { host, ...(bootVolume && { bootVolume }) });
-  const address = await addFloatingIP(instance);
-  const attempt = (command: string) => guestExec(address, `${command}; echo`).catch(() => undefined);
-  const run = async (command: string) =>
-    (await waitFor(`${name} to run '${command}'`, 120, () => attempt(command), 1000)).trim();
-  return { ...instance, run };
-}
-
-type CinderType = 'volume' | 'snapshot' | 'backup';
-
-async function waitForStatus(type: CinderType, id: string, status = 'available'): Promise<void> {
-  const hasStatus = async () => {
-    const current = (await api<Record<string, { status: string }>>('volume', 'GET', `/${type}s/${id}`))[type]?.status;
-    expect(current, `${type} ${id}`).not.toMatch(/^error/);
-    return current === status;
-  };
-  await waitFor(`${type} ${id} to be ${status}`, 240, hasStatus, 1000);
-}
-
-/** Creates a Cinder resource, waits until it is available and returns its ID. */
-async function create(type: CinderType, fields: object): Promise<string> {
-  const { id = '' } =
-    (await api<Record<string, { id: string }>>('volume', 'POST', `/${type}s`, { [type]: fields }))[type] ?? {};
-  await waitForStatus(type, id);
-  return id;
-}
 
 /** Attaches a volume as `/dev/vdb` while `use` runs. */
 async function withVolume<T>(guest: Guest, volumeId: string, use: () => Promise<T>): Promise<T> {
@@ -109,15 +66,7 @@ describe('An instance on Ceph', () => {
     await withVolume(guest, await create('volume', { size: 1 }), async () => {
       const checksum = await writeVolume(guest);
       const bootId = await guest.run('tee /disk/marker </proc/sys/kernel/random/boot_id');
-      await waitForMigrationCertificates();
-      await api('compute', 'POST', `/servers/${guest.id}/action`, {
-        'os-migrateLive': { host: null, block_migration: false },
-      });
-      const hasMoved = async () => {
-        const { server } = await api<{ server: Record<string, unknown> }>('compute', 'GET', `/servers/${guest.id}`);
-        return server['OS-EXT-SRV-ATTR:host'] === otherHost && server['OS-EXT-STS:task_state'] === null;
-      };
-      await waitFor('the live migration', 240, hasMoved, 2000);
+      await liveMigrate(guest.id);
       expect(await guest.run(readChecksum)).toBe(checksum);
       expect(await guest.run('cat /disk/marker /proc/sys/kernel/random/boot_id')).toBe(`${bootId}\n${bootId}`);
     });

@@ -56,9 +56,11 @@ export type OpenStackResource = Readonly<Record<string, unknown>> & { readonly i
  */
 export class PublicClient {
   readonly token: Token;
-  readonly #tokenID: string;
+  readonly #logIn: () => Promise<PublicClient>;
+  #tokenID: string;
 
-  private constructor(tokenID: string, token: Token) {
+  private constructor(tokenID: string, token: Token, logIn: () => Promise<PublicClient>) {
+    this.#logIn = logIn;
     this.#tokenID = tokenID;
     this.token = token;
   }
@@ -70,7 +72,14 @@ export class PublicClient {
     const body = { auth: { identity, scope: { project: { name, domain } } } };
     const { headers, content } = await requestThroughGateway('POST', `${identityUrl}/auth/tokens`, { body });
     const { token } = JSON.parse(content.toString()) as { token: Token };
-    return new PublicClient(headers.get('X-Subject-Token') ?? '', token);
+    return new PublicClient(headers.get('X-Subject-Token') ?? '', token, () =>
+      PublicClient.authenticate(identityUrl, name, password),
+    );
+  }
+
+  /** Replaces the token, which a restore invalidates. */
+  async logInAgain(): Promise<void> {
+    this.#tokenID = (await this.#logIn()).#tokenID;
   }
 
   /** Returns the response body. */

@@ -32,20 +32,25 @@ export function dailyScheduleAt(time: number): string {
 /**
  * Installs the operator with Helm, applies the sample and waits until it is Ready. Network policies are enforced from
  * the start. Only the addresses of Ceph and S3 and the schedules differ from the sample.
+ *
+ * @param checkout The operator version to install. Its image must be loaded.
+ * @param objects Further objects to apply before the control plane.
  */
-export async function deployReferenceCloud(): Promise<ReferenceCloud> {
+export async function deployReferenceCloud(checkout = '.', objects: readonly object[] = []): Promise<ReferenceCloud> {
   runClusterScript('policies.sh');
   runClusterScript('gateway.sh', referenceDomain);
-  installChart();
+  installChart(checkout);
   await createRestrictedNamespace(namespace);
   const ceph = await startCeph(namespace);
-  for (const secret of buildBackupSecrets(namespace)) await applyObject(secret);
+  for (const object of [...buildBackupSecrets(namespace), ...objects]) await applyObject(object);
 
   const { controlPlane, schedule } = readReferenceCloud();
   // No scheduled Job may start by chance during a test.
   const later = dailyScheduleAt(Date.now() + 12 * 3_600_000);
   Object.assign(controlPlane.spec['housekeeping'] as object, { schedule: later });
   Object.assign(controlPlane.spec, { ceph: ceph.spec });
+  // Version 0.1.0 does not have the field `scheduleRef`.
+  if (checkout !== '.') Object.assign(controlPlane.spec, { backupBeforeUpgrade: {} });
   Object.assign(schedule.spec, { schedule: later });
   Object.assign((schedule.spec['storage'] as { s3: object }).s3, { endpoint: runClusterScript('s3.sh').trim() });
   for (const object of [controlPlane, schedule])
@@ -53,13 +58,19 @@ export async function deployReferenceCloud(): Promise<ReferenceCloud> {
   await waitForCondition(namespace, controlPlaneRef, 'Ready', 400);
   await waitForStableReady(180);
 
-  const { password = '' } = await readSecretData(namespace, `${controlPlaneName}-keystone-admin-password`);
-  const admin = await PublicClient.authenticate(identityUrl, 'admin', password);
+  const admin = await logInAsAdmin();
   return { ceph, admin, ...(await createMember(admin)) };
 }
 
-function installChart(): void {
-  const release = ['openstack-operator', 'charts/openstack-operator', '--namespace', operatorNamespace];
+const logIn = (name: string, password: string) => PublicClient.authenticate(identityUrl, name, password);
+
+export async function logInAsAdmin(): Promise<PublicClient> {
+  const { password = '' } = await readSecretData(namespace, `${controlPlaneName}-keystone-admin-password`);
+  return logIn('admin', password);
+}
+
+export function installChart(checkout: string): void {
+  const release = ['openstack-operator', `${checkout}/charts/openstack-operator`, '--namespace', operatorNamespace];
   const flags = ['--create-namespace', '--wait', kubectlTimeoutFlag(90), '--kubeconfig', readClusterInfo().kubeconfig];
   execFileSync(toolPath('helm'), ['upgrade', '--install', ...release, ...flags], { stdio: 'pipe' });
 }
@@ -70,5 +81,5 @@ async function createMember(admin: PublicClient): Promise<Pick<ReferenceCloud, '
   const user = await admin.json('POST', 'identity/users', { user: { name, password } });
   const [role] = await admin.json<OpenStackResource[]>('GET', 'identity/roles?name=member');
   await admin.request('PUT', `identity/projects/${project.id}/users/${user.id}/roles/${role?.id}`);
-  return { member: await PublicClient.authenticate(identityUrl, name, password), memberLogin: { name, password } };
+  return { member: await logIn(name, password), memberLogin: { name, password } };
 }

@@ -2,7 +2,15 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { databaseLock } from '../../../src/machines/openstack/database/database-lock.ts';
 import { byTier, everyNth } from '../../support/tier.ts';
 import { operationPairs, replayOperation, replayOperationPair, type Sample } from './operations.ts';
-import { backup, conversion, keyRotation, restore, schedule, upgrade } from './scenarios/operations.ts';
+import {
+  backup,
+  conversion,
+  keyRotation,
+  restore,
+  restoreWithoutUndo,
+  schedule,
+  upgrade,
+} from './scenarios/operations.ts';
 
 const only =
   (title: string): Sample =>
@@ -41,7 +49,7 @@ describe('the pairs detect a missing lock', () => {
     // A conversion starts with a restart.
     { modes: ['conversion', 'restart'], first: restore, state: 'ServicesStopped with a Pod', second: conversion },
     { modes: ['dump'], first: restore, state: 'ServicesStopped with a Pod', second: backup },
-    { modes: ['restore'], first: backup, state: 'SecretsReady with a Pod', second: restore },
+    { modes: ['restore'], first: backup, state: 'SecretsReady with a Pod', second: restoreWithoutUndo },
     { modes: ['migration'], first: backup, state: 'SecretsReady with a Pod', second: upgrade },
     { modes: ['keyRotation'], first: backup, state: 'SecretsReady with a Pod', second: keyRotation },
   ] as const)('$modes', async ({ modes, state, ...pair }) => {

@@ -50,12 +50,13 @@ function verify(run: WorkflowRun, ...changes: readonly CloudChange[]): string[] 
   const resources = kinds.flatMap(({ type }): readonly StoredResource[] => run.list(type));
   const isRefused = resources.some(({ status }) => status?.cause?.reason === 'BackupIncompatible');
   const imports = run.countCreations(/^Job\/.*-import$/);
-  const dumps = run.countCreations(/^Job\/.*-upload$/);
+  const dumps = run.countCreations(/^Job\/(?!r-undo).*-upload$/);
   const isPartlyMigrated = resources.some((cr) => conditionOf(cr, 'SchemaConsistent')?.status === 'False');
-  // A restore must not import a backup of another release, and a backup must not dump a partly migrated schema.
+  // A restore must not import a backup of another release, and no backup may dump a partly migrated schema. A restore
+  // then stops, because it cannot create its undo backup.
   const isCorrectlyRefused = (change: CloudChange): boolean =>
     change === restore
-      ? isRefused && imports === 0 && changes.some(({ changesRelease }) => changesRelease)
+      ? imports === 0 && ((isRefused && changes.some(({ changesRelease }) => changesRelease)) || isPartlyMigrated)
       : change === backup && isPartlyMigrated && dumps === 0;
   return [
     ...run.problems,

@@ -3,7 +3,8 @@ import { sleep } from '../../../kube/clock.ts';
 import { isApiError } from '../../../kube/errors.ts';
 import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
-import { asset } from '../../../machines/engine/asset.ts';
+import { asset, withPythonModules } from '../../../machines/engine/asset.ts';
+import { restoreLockModule } from '../../../machines/kinds/nova/compute-launcher.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import { nodeRoleLabel } from '../../../machines/openstack/nodes/node-agent.ts';
 import { CommandError, ExitCode, timeoutOption, type CommandContext, type CommandDefinition } from '../../command.ts';
@@ -18,7 +19,7 @@ interface Flags {
 }
 
 const computeLabel = 'openstack.k8s.io/compute';
-const evacuateScript = asset(import.meta.url, 'scripts/evacuate.py');
+const evacuateScript = withPythonModules(restoreLockModule, asset(import.meta.url, 'scripts/evacuate.py'));
 
 export const evacuateCommand: CommandDefinition<Flags> = {
   name: 'evacuate',

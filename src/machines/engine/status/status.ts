@@ -1,3 +1,4 @@
+import { toKubernetesTime } from '../../../kube/clock.ts';
 import { omitUndefined, type KubeObject } from '../../../kube/object.ts';
 import { goalState, type KindDefinition, type ConditionInput } from '../kind.ts';
 import { type Checkpoint } from '../checkpoint.ts';
@@ -64,7 +65,7 @@ export function buildStatus(
   const cause = blocker === undefined ? undefined : buildCause(kind, cr, blocker, previous?.cause, now);
   const outageInput = buildOutageInput(cr, observed, decision, now, since, blocker);
   const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
-  const stalled = stalledCondition(observed.machineInput, failure);
+  const stalled = stalledCondition(observed, failure);
   const health = assessHealth(kind, {
     state: decision.state,
     workflows,
@@ -295,12 +296,11 @@ export function findReadinessBlocker(observed: ObservedState, failure?: ActionFa
 }
 
 function stalledCondition(
-  { lifecycle, steps, deletion }: MachineInput,
+  { machineInput: { lifecycle, steps, deletion }, pauseCause }: ObservedState,
   failure: ActionFailure | undefined,
 ): ConditionInput {
-  const stalledStep = Object.values(lifecycle === 'deleting' ? deletion : steps).find(
-    ({ stalled }) => stalled === true,
-  );
+  const candidates = Object.values(lifecycle === 'deleting' ? deletion : steps);
+  const stalledStep = [lifecycle === 'paused' ? pauseCause : undefined, ...candidates].find((each) => each?.stalled);
   const stalledBy = stalledStep ?? (failure?.terminal === true ? failure : undefined);
   return stalledBy === undefined
     ? { type: 'Stalled', status: 'False', reason: 'NotStalled', message: 'No user action is required' }
@@ -415,9 +415,4 @@ export function buildTransitionRecords(
     const reason = guard === undefined ? 'All steps are complete' : evaluateGuard(kind, guard, machineInput).message;
     return { at: new Date(now).toISOString(), ...states, reason: truncateMessage(reason, 200), trigger };
   });
-}
-
-/** Formats a time like `metav1.Time`, with a precision of one second. */
-function toKubernetesTime(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }

@@ -4,7 +4,6 @@ import {
   checkOutput,
   keys,
   readKeys,
-  restoreSpec,
   services,
   startCloud,
   type Cloud,
@@ -30,6 +29,7 @@ describe('OpenStackBackup', () => {
     repair();
     await until(() => isReady(backup()) && conditionOf(controlPlane(), 'BackedUp')?.status === 'True');
     expect(backup()?.status?.['backupID']).toMatch(/^b-\w{8}$/);
+    expect(backup()?.status).toMatchObject({ release: '2025.2', sizeBytes: 250_000 });
     expect(job('b-prune')).toBeDefined();
   });
 
@@ -124,6 +124,36 @@ describe('OpenStackBackupSchedule', () => {
     expect(names('OpenStackBackup')[0]).toBe(completed[1]);
   });
 
+  it('is Degraded from a skipped run until a backup succeeds', async () => {
+    const { admin, apply, clock, cr, names, override, typeOf, until } = await startCloud();
+    const schedule = () => cr('OpenStackBackupSchedule', 's');
+    const finish = override('upload', { hang: true });
+    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '*/10 * * * *' });
+    await until(() => names('OpenStackBackup').length === 1);
+    await clock.advance(9 * minute);
+    expect(isReady(schedule())).toBe(true);
+    await clock.advance(2 * minute);
+    expect(schedule()?.status).toMatchObject({ state: 'Degraded', cause: { reason: 'BackupMissed' } });
+    await admin.delete(typeOf('OpenStackBackup'), { namespace, name: names('OpenStackBackup')[0]! });
+    await clock.advance(minute);
+    expect(schedule()?.status?.state).toBe('Degraded');
+    finish();
+    await until(() => isReady(schedule()));
+    expect(schedule()?.status?.['lastBackupID']).toBeDefined();
+  });
+
+  it('creates one backup for an upgrade that names it', async () => {
+    const { apply, clock, controlPlane, names, patch, until } = await startCloud();
+    await patch('OpenStackControlPlane', 'c', {
+      spec: { release: '2026.1', backupBeforeUpgrade: { scheduleRef: 's' } },
+    });
+    await until(() => reasonOf(controlPlane()) === 'BackupRequired');
+    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '0 0 1 7 *' });
+    await until(() => controlPlane()?.status?.['release'] === '2026.1' && isReady(controlPlane()));
+    await clock.advance(5 * minute);
+    expect(names('OpenStackBackup')).toHaveLength(1);
+  });
+
   it('reports a control plane that does not exist', async () => {
     const { apply, cr, until } = await startCloud();
     await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '0 2 * * *', controlPlaneRef: 'typo' });
@@ -142,12 +172,12 @@ describe('OpenStackRestore', () => {
     const [sync, caches] = [job('c-nova-db-sync')?.metadata.uid, listPods(cloud, /memcached|nova-compute-0/)];
     override('check', checkOutput());
     const finish = override('import', { hang: true });
-    await apply('OpenStackRestore', 'r', restoreSpec);
+    await cloud.restore('r');
     await until(() => job('r-import') !== undefined);
     expect(listPods(cloud, databaseClients)).toEqual([]);
 
     await apply('OpenStackBackup', 'b', backupSpec);
-    await apply('OpenStackRestore', 'other', restoreSpec);
+    await cloud.restore('other', { backupCurrentState: false });
     await until(() => cr('OpenStackRestore', 'other')?.status?.cause?.name === 'r');
     expect([job('b-upload'), job('other-import')]).toEqual([undefined, undefined]);
     expect(readKeys(cloud)).not.toEqual(keys);
@@ -166,13 +196,24 @@ describe('OpenStackRestore', () => {
   it.each([
     { problem: 'a failed check', check: { exitCode: 1 }, reason: 'JobFailed' },
     { problem: 'another release', check: checkOutput('2026.1'), reason: 'BackupIncompatible' },
+    {
+      problem: 'an unacknowledged old format',
+      check: checkOutput('2025.2', services, 'legacy'),
+      reason: 'BackupIncompatible',
+    },
+    {
+      problem: 'a missing standalone service',
+      check: checkOutput('2025.2', [...services, 'heat.h']),
+      reason: 'BackupIncompatible',
+    },
     { problem: 'a missing service', check: checkOutput('2025.2', [...services, 'heat']), reason: 'BackupIncompatible' },
   ])('changes nothing after $problem', async ({ check, reason }) => {
-    const { apply, cr, override, until, world } = await startCloud();
+    const cloud = await startCloud();
+    const { cr, override, until, world } = cloud;
     const listVersions = () => world.api.store.list(Builtin.Deployment).map(({ metadata }) => metadata.resourceVersion);
     const before = listVersions();
     override('check', check);
-    await apply('OpenStackRestore', 'r', restoreSpec);
+    await cloud.restore('r');
     await until(() => conditionOf(cr('OpenStackRestore', 'r'), 'Stalled')?.status === 'True');
     expect(reasonOf(cr('OpenStackRestore', 'r'))).toBe(reason);
     expect(listVersions()).toEqual(before);
@@ -181,10 +222,10 @@ describe('OpenStackRestore', () => {
 
   it('imports only once if the operator restarts and the status is lost in every state', async () => {
     const cloud = await startCloud();
-    const { admin, apply, clock, cr, job, override, restartOperator, typeOf, until } = cloud;
+    const { admin, clock, cr, job, override, restartOperator, typeOf, until } = cloud;
     const restore = () => cr('OpenStackRestore', 'r');
     override('check', checkOutput());
-    await apply('OpenStackRestore', 'r', restoreSpec);
+    await cloud.restore('r');
     const [states, imports] = [new Set<string | undefined>([undefined]), new Set<string | undefined>([undefined])];
     while (!states.has('Succeeded')) {
       await until(() => !states.has(restore()?.status?.state));
@@ -203,33 +244,49 @@ describe('OpenStackRestore', () => {
     await admin.delete(Builtin.Job, { namespace, name: 'r-import' });
     await admin.delete(Builtin.Secret, { namespace, name: 'keys' });
     await clock.advance(5 * minute);
-    expect([...states]).toEqual(expect.arrayContaining(['Compatible', 'ServicesStopped', 'ServicesResumed']));
+    expect([...states]).toEqual(
+      expect.arrayContaining(['Confirmed', 'UndoPrepared', 'ServicesStopped', 'ServicesResumed']),
+    );
     expect([imports.size, job('r-import'), isReady(restore())]).toEqual([2, undefined, true]);
     expect([listPods(cloud, databaseClients), readKeys(cloud)]).toEqual([pods, keys]);
   });
 
   it('keeps the services stopped after a failed import, until another restore succeeds', async () => {
     const cloud = await startCloud();
-    const { admin, apply, clock, cr, override, typeOf, until } = cloud;
+    const { admin, clock, cr, override, typeOf, until } = cloud;
     override('check', checkOutput());
     const repair = override('import', { exitCode: 1 });
-    await apply('OpenStackRestore', 'r', restoreSpec);
+    await cloud.restore('r');
     await until(() => reasonOf(cr('OpenStackRestore', 'r')) === 'JobFailed');
     await admin.delete(typeOf('OpenStackRestore'), { namespace, name: 'r' });
     await clock.advance(2 * minute);
-    expect(listPods(cloud, databaseClients)).toEqual([]);
+    const keystone = () => cr('Keystone', 'c-keystone');
+    expect(conditionOf(keystone(), 'Stalled')).toMatchObject({ status: 'True', reason: 'RestoreIncomplete' });
+    expect(conditionOf(cloud.controlPlane(), 'Stalled')?.status).toBe('True');
+    await cloud.patch('Keystone', 'c-keystone', { metadata: { annotations: { [Annotation.paused]: null } } });
+    await clock.advance(2 * minute);
+    expect([reasonOf(keystone()), listPods(cloud, databaseClients)]).toEqual(['RestoreIncomplete', []]);
     repair();
-    await apply('OpenStackRestore', 'second', restoreSpec);
+    await cloud.restore('with-undo');
+    await until(() => cr('OpenStackRestore', 'with-undo')?.status?.state === 'Failed');
+    expect(reasonOf(cr('OpenStackRestore', 'with-undo'))).toBe('UndoBackupUnavailable');
+    await cloud.restore('second', { backupCurrentState: false });
     await until(() => isReady(cr('OpenStackRestore', 'second')));
   });
 
   it('recovers a control plane whose database volume was replaced', async () => {
-    const { admin, apply, cr, override, until } = await startCloud();
+    const cloud = await startCloud();
+    const { admin, cr, job, override, typeOf, until } = cloud;
     await admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-c-mariadb-0' });
     await admin.delete(Builtin.Pod, { namespace, name: 'c-mariadb-0' });
     await until(() => reasonOf(cr('MariaDB', 'c-mariadb')) === 'DataReplaced');
     override('check', checkOutput());
-    await apply('OpenStackRestore', 'r', restoreSpec);
-    await until(() => isReady(cr('OpenStackRestore', 'r')));
+    await cloud.restore('r');
+    await until(() => reasonOf(cr('OpenStackRestore', 'r')) === 'UndoBackupUnavailable');
+    expect(cr('OpenStackRestore', 'r')?.status?.waitingFor).toContain('spec.backupCurrentState');
+    expect(job('r-import')).toBeUndefined();
+    await admin.delete(typeOf('OpenStackRestore'), { namespace, name: 'r' });
+    await cloud.restore('second', { backupCurrentState: false });
+    await until(() => isReady(cr('OpenStackRestore', 'second')));
   });
 });

@@ -8,6 +8,7 @@ import type { KindDefinition } from '../../engine/kind.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
+import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { lastBackupTime } from '../../openstack/database/backup-time.ts';
 import { qualifiedDatabaseName } from '../../openstack/database/database.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
@@ -23,8 +24,13 @@ import {
   getLegacyBackupID,
   getMariaDB,
   isWaiting,
+  listKeySecretIds,
   listKeySecrets,
+  listReleases,
   listServices,
+  listSiblings,
+  parseReleases,
+  type CloudService,
   mariadbName,
   migrateOutcome,
   readLegacyStatus,
@@ -33,7 +39,7 @@ import {
   type DataKinds,
 } from './cloud.ts';
 import { archiveContainer, databaseContainer, jobWithTimeout, publicKeySecret, s3Credentials } from './containers.ts';
-import { backupFields, keepField, minimalCommonSpec } from './spec.ts';
+import { backupFields, keepField, minimalCommonSpec, releaseStatusField } from './spec.ts';
 import { annotate, defineOperation, task } from '../../resources/operation.ts';
 import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 
@@ -44,7 +50,7 @@ const spec = z.strictObject({
   keep: keepField
     .optional()
     .describe(
-      'Number of backups to keep, including this one. After this backup is verified, the operator deletes older backups that have the same schedule, or the same name if there is no schedule. If omitted, nothing is deleted.',
+      'Number of backups to keep, including this one. After this backup is verified, the operator deletes older backups that this control plane wrote with the same schedule, or with the same name if there is no schedule. It keeps the newest backup of each public key. If omitted, nothing is deleted.',
     ),
 });
 
@@ -96,6 +102,10 @@ function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefi
   return waitFor(scope, controlPlane, `Waiting for the ${change} of ${describeObject(controlPlane)} to finish`);
 }
 
+function mainDatabaseName({ kind: { service }, live: { metadata } }: CloudService): string {
+  return metadata.name === service.name ? service.name : qualifiedDatabaseName(metadata.name, service.name);
+}
+
 const inputs = (scope: Scope) => ({ backup: backupID(scope) });
 
 /** Declares the Job that dumps the databases in an init container, and then encrypts and uploads them. */
@@ -104,19 +114,26 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
     id: backupJob.id,
     inputs,
     container: (scope) => {
-      const { cr, name } = scope;
+      const { cr } = scope;
       const services = listMigratedServices(scope, kinds);
-      const releases = Object.fromEntries(services.map(({ kind, release }) => [kind.service.name, release]));
-      const backup = { id: backupID(scope), series: getControllerRef(cr)?.name ?? name, releases };
+      const releases = Object.fromEntries(services.map(({ id, release }) => [id, release]));
+      // A restored copy of the cloud has the same name and the same data, but its control plane has another UID.
+      const writer = getControlPlane(scope)?.metadata.uid;
+      const { kind, name } = getControllerRef(cr) ?? { kind: cr.kind, name: scope.name };
+      const createdAt = new Date(scope.now).toISOString();
+      const backup = { id: backupID(scope), writer, series: `${kind}/${name}`, releases, createdAt };
+      const encrypting = kinds.services.filter((each) => listKeySecretIds(each).length > 0);
       const dump = databaseContainer(scope, 'dump', dumpScript, {
         env: {
           KEYS: keysDirectory,
           KEYSTONE_DATABASE: qualifiedDatabaseName(componentName(scope, 'keystone'), 'keystone'),
+          ENCRYPTED_DATABASES: `(^|__)(${encrypting.map(({ service }) => service.name).join('|')})$`,
+          DATABASES_WITH_KEYS: services.map(mainDatabaseName).join(),
           ...(cr.spec.testRestore && { TEST_RESTORE: 'true' }),
         },
         mounts: services
-          .flatMap(({ kind }) => listKeySecrets(kind))
-          .map((suffix) => ({ path: `${keysDirectory}/${suffix}`, secret: componentName(scope, suffix) })),
+          .flatMap(listKeySecrets)
+          .map(({ entry, name: secret }) => ({ path: `${keysDirectory}/${entry}`, secret })),
       });
       return { ...archiveContainer(scope, 'upload', backup, cr.spec.publicKeySecretName), initContainers: [dump] };
     },
@@ -136,7 +153,33 @@ function archiveJob(id: 'verify' | 'prune'): ManagedResource<Spec> {
     id,
     inputs,
     container: (scope) => archiveContainer(scope, id, { id: backupID(scope), keep: scope.cr.spec.keep }),
+    ...(id === 'verify' && {
+      output: { pattern: jobOutputPatterns.verification, missingMessage: 'it does not describe the backup' },
+    }),
   });
+}
+
+/** Retention waits for each restore that has not read its backup yet, because it could delete that backup. */
+const pruneJob = withHold(archiveJob('prune'), ({ scope, action }) => {
+  const restore = listSiblings(scope, 'OpenStackRestore').find(
+    ({ status }) =>
+      status?.state !== 'Failed' &&
+      !status?.conditions?.some((each) => each.type === 'Imported' && each.status === 'True'),
+  );
+  if (action.verb !== 'create' || restore === undefined) return undefined;
+  const { blocked } = waitFor(
+    scope,
+    restore,
+    `Old backups are kept until ${describeObject(restore)} has read its backup`,
+  );
+  return { ...blocked, health: 'blocked' };
+});
+
+function buildStatus(scope: Scope) {
+  if ((getLegacyBackupID(scope) ?? scope.checkpoint.jobs['verify']) === undefined) return {};
+  const [, size, releases = ''] = scope.checkpoint.jobOutputs['verify']?.split(' ') ?? [];
+  const release = listReleases(parseReleases(releases)).join(', ');
+  return { backupID: backupID(scope), ...(size && { release, sizeBytes: Number(size) }) };
 }
 
 /**
@@ -178,8 +221,13 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
           .max(64)
           .optional()
           .describe('ID of the backup, for spec.backupID of an OpenStackRestore. Set when the backup is verified.'),
+        release: releaseStatusField,
+        sizeBytes: z.int().optional().describe('Size of the stored files, in bytes. Set when the backup is verified.'),
       }),
-      columns: [{ name: 'Backup-ID', jsonPath: '.status.backupID' }],
+      columns: [
+        { name: 'Backup-ID', jsonPath: '.status.backupID' },
+        { name: 'Release', jsonPath: '.status.release' },
+      ],
     },
     {
       version: 2,
@@ -209,15 +257,14 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
             description: 'The backups beyond spec.keep are deleted from the storage.',
             completeWhen: 'old backups deleted',
             resources: [
-              optionalResource(archiveJob('prune'), ({ cr }) =>
+              optionalResource(pruneJob, ({ cr }) =>
                 cr.spec.keep === undefined ? { ...unneeded, message: 'spec.keep is not set' } : undefined,
               ),
             ],
           },
         },
       ],
-      status: (scope) =>
-        (getLegacyBackupID(scope) ?? scope.checkpoint.jobs['verify']) ? { backupID: backupID(scope) } : {},
+      status: buildStatus,
     },
   );
 }

@@ -15,7 +15,7 @@ import {
 import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import type { BlockedResult } from '../../resources/jobs/job.ts';
 import type { KubeObject, ResourceType } from '../../../kube/object.ts';
-import type { CommonSpec } from './spec.ts';
+import type { BackupStorage, CommonSpec } from './spec.ts';
 import { Annotation, API_GROUP, API_VERSION } from '../../openstack/operator.ts';
 
 /** The definitions of the custom resource kinds, such as MariaDB and Keystone, whose data a backup contains. */
@@ -27,8 +27,10 @@ export interface DataKinds {
 
 type Scope = RenderContext<CommonSpec>;
 
-/** An OpenStack service of the control plane: its kind, its custom resource and the checkpoint in its status. */
+/** An OpenStack service that uses the control plane's MariaDB: its kind, its custom resource and the checkpoint in its status. */
 export interface CloudService {
+  /** Identifies the service in a backup: `heat` for a component, and `heat.NAME` for a standalone resource. */
+  readonly id: string;
   readonly kind: OpenStackServiceKind;
   readonly live: StoredResource;
   readonly checkpoint: Checkpoint | undefined;
@@ -56,16 +58,48 @@ export function getMariaDB(scope: Scope): StoredResource | undefined {
   return scope.getCustomResource('MariaDB', mariadbName(scope));
 }
 
+/** Returns every service that has its database in the MariaDB of the control plane, also a standalone one. */
 export function listServices(scope: Scope, { services }: DataKinds): CloudService[] {
-  return services.flatMap((kind) => {
-    const live = scope.getCustomResource(kind.type.kind, componentName(scope, kind.service.name));
-    return live === undefined ? [] : [{ kind, live, checkpoint: readStatusCheckpoint(live) }];
-  });
+  const resources: readonly StoredResource<{ mariadbRef?: string }>[] = scope.lookup.namespaceResources();
+  return services.flatMap((kind) =>
+    resources
+      .filter((live) => live.kind === kind.type.kind && live.spec?.mariadbRef === mariadbName(scope))
+      .map((live) => {
+        const [{ name }, service] = [live.metadata, kind.service.name];
+        const id = name === componentName(scope, service) ? service : `${service}.${name}`;
+        return { id, kind, live, checkpoint: readStatusCheckpoint(live) };
+      })
+      .toSorted((a, b) => a.id.localeCompare(b.id, 'en')),
+  );
 }
 
-/** Returns the name suffixes of the Secrets whose keys encrypt data in a service's database, such as `barbican-kek`. */
-export function listKeySecrets({ service, managedResources }: OpenStackServiceKind): string[] {
-  return managedResources.flatMap(({ id, encryptsData }) => (encryptsData === true ? [`${service.name}-${id}`] : []));
+/** Returns the IDs of a kind's Secrets whose keys encrypt data in its database, such as `kek`. */
+export function listKeySecretIds({ managedResources }: OpenStackServiceKind): string[] {
+  return managedResources.flatMap(({ id, encryptsData }) => (encryptsData === true ? [id] : []));
+}
+
+/** Returns the Secrets with the encryption keys of a service. `entry` names the Secret in the key file of a backup. */
+export function listKeySecrets({ id, kind, live }: CloudService): { name: string; entry: string }[] {
+  return listKeySecretIds(kind).map((suffix) => ({
+    name: `${live.metadata.name}-${suffix}`,
+    entry: `${id}-${suffix}`,
+  }));
+}
+
+/** Parses `keystone=2026.1,nova=2026.1` into a map from the ID of each service to the release of its schema. */
+export function parseReleases(text: string): Readonly<Record<string, string>> {
+  return Object.fromEntries(text.split(',').flatMap((entry) => (entry === '' ? [] : [entry.split('=')])));
+}
+
+/** Returns the different releases in a map from `parseReleases`, oldest first. */
+export const listReleases = (releases: Readonly<Record<string, string>>): string[] =>
+  [...new Set(Object.values(releases))].toSorted();
+
+/** The key in `checkpoint.jobOutputs` under which a restore stores the storage of the OpenStackBackup that it names. */
+export const storageKey = 'storage';
+
+export function getStorage({ cr, checkpoint }: Scope): BackupStorage {
+  return cr.spec.storage ?? (JSON.parse(checkpoint.jobOutputs[storageKey] ?? '{}') as BackupStorage);
 }
 
 /** Returns the Pods of a custom resource in this namespace. */
@@ -75,6 +109,12 @@ export function listPodsOf(scope: Scope, kind: string, name: string): CachedPod[
     .filter(
       ({ metadata: { labels } }) => labels?.[Label.name] === kind.toLowerCase() && labels[Label.instance] === name,
     );
+}
+
+/** Returns the custom resources of a kind, such as OpenStackRestore, that refer to the same control plane. */
+export function listSiblings(scope: Scope, kind: string): StoredResource[] {
+  const resources: readonly StoredResource<Partial<CommonSpec>>[] = scope.lookup.namespaceResources();
+  return resources.filter((each) => each.kind === kind && each.spec?.controlPlaneRef === scope.cr.spec.controlPlaneRef);
 }
 
 /** Returns the name of the OpenStackRestore that has locked or paused a component. */
@@ -128,8 +168,8 @@ export function migrateOutcome(scope: Scope): OperationProgress | undefined {
     (key) => key in (scope.cr.metadata.annotations ?? {}),
   );
   if (marker === undefined || restoreOf(getMariaDB(scope)) === scope.name) return undefined;
-  const message = `${describeObject(scope.cr)} is a copy of another ${scope.kind}, so it changed nothing. To run it, create it again without the annotation ${marker}`;
-  return { outcome: { state: 'Failed', reason: 'Duplicate', message } };
+  const message = `${describeObject(scope.cr)} is a copy of another ${scope.kind}, so it changed nothing. To run it, create it with a new name and without the annotation ${marker}`;
+  return { outcome: { state: 'Failed', reason: 'Duplicate', message }, isSpent: true };
 }
 
 /** Returns the backup ID if the operator version 0.1.0 finished this backup or restore. */

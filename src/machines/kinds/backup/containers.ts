@@ -11,8 +11,8 @@ import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerMount, ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { userSecret } from '../../resources/data/secret.ts';
-import { componentName, getMariaDB } from './cloud.ts';
-import type { CommonSpec } from './spec.ts';
+import { componentName, getMariaDB, getStorage } from './cloud.ts';
+import type { BackupStorage, CommonSpec } from './spec.ts';
 import { serviceAddress } from '../../openstack/pods/server-addresses.ts';
 
 const archiveScript = asset(import.meta.url, 'scripts/archive.py');
@@ -28,7 +28,7 @@ export function s3Credentials<Spec extends CommonSpec>(): ManagedResource<Spec>[
   return Object.entries({ 's3-key-id': 'accessKeyID', 's3-secret': 'secretAccessKey' } as const).map(([id, key]) =>
     userSecret<Spec>({
       id,
-      name: ({ storage }) => storage.s3?.secretName,
+      name: (_, scope) => getStorage(scope).s3?.secretName,
       key,
       field: 'storage.s3.secretName',
     }),
@@ -58,14 +58,9 @@ export function jobWithTimeout<Spec extends CommonSpec>(
  * Returns the options that all backup and restore containers share. Their Pods use the node selector, tolerations, Pod
  * labels and Pod annotations of the MariaDB resource.
  */
-function baseContainer(scope: Scope, name: string) {
-  const mariadb: StoredResource<PodScheduling> | undefined = getMariaDB(scope);
+export function baseContainer(mariadb: StoredResource<PodScheduling> | undefined, { resources }: PodScheduling) {
   const { nodeSelector, tolerations, podLabels, podAnnotations } = mariadb?.spec ?? {};
-  return {
-    name,
-    user: mysqlUid,
-    scheduling: { nodeSelector, tolerations, podLabels, podAnnotations, resources: scope.cr.spec.resources },
-  };
+  return { user: mysqlUid, scheduling: { nodeSelector, tolerations, podLabels, podAnnotations, resources } };
 }
 
 function releaseOf(scope: Scope, kind: string): string | undefined {
@@ -82,14 +77,27 @@ export function archiveContainer(
   backup: object,
   keySecretName?: string,
 ): ContainerOptions {
-  const { controlPlaneRef, storage } = scope.cr.spec;
   const release = releaseOf(scope, 'Glance') ?? releaseOf(scope, 'MariaDB') ?? releaseForNewResources(scope);
+  const request = { controlPlane: scope.cr.spec.controlPlaneRef, ...backup };
   return {
-    ...baseContainer(scope, command),
+    ...baseContainer(getMariaDB(scope), scope.cr.spec),
+    ...archiveCommand(command, request, getStorage(scope), keySecretName),
     image: kollaImage(scope, 'glance-api', release),
+  };
+}
+
+/** Returns the name, command, environment and mounts of a container that runs `archive.py`. */
+export function archiveCommand(
+  command: string,
+  backup: { readonly controlPlane: string },
+  storage: BackupStorage,
+  keySecretName?: string,
+): Omit<ContainerOptions, 'image' | 'user'> {
+  return {
+    name: command,
     command: [kollaVenvBinary('python3'), '-c', archiveScript, command],
     env: {
-      BACKUP: JSON.stringify({ controlPlane: controlPlaneRef, ...backup }),
+      BACKUP: JSON.stringify(backup),
       STORAGE: JSON.stringify(storage.s3 ?? { path: volumeDirectory }),
       SECRETS: secretsDirectory,
       WORK: workDirectory,
@@ -121,7 +129,8 @@ export function databaseContainer(
   const release = releaseOf(scope, 'MariaDB') ?? releaseForNewResources(scope);
   const secret = componentName(scope, 'mariadb', 'config');
   return {
-    ...baseContainer(scope, name),
+    ...baseContainer(getMariaDB(scope), scope.cr.spec),
+    name,
     image: getMariaDB(scope)?.spec?.image ?? kollaImage(scope, 'mariadb-server', release),
     command: ['bash', '-c', script, name, '--defaults-file=/etc/database/admin.cnf', '--ssl-ca=/etc/database/ca.crt'],
     servers: [serviceAddress(scope, componentName(scope, 'mariadb'), 3306)],

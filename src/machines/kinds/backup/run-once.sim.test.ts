@@ -20,7 +20,7 @@ const reach = (cloud: Cloud, state: string) => cloud.until(() => statusOf(cloud)
 async function startRestore(release?: string, spec: object = {}): Promise<Cloud> {
   const cloud = await startCloud();
   cloud.override('check', checkOutput(release));
-  await cloud.apply(kind, 'r', { ...restoreSpec, ...spec });
+  await cloud.restore('r', spec);
   return cloud;
 }
 
@@ -48,12 +48,12 @@ describe('a restore runs once', () => {
     const listChanges = watchChanges(cloud);
     for (let round = 0; round < 2; round++) {
       await deleteRestore(cloud);
-      await cloud.apply(kind, 'r', { ...restoreSpec, ...(round === 0 && { backupID: 'b-1' }) });
+      await cloud.restore('r', round === 0 ? { timeoutMinutes: 5 } : {});
       await reach(cloud, 'Failed');
       expect(statusOf(cloud)?.cause?.reason).toBe('Duplicate');
     }
     expect(listChanges()).toEqual([]);
-    await cloud.apply(kind, 'other', restoreSpec);
+    await cloud.restore('other');
     await cloud.until(() => listChanges().includes('other-import'));
   });
 
@@ -61,7 +61,7 @@ describe('a restore runs once', () => {
     const cloud = await startRestore();
     await reach(cloud, 'ServicesResumed');
     await deleteRestore(cloud);
-    await cloud.apply(kind, 'r', restoreSpec);
+    await cloud.restore('r');
     await reach(cloud, 'Failed');
     expect(statusOf(cloud)?.cause?.reason).toBe('Duplicate');
   });
@@ -101,7 +101,7 @@ describe('a restore runs once', () => {
     expect(statusOf(cloud)).toMatchObject({ state: 'Failed', cause: { reason: 'BackupIncompatible' } });
     expect(cloud.job('r-import')).toBeUndefined();
     await deleteRestore(cloud);
-    await cloud.apply(kind, 'r', restoreSpec);
+    await cloud.restore('r');
     await reach(cloud, 'Succeeded');
   });
 
@@ -122,7 +122,7 @@ describe('a restore runs once', () => {
   });
 
   it('ignores the deadline after its start, fails after ten imports, and lets another restore take over', async () => {
-    const cloud = await startRestore(undefined, { startDeadlineMinutes: 2 });
+    const cloud = await startRestore(undefined, { startDeadlineMinutes: 2, backupCurrentState: false });
     const repair = cloud.override('import', { exitCode: 1 });
     await cloud.clock.advance(35 * minute);
     await reach(cloud, 'Failed');
@@ -130,7 +130,7 @@ describe('a restore runs once', () => {
     expect(statusOf(cloud)?.locks).toBeUndefined();
     expect(cloud.get(Builtin.Deployment, 'c-keystone-api')?.spec?.replicas).toBe(0);
     repair();
-    await cloud.apply(kind, 'second', restoreSpec);
+    await cloud.restore('second', { backupCurrentState: false });
     await cloud.until(() => isReady(cloud.cr(kind, 'second')));
     expect([statusOf(cloud)?.state, readKeys(cloud)]).toEqual(['Failed', keys]);
   });
@@ -172,6 +172,16 @@ describe('an upgrade from the operator version 0.1.0', () => {
     await reach(cloud, 'Succeeded');
     expect([statusOf(cloud)?.['backupID'], readKeys(cloud)]).toEqual(['b-1', keys]);
     expect(listChanges()).not.toContain('r-import');
+  });
+
+  it('keeps refusing the name of a finished restore that has lost its status', async () => {
+    const cloud = await startCloud();
+    await cloud.apply(kind, 'r', restoreSpec, { annotations: { [Annotation.completed]: 'b-1' } });
+    await reach(cloud, 'Failed');
+    await deleteRestore(cloud);
+    await cloud.restore('r');
+    await reach(cloud, 'Failed');
+    expect([statusOf(cloud)?.cause?.reason, cloud.job('r-check')]).toEqual(['Duplicate', undefined]);
   });
 
   it('ends a refused restore', async () => {

@@ -6,9 +6,10 @@ import type { ManagedResource, Observation } from '../../engine/managed-resource
 import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
+import { waitingForBackupState } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 import { cronScheduleField, latestScheduledTime, nextScheduledTime } from '../../resources/jobs/schedule.ts';
-import { describeObject, isWaiting, requireMariaDB } from './cloud.ts';
+import { describeObject, getControlPlane, isWaiting, requireMariaDB } from './cloud.ts';
 import { publicKeySecret, s3Credentials } from './containers.ts';
 import { backupFields, keepField, minimalCommonSpec } from './spec.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
@@ -31,7 +32,12 @@ type Scope = RenderContext<Spec>;
  * schedule would create that backup again if a user deleted it.
  */
 const newestKey = 'newest-backup';
-const dayMs = 24 * 3_600_000;
+/** The key that stores the name suffix of a backup that failed or was skipped, until a later one has succeeded. */
+const missedKey = 'missed-backup';
+/** The key that identifies the last upgrade for which the schedule has created a backup. */
+const upgradeKey = 'upgrade-backup';
+/** The schedule polls for an upgrade that needs a backup, because changes of the control plane trigger no reconcile. */
+const pollIntervalMs = 60_000;
 
 /** Returns the name suffix for a scheduled time, such as `202601020300`. */
 const suffixFor = (time: number): string => new Date(time).toISOString().replaceAll(/\D/g, '').slice(0, 12);
@@ -42,6 +48,24 @@ const hasFailed = ({ status }: StoredResource): boolean => ['Retry', 'UserAction
 /** Returns true if the backup has failed, or if the operator is retrying one of its Jobs. */
 const isFailing = (backup: StoredResource): boolean =>
   hasFailed(backup) || Object.keys(backup.status?.machine?.attempts ?? {}).length > 0;
+
+/** Returns an ID of the upgrade that waits for a backup from this schedule, or undefined if there is none. */
+function findWaitingUpgrade(scope: Scope): string | undefined {
+  const controlPlane: StoredResource<{ backupBeforeUpgrade?: { scheduleRef?: string } }> | undefined =
+    getControlPlane(scope);
+  const { metadata, spec: { backupBeforeUpgrade } = {}, status } = controlPlane ?? {};
+  const isWaitingForBackup = status?.workflows?.some(({ state }) => state === waitingForBackupState) === true;
+  const id = `${metadata?.uid}/${metadata?.generation}`;
+  const isNew = scope.checkpoint.jobOutputs[upgradeKey] !== id;
+  return backupBeforeUpgrade?.scheduleRef === scope.name && isWaitingForBackup && isNew ? id : undefined;
+}
+
+/** Returns the name suffix of the backup that is due, or undefined. `newest` belongs to the last created backup. */
+function findDueBackup(scope: Scope, newest: string): string | undefined {
+  const time = findWaitingUpgrade(scope) ? scope.now : latestScheduledTime(scope.cr.spec.schedule, scope.now);
+  const isDue = time >= Date.parse(scope.cr.metadata.creationTimestamp ?? '') && suffixFor(time) > newest;
+  return isDue ? suffixFor(time) : undefined;
+}
 
 export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
   /** Returns the backups of this schedule, newest first. */
@@ -56,15 +80,15 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
    * undefined if there is nothing to do. `newest` is the name suffix of the last backup that was created.
    */
   const planAction = (scope: Scope, backups: readonly StoredResource[], newest: string): Observation['action'] => {
-    const { schedule, ...backupSpec } = scope.cr.spec;
+    const { schedule: _, ...backupSpec } = scope.cr.spec;
     const expired = backups.filter(isCompleted)[backupSpec.keep];
     if (expired !== undefined)
       return buildDeleteAction(type, expired, 'Background', 'deleting the resource of a backup beyond spec.keep');
-    const time = latestScheduledTime(schedule, scope.now);
-    if (time < Date.parse(scope.cr.metadata.creationTimestamp ?? '') || suffixFor(time) <= newest) return undefined;
+    const due = findDueBackup(scope, newest);
+    if (due === undefined) return undefined;
     const unfinished = backups.find((backup) => !isCompleted(backup));
     if (unfinished === undefined) {
-      const name = () => managedResourceName(scope, suffixFor(time));
+      const name = () => managedResourceName(scope, due);
       const object = buildManagedObject(scope, { id: 'backups', type, retain: false, name }, 'backups');
       return { verb: 'create', type, object: { ...object, spec: backupSpec } };
     }
@@ -77,23 +101,43 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
     const mariadb = requireMariaDB(scope);
     if (isWaiting(mariadb)) return { ...mariadb.blocked, health: 'blocked', completed: false };
     const backups = listBackups(scope);
-    const [latest] = backups;
     const newest = [scope.checkpoint.jobOutputs[newestKey] ?? '', ...backups.map(suffixOf)].toSorted().at(-1) ?? '';
     const action = planAction(scope, backups, newest);
+    const unfinished = backups.find((backup) => !isCompleted(backup));
+    const isSkipping = unfinished !== undefined && findDueBackup(scope, newest) !== undefined;
+    const missed =
+      unfinished && (isSkipping || isFailing(unfinished))
+        ? suffixOf(unfinished)
+        : scope.checkpoint.jobOutputs[missedKey];
+    const isMissed =
+      missed !== undefined && !backups.some((backup) => isCompleted(backup) && suffixOf(backup) >= missed);
+    // The request is handled once a backup is running, so that a failed backup is not repeated in a loop.
+    const upgrade = unfinished && !hasFailed(unfinished) ? findWaitingUpgrade(scope) : undefined;
+    const jobOutputs = {
+      [newestKey]: newest,
+      [missedKey]: isMissed ? missed : undefined,
+      ...(upgrade && { [upgradeKey]: upgrade }),
+    };
     const common = {
       completed: true,
-      requeueAt: Math.min(nextScheduledTime(scope.cr.spec.schedule, scope.now), scope.now + dayMs),
-      checkpointPatch: { jobOutputs: { [newestKey]: newest } },
+      requeueAt: Math.min(nextScheduledTime(scope.cr.spec.schedule, scope.now), scope.now + pollIntervalMs),
+      checkpointPatch: { jobOutputs },
+      involvedObject: { kind: scope.kind, name: scope.name },
       ...(action && { action }),
     };
-    if (latest !== undefined && !isCompleted(latest) && isFailing(latest)) {
-      const message = `${describeObject(latest)} has not succeeded: ${latest.status?.waitingFor}`;
-      const involvedObject = { kind: latest.kind, name: latest.metadata.name };
-      return { ...common, health: 'failed', reason: 'NotReady', message, involvedObject };
+    if (!isMissed) {
+      const message = 'The schedule is active, and has not missed a backup';
+      return { ...common, health: 'ready', reason: 'Ready', message, nonBlocking: true };
     }
-    const involvedObject = { kind: scope.kind, name: scope.name };
-    const message = 'The schedule is active, and its latest backup has not failed';
-    return { ...common, health: 'ready', reason: 'Ready', message, involvedObject, nonBlocking: true };
+    const failed = { ...common, health: 'failed', reason: 'BackupMissed' } as const;
+    if (unfinished === undefined)
+      return {
+        ...failed,
+        message: 'The last backup did not succeed. The schedule stays Degraded until the next one does',
+      };
+    const message = `A scheduled backup is missing, because ${describeObject(unfinished)} has not succeeded: ${unfinished.status?.waitingFor ?? 'It has not started'}`;
+    const involvedObject = { kind: unfinished.kind, name: unfinished.metadata.name };
+    return { ...failed, message, involvedObject, ...(isFailing(unfinished) && { reason: 'NotReady' }) };
   };
 
   const backups: ManagedResource<Spec> = {

@@ -71,7 +71,12 @@ export const commonFields = {
   resources: schedulingFields.resources,
 };
 
-export type CommonSpec = z.output<z.ZodObject<typeof commonFields>>;
+export type BackupStorage = z.output<typeof storageField>;
+
+/** A restore that names an OpenStackBackup has no `storage`. */
+export type CommonSpec = Omit<z.output<z.ZodObject<typeof commonFields>>, 'storage'> & {
+  readonly storage?: BackupStorage | undefined;
+};
 
 export const keepField = z.int().min(1).max(200);
 
@@ -88,5 +93,11 @@ export const backupFields = {
       'Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for the restored data. Defaults to false.',
     ),
 };
+
+export const releaseStatusField = z
+  .string()
+  .max(64)
+  .optional()
+  .describe('OpenStack release of the data in the backup. Lists several releases if the services differ.');
 
 export const minimalCommonSpec = { controlPlaneRef: 'cloud', storage: { claimName: 'backups' } };

@@ -9,7 +9,12 @@ import { middlewareSections } from '../../openstack/config/component-config.ts';
 import { defineOpenStackService } from '../../openstack/service/define-service.ts';
 import { castellanRestrictedOptions } from '../../openstack/config/forbidden-options.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
-import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from '../../openstack/service/service-container.ts';
+import {
+  configFileMounts,
+  kollaVenvBinary,
+  relaxedGcScript,
+  rpcPatchesScript,
+} from '../../openstack/service/service-container.ts';
 import { infrequentReadiness, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { cinderApiPort } from './client.ts';
 import { backendSection, cinderConfigPath, cinderSections } from './config.ts';
@@ -23,6 +28,7 @@ const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 const useInternalKeystoneScript = asset(import.meta.url, 'scripts/use_internal_keystone.py');
 const runServiceScript = asset(import.meta.url, 'scripts/run_service.py');
 const hasHeartbeatsScript = asset(import.meta.url, 'scripts/has_heartbeats.sh');
+const auditScript = asset(import.meta.url, 'scripts/audit_volumes.py');
 
 const ceph = defineCephClient<CinderSpec>({
   users: {
@@ -79,6 +85,21 @@ export const cinder = defineOpenStackService({
   },
   messaging: {},
   ceph,
+  audit: {
+    script: auditScript,
+    settings: ({ cr: { spec } }) => {
+      const pools = Object.fromEntries(spec.backends.map(({ name, pool }) => [backendSection(name), pool]));
+      return { config: cinderConfigPath, user: spec.rbd.user, pools };
+    },
+    container: (scope) => ({
+      image: relatedServiceImage(scope, 'cinder-api', 'cinder-volume'),
+      user: uid,
+      mounts: configFileMounts(scope, {
+        [cinderConfigPath]: 'cinder.conf',
+        ...ceph.mountedFiles(scope.cr.spec, ['rbd']),
+      }),
+    }),
+  },
   api: {
     port: cinderApiPort,
     wsgi: 'cinder.wsgi.api:application',

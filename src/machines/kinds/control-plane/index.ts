@@ -9,6 +9,7 @@ import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { isPrivilegeMissing } from '../../engine/status/nodes.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
+import { auditConditionType } from '../../openstack/service/audit.ts';
 import { housekeepingConditionType } from '../../openstack/service/housekeeping.ts';
 import { identityCatalogType } from '../../openstack/service/identity.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
@@ -196,8 +197,8 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ...components
           .flatMap((component) => copyCondition(getComponent(scope, component.kind, component.id), 'SchemaConsistent'))
           .slice(0, 1),
-        ...worstCondition(
-          components.flatMap(({ kind, id }) => copyCondition(getComponent(scope, kind, id), housekeepingConditionType)),
+        ...[housekeepingConditionType, auditConditionType].flatMap((type) =>
+          worstCondition(components.flatMap(({ kind, id }) => copyCondition(getComponent(scope, kind, id), type))),
         ),
       ],
       status: (scope) => ({

@@ -8,7 +8,7 @@ import type { MessagingSpec } from '../../openstack/service/messaging.ts';
 import { defaultRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import { deletionPolicyField, releaseField } from '../../openstack/config/spec-fields.ts';
-import { celValidations } from '../../resources/field-validation.ts';
+import { celValidations, objectNameField } from '../../resources/field-validation.ts';
 import { networkPolicyField } from '../../resources/network/network-policy.ts';
 import { keystone } from '../keystone/index.ts';
 import { haReplicasOf } from './ha-rollout.ts';
@@ -75,10 +75,15 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
         .max(10_080)
         .default(60)
         .describe('Maximum age of the latest backup when the upgrade starts, in minutes. Defaults to 60.'),
+      scheduleRef: objectNameField('an OpenStackBackupSchedule')
+        .optional()
+        .describe(
+          'Name of an OpenStackBackupSchedule of this control plane. If set, that schedule creates the backup as soon as an upgrade needs one. If omitted, the upgrade waits until a backup exists.',
+        ),
     })
     .optional()
     .describe(
-      'If set, an upgrade of spec.release starts only when a recent backup exists. The operator does not create that backup. An empty object ({}) is enough to require it.',
+      'If set, an upgrade of spec.release starts only when a recent backup exists. An empty object ({}) is enough to require it.',
     ),
   availability: z
     .enum(['Single', 'HA'])

@@ -20,6 +20,7 @@ import {
   releaseRejectedState,
   rollbackStatePrefix,
   upgradeWorkflowName,
+  waitingForBackupState,
 } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { mariadb } from '../mariadb/index.ts';
 import type { ControlPlaneSpec } from './spec.ts';
@@ -79,7 +80,6 @@ type Direction = 'upgrade' | 'rollback';
 const lock = useDatabaseLock<ControlPlaneSpec>('upgrade', (scope) => managedResourceName(scope, 'mariadb'));
 
 const pointOfNoReturnState = 'PointOfNoReturn';
-const waitingForBackupState = 'WaitingForBackup';
 const rollbackRejectedState = 'RollbackRejected';
 const upgradingState = (kind: string): string => `Upgrading${kind}`;
 const rollingBackState = (kind: string): string => rollbackStatePrefix + kind;
@@ -120,12 +120,7 @@ export function defineControlPlaneUpgrade(
       const skipsWait =
         isRollback && state !== rollbackRejectedState && (service.isFailing || isChangingRelease(service));
       if (state === waitingForBackupState)
-        return {
-          currentRelease: service.release,
-          reason: 'BackupRequired',
-          message: `The upgrade to release ${target} is waiting for a backup that is at most ${scope.cr.spec.backupBeforeUpgrade?.maxAgeMinutes} minutes old (spec.backupBeforeUpgrade). Create an OpenStackBackup`,
-          involvedObject: { kind: scope.kind, name: scope.name },
-        };
+        return { currentRelease: service.release, ...describeBackupWait(scope, target) };
       const lockWait = workflow.states[state]?.lock && claimLock(scope, lock).wait;
       if (lockWait !== undefined)
         return {
@@ -179,6 +174,18 @@ export function defineControlPlaneUpgrade(
       return { release, rollback: describeRollback(deployed, from, target) };
     },
   };
+}
+
+function describeBackupWait(scope: Scope, target: string): Omit<UpgradeHold, 'currentRelease'> {
+  const { maxAgeMinutes, scheduleRef: name } = scope.cr.spec.backupBeforeUpgrade ?? {};
+  const wait = `The upgrade to release ${target} is waiting for a backup that is at most ${maxAgeMinutes} minutes old (spec.backupBeforeUpgrade)`;
+  const required = { reason: 'BackupRequired', involvedObject: { kind: scope.kind, name: scope.name } };
+  if (name === undefined) return { ...required, message: `${wait}. Create an OpenStackBackup` };
+  const kind = 'OpenStackBackupSchedule';
+  const schedule: StoredResource<{ controlPlaneRef: string }> | undefined = scope.getCustomResource(kind, name);
+  return schedule?.spec?.controlPlaneRef === scope.name
+    ? { reason: 'Waiting', message: `${wait}. ${kind}/${name} creates it`, involvedObject: { kind, name } }
+    : { ...required, message: `${wait}. This control plane has no ${kind}/${name}. Create it, or correct scheduleRef` };
 }
 
 /** Returns true if `spec.backupBeforeUpgrade` is set and no recent backup exists. */

@@ -10,7 +10,9 @@ import { desiredRelease } from '../../openstack/upgrade/releases.ts';
 import { kollaVenvBinary, relaxedGcScript } from '../../openstack/service/service-container.ts';
 import { glanceRestrictedOptions } from './restricted-options.ts';
 import {
+  glanceAudit,
   glanceCeph,
+  glanceConfigPath,
   glanceUid,
   imageVolumePath,
   storeFields,
@@ -53,6 +55,7 @@ export const glance = defineOpenStackService({
   fields: storeFields,
   crd: { rules: storeRules },
   ceph: glanceCeph,
+  audit: glanceAudit,
   files: glanceCeph.files,
   api: {
     port: 9292,
@@ -78,7 +81,7 @@ export const glance = defineOpenStackService({
   // The table `images` is not purged, because its rows prevent the reuse of an image ID for other data (OSSN-0075).
   housekeeping: ({ days }) => [['glance-manage', 'db', 'purge', '--age_in_days', days, '--max_rows', '-1']],
   config: {
-    '/etc/glance/glance-api.conf': (scope) => ({
+    [glanceConfigPath]: (scope) => ({
       ...storeSections(scope.cr.spec),
       barbican: barbicanClientSection(scope),
       paste_deploy: { flavor: 'keystone' },

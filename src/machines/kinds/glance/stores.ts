@@ -1,7 +1,12 @@
 /** The stores that hold Glance's images: a PersistentVolumeClaim, a Ceph pool, or both during a migration. */
 
 import * as z from 'zod';
+import { asset } from '../../engine/asset.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
+import { selectorLabels } from '../../engine/ownership.ts';
+import { managedResourceName } from '../../engine/render-context.ts';
+import type { AuditOptions } from '../../openstack/service/audit.ts';
+import { configFileMounts } from '../../openstack/service/service-container.ts';
 import { cephConfigPath, defineCephClient, radosTimeoutSeconds } from '../../openstack/ceph/client.ts';
 import { cephClusterField, cephPoolField, cephUserFields, cephWithRbdRule } from '../../openstack/ceph/spec.ts';
 import { rbdLocation } from '../../openstack/ceph/storage-change.ts';
@@ -11,6 +16,7 @@ import { storageField, storageRules } from '../../openstack/config/spec-fields.t
 import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 
 export const glanceUid = 42415;
+export const glanceConfigPath = '/etc/glance/glance-api.conf';
 export const imageVolumePath = '/var/lib/glance';
 
 export const storeFields = {
@@ -64,6 +70,22 @@ export const glanceCeph = defineCephClient<Spec>({
     ],
   },
 });
+
+export const glanceAudit: AuditOptions<Spec> = {
+  script: asset(import.meta.url, 'scripts/audit_images.py'),
+  settings: ({ cr: { spec } }) => ({
+    config: glanceConfigPath,
+    ...(spec.rbd && { rbd: { user: spec.rbd.user, pool: spec.rbd.pool } }),
+    ...(usesFileStore(spec) && { directory: `${imageVolumePath}/images` }),
+  }),
+  container: (scope) => {
+    const files = { [glanceConfigPath]: 'glance-api.conf', ...glanceCeph.mountedFiles(scope.cr.spec) };
+    const container = { image: imageFor(scope, 'glance-api'), user: glanceUid, mounts: configFileMounts(scope, files) };
+    if (!usesFileStore(scope.cr.spec)) return container;
+    const volume = { path: imageVolumePath, claim: managedResourceName(scope, 'images') };
+    return { ...container, mounts: [...container.mounts, volume], nextTo: selectorLabels(scope, 'api') };
+  },
+};
 
 /**
  * Returns the allowed image import methods. Without the file store, there are none: an import stages the image on a

@@ -55,6 +55,7 @@ const service: ServiceDescriptor = {
   wsgiModule,
   usesMessaging: false,
   usesApiVolume: () => false,
+  hasAudit: () => false,
   rollback: 'supported',
   restrictedOptions: [],
   controlPlane: {

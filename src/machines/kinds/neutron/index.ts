@@ -42,7 +42,6 @@ export const activateMigratedPortScript = asset(import.meta.url, 'scripts/activa
  * the cache, Neutron assigns events to a stopped process for up to 60 s, and those events are lost.
  */
 export const reloadHashRingScript = asset(import.meta.url, 'scripts/reload_hash_ring.py');
-const repeatOvnSyncScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
 
 const fields = {
   ovnRef: dependencyRefField('OVNNetwork', 'ovn'),
@@ -167,10 +166,9 @@ export const neutron = defineOpenStackService({
       completeWhen: 'OVN sync Job succeeded',
       dependsOn: ['database', 'network'],
       resources: [
-        ovnDatabaseSyncJob<Spec>((scope) => {
-          const base = container(scope, 'ovn-sync', ['neutron-ovn-db-sync-util', '--ovn-neutron_sync_mode=repair']);
-          return { ...base, command: ['bash', '-ec', repeatOvnSyncScript, 'bash', ...base.command] };
-        }),
+        ovnDatabaseSyncJob<Spec>((scope) =>
+          container(scope, 'ovn-sync', ['neutron-ovn-db-sync-util', '--ovn-neutron_sync_mode=repair']),
+        ),
       ],
     },
     Deployed,

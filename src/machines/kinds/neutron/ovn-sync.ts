@@ -1,3 +1,4 @@
+import { asset } from '../../engine/asset.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { invalidateForNewData, type JobInputs, type CheckpointPatch } from '../../engine/checkpoint.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
@@ -6,10 +7,17 @@ import {
   databaseJobMutex,
   verifyDatabaseDataID,
 } from '../../openstack/database/database.ts';
-import { jobResource } from '../../resources/jobs/job.ts';
+import { getOvnConnectionInfo, ovnClientTlsArgs } from '../../openstack/nodes/ovn-client.ts';
+import { kollaVenvBinary, relaxedGcScript } from '../../openstack/service/service-container.ts';
+import { getLiveJob, jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 
 const syncJobId = 'ovn-sync';
+/** The key in `checkpoint.jobOutputs` that is set from a restore until the northbound database has been rebuilt. */
+const rebuildKey = 'ovn-rebuild';
+
+const repeatScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
+const syncScript = asset(import.meta.url, 'scripts/sync_ovn.py');
 
 /**
  * Returns the Job `-ovn-sync`, which repairs the OVN northbound database from Neutron's database. The Job runs when
@@ -26,7 +34,17 @@ export function ovnDatabaseSyncJob<Spec>(
       const database = verifyDatabaseDataID(scope);
       return typeof database === 'string' ? syncJobInputs(scope, database) : database;
     },
-    container: buildContainer,
+    container: (scope) => {
+      const base = buildContainer(scope);
+      const command = [kollaVenvBinary('python3'), '-c', relaxedGcScript + syncScript, ...base.command];
+      const client = [getOvnConnectionInfo(scope).northboundDBAddresses, ...ovnClientTlsArgs].join(' ');
+      return {
+        ...base,
+        command: ['bash', '-ec', repeatScript, 'bash', ...command],
+        ...(rebuildKey in scope.checkpoint.jobOutputs && { env: { ...base.env, REBUILD: client } }),
+      };
+    },
+    checkpointOnSuccess: () => ({ jobOutputs: { [rebuildKey]: undefined } }),
   });
   return {
     ...syncJob,
@@ -59,14 +77,16 @@ function syncJobInputs<Spec>(scope: RenderContext<Spec>, database: string): JobI
 
 /**
  * Handles an administrator's acceptance of replaced MariaDB data. Returns an update to the checkpoint (the record of
- * completed Jobs). The update also reruns the OVN sync Job, because OVN still holds the previous database's networks.
+ * completed Jobs). The update also rebuilds the northbound database, which still holds the previous networks.
  */
 export function resyncOvnOnDataAccepted<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const patch = checkpointPatchForAcceptedData(scope);
   if (patch?.jobs === undefined) return patch;
-  const { dataID: database = '' } = scope.checkpoint;
+  const { dataID: database = '', jobs } = scope.checkpoint;
+  const lastRun = invalidateForNewData({ ...jobs[syncJobId], database }, getLiveJob(scope, syncJobId)?.metadata.uid);
   return {
     ...patch,
-    jobs: { ...patch.jobs, [syncJobId]: patch.jobs[syncJobId] ?? invalidateForNewData({ database }) },
+    jobs: { ...patch.jobs, [syncJobId]: patch.jobs[syncJobId] ?? lastRun },
+    jobOutputs: { ...patch.jobOutputs, [rebuildKey]: 'true' },
   };
 }

@@ -4,7 +4,7 @@
  * database and has sent a service heartbeat.
  */
 
-import { asset } from '../../engine/asset.ts';
+import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from '../../openstack/service/service-container.ts';
 
@@ -12,13 +12,16 @@ const key = 'run_compute.py';
 const path = `/etc/nova/${key}`;
 const heartbeatFile = '/tmp/heartbeat';
 
+export const restoreLockModule = { restore_lock: asset(import.meta.url, 'scripts/restore_lock.py') };
+const script = asset(import.meta.url, 'scripts/run_compute.py');
+
 export const computeLauncher = {
   /** The key of `run_compute.py` in the `-config` Secret. */
   key,
   /** The path of `run_compute.py` in the container. */
   path,
   files: {
-    [key]: [rpcPatchesScript, relaxedGcScript, asset(import.meta.url, 'scripts/run_compute.py')],
+    [key]: [rpcPatchesScript, relaxedGcScript, withPythonModules(restoreLockModule, script)],
   } satisfies FileTemplates,
   /** The command that runs the wrapper. Append the nova-compute command line to it. */
   command: [kollaVenvBinary('python3'), path],

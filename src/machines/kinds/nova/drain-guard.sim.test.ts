@@ -1,5 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { encryptKeyFile, generateBackupKeyPair } from '../../../../test/support/backup-keys.ts';
+import {
+  checkOutput,
+  confirmRestore,
+  createBackupObjects,
+  restoreSpec,
+} from '../../../../test/support/backup-cloud.ts';
 import { computeNodeTaint, nodeOf, startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { type DrainTool, drainTools } from '../../../../test/support/drain.ts';
 import { mentioning } from '../../../../test/support/messages.ts';
@@ -99,20 +104,13 @@ describe('a drain', () => {
 
   it('waits while a restore has stopped the services', async () => {
     const cloud = await startCloud({});
-    const keyPair = generateBackupKeyPair();
-    const data = Object.fromEntries(Object.entries(keyPair).map(([key, pem]) => [key, btoa(pem)]));
-    const object = { apiVersion: 'v1', metadata: { namespace, name: 'backup' } };
-    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
-    cloud.api.create(Builtin.Secret, { ...object, kind: 'Secret', data });
-    cloud.api.create(Builtin.PersistentVolumeClaim, { ...object, kind: 'PersistentVolumeClaim', spec });
+    await createBackupObjects(cloud.admin);
     cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('r-import'), { hang: true });
     const release = String(cloud.controlPlane()?.status?.['release']);
-    const services = ['keystone', 'glance', 'placement', 'neutron', 'nova'].map((name) => `${name}=${release}`);
-    const keys = encryptKeyFile({ 'keystone-credential-keys': { 0: `${'a'.repeat(43)}=` } }, keyPair['public.pem']);
-    const terminationMessage = `backup b-1 ${services.join()} ${keys}`;
-    cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('r-check'), { terminationMessage });
-    const storage = { claimName: 'backup' };
-    await cloud.apply('OpenStackRestore', 'r', { controlPlaneRef: 'c', storage, privateKeySecretName: 'backup' });
+    const check = checkOutput(release, ['keystone', 'nova']);
+    cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('r-check'), check);
+    await cloud.apply('OpenStackRestore', 'r', restoreSpec);
+    await confirmRestore(cloud.admin, cloud.typeOf('OpenStackRestore'), { namespace, name: 'r' });
     await cloud.waitFor(() => cloud.get(Builtin.Job, 'r-import') !== undefined);
     expect(await cloud.startDrain()()).toBe(false);
   });

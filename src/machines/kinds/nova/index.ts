@@ -34,6 +34,7 @@ import { serviceResource } from '../../resources/network/service.ts';
 import { statefulSetResource } from '../../resources/workloads/stateful-set.ts';
 import { perReplicaVolumes } from '../../resources/data/volume.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
+import { novaAudit } from './audit.ts';
 import { novaBrokerAccess } from './broker-access.ts';
 import {
   computeNodeDaemonSet,
@@ -219,6 +220,7 @@ export const nova = defineServiceKind({
   },
   messaging: novaBrokerAccess,
   ceph: novaCeph,
+  audit: novaAudit,
   api: { port: novaApiPorts.api, otherServices: ['metadata', 'novncproxy'] },
   secrets: [...consoleCertificate.secrets, ...migrationSecrets, libvirtSecrets],
   workflows: [consoleCertificate.caRollover, ...migrationCARollovers, nodeMaintenance],

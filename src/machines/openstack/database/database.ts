@@ -1,6 +1,11 @@
 import { Builtin } from '../../../kube/object.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
-import { isInvalidatedForNewData, invalidateForNewData, type CheckpointPatch } from '../../engine/checkpoint.ts';
+import {
+  isInvalidatedForNewData,
+  isJobRunInvalidated,
+  invalidateForNewData,
+  type CheckpointPatch,
+} from '../../engine/checkpoint.ts';
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef, SecretTemplate } from '../../engine/secret-template.ts';
@@ -9,6 +14,8 @@ import type { ContainerMount, ContainerOptions } from '../../resources/pods/pod-
 import { clusterClientTimeouts } from '../config/timeouts.ts';
 import { observeSkippedCleanup } from '../service/cleanup.ts';
 import { caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
+import { Annotation } from '../operator.ts';
+import { describeRestore } from './restore-state.ts';
 import { releaseBeforeRestoreKey, releaseBeforeRestore, schemaRelease } from '../upgrade/releases.ts';
 import { secretDigest, userSecret, generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { dependencyImage } from '../pods/images.ts';
@@ -86,11 +93,13 @@ function getDatabaseServerStatus<Spec>(scope: RenderContext<Spec>): DatabaseServ
 
 /**
  * Returns the data ID, which identifies the database's volume. If the ID is unknown or has changed since it was saved,
- * returns a result that blocks Jobs.
+ * or if a restore has not finished, returns a result that blocks Jobs and all later steps.
  */
 export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | BlockedResult {
   const server = scope.dependency('database');
   const involvedObject = { kind: server.kind, name: server.name };
+  const restore = server.object?.metadata.annotations?.[Annotation.restore];
+  if (restore !== undefined) return { blocked: describeRestore(scope, restore) };
   const currentID = getDatabaseDataID(scope);
   if (currentID === undefined) {
     return {
@@ -148,7 +157,8 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
  * update is due when a user confirms MariaDB's data with the `accept-data` annotation.
  *
  * A restored backup can be of any age, so the update invalidates all recorded runs and the idempotent Jobs run again.
- * If the annotation declares the data `=empty`, the update drops the recorded runs.
+ * If the annotation declares the data `=empty`, the update drops the recorded runs. An OpenStackRestore adds the time
+ * of its backup to the annotation, and the runs that the restored data reflects then stay valid.
  */
 export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const { dataID, acceptedData: accepted = 'nothing' } = getDatabaseServerStatus(scope);
@@ -171,7 +181,9 @@ export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>)
   // name the current volume.
   if (lastHandled === undefined || !isAccepted) return handledPatch;
   const isEmpty = /=empty(:|$)/.test(accepted);
-  const invalidatedJobs = Object.entries(jobs).map(([id, inputs]) => {
+  const backupTime = recordedID === dataID ? Number(/=restored:.*\bt(\d+)$/.exec(accepted)?.[1]) * 1000 : Number.NaN;
+  const outdatedJobs = Object.entries(jobs).filter(([id]) => !survivesRestore(scope, id, backupTime));
+  const invalidatedJobs = outdatedJobs.map(([id, inputs]) => {
     const jobUid = getLiveJob(scope, id)?.metadata.uid;
     const updatedInputs = 'database' in inputs ? { ...inputs, database: dataID } : inputs;
     return [id, isEmpty && jobUid === undefined ? undefined : invalidateForNewData(updatedInputs, jobUid)] as const;
@@ -183,10 +195,24 @@ export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>)
   return {
     handledRequests: { ...handledPatch.handledRequests, databaseServer: scope.dependency('database').name },
     dataID,
-    release,
     jobs: Object.fromEntries(invalidatedJobs),
-    jobOutputs: { [releaseBeforeRestoreKey]: previous, 'db-sync': undefined },
+    ...(!survivesRestore(scope, 'db-sync', backupTime) && {
+      release,
+      jobOutputs: { [releaseBeforeRestoreKey]: previous, 'db-sync': undefined },
+    }),
   };
+}
+
+/**
+ * Returns true if the result of a Job's last run still holds after a restore. `backupTime` is in milliseconds since the
+ * epoch: 0 for a backup of another installation, and NaN if nothing is known about the data (ADR 16).
+ */
+function survivesRestore<Spec>(scope: RenderContext<Spec>, id: string, backupTime: number): boolean {
+  const lastRun = scope.checkpoint.jobs[id];
+  if (Number.isNaN(backupTime) || lastRun === undefined || isJobRunInvalidated(lastRun)) return false;
+  // A backup contains neither the users of MariaDB nor those of RabbitMQ.
+  if (id === 'db-create' || id.startsWith('broker-user-')) return true;
+  return Date.parse(getLiveJob(scope, id)?.status?.completionTime ?? '') < backupTime;
 }
 
 /** Returns true if the resource now refers to a different MariaDB than when its database was created. */

@@ -18,20 +18,66 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
   BackupRequired: {
     requiresUserAction: true,
     description:
-      'The upgrade has not started, because `spec.backupBeforeUpgrade` requires a recent backup. Create an OpenStackBackup. A scheduled backup also starts the upgrade, so set `spec.release` back if the upgrade must not start unattended.',
+      'The upgrade has not started, because `spec.backupBeforeUpgrade` requires a recent backup. Run `kubectl openstack backup`, or name a schedule in `spec.backupBeforeUpgrade.scheduleRef`. A scheduled backup also starts the upgrade, so set `spec.release` back if the upgrade must not start unattended.',
     commands: ['kubectl -n $NS get openstackbackups,openstackbackupschedules'],
     docsPage: 'operate/backup.md',
   },
   RestoreInProgress: {
     description:
-      'An OpenStackRestore has stopped the service, and resumes it after the import of the databases. Do not resume the service during the import. If the OpenStackRestore has failed, or was deleted before it finished, create a new one.',
+      'An OpenStackRestore has stopped the service, and resumes it after the import of the databases. No service starts before the import has finished.',
     commands: ['kubectl -n $NS get openstackrestores'],
     docsPage: 'operate/restore.md',
+  },
+  RestoreIncomplete: {
+    requiresUserAction: true,
+    description:
+      'A restore failed or was deleted after it had stopped the services, so the databases may be incomplete. Resuming a service does not start it. Restore the same backup again, or the undo backup of the interrupted restore. Skip the backup of the current data, which is impossible now.',
+    commands: ['kubectl openstack backup list -n $NS', 'kubectl openstack restore -n $NS --no-backup BACKUP'],
+    docsPage: 'operate/restore.md',
+  },
+  ConfirmationRequired: {
+    requiresUserAction: true,
+    description:
+      'The restore has checked its backup and has changed nothing. To start it, set the annotation that the message shows. To cancel it, delete it. Without a confirmation, it fails at its start deadline.',
+    commands: [describeResourceCommand],
+    docsPage: 'operate/restore.md',
+  },
+  UndoBackupUnavailable: {
+    requiresUserAction: true,
+    description:
+      'The restore cannot back up the data that it would replace, so it has changed nothing. Fix the cause. If that data is lost or damaged, recreate the restore with `spec.backupCurrentState: false`. You then cannot undo it.',
+    commands: ['kubectl -n $NS get openstackbackups'],
+    docsPage: 'operate/restore.md',
+  },
+  BackupNotFound: {
+    requiresUserAction: true,
+    description:
+      'The OpenStackBackup in `spec.backupRef` has failed or does not exist. A stored backup outlives its resource, so you can still select it with `spec.backupID` and `spec.storage`.',
+    commands: ['kubectl openstack backup list -n $NS'],
+    docsPage: 'operate/restore.md',
+  },
+  BackupMissed: {
+    description:
+      'A scheduled backup failed, or was skipped because the previous one had not finished. The schedule becomes Ready when one of its backups succeeds.',
+    commands: ['kubectl -n $NS get openstackbackups'],
+    docsPage: 'operate/backup.md',
+  },
+  DifferencesFound: {
+    requiresUserAction: true,
+    description:
+      'The databases do not match the real instances, volumes or images, usually because of a restore. Apply the remedy of each difference. The audit repeats every 15 minutes until none is left.',
+    commands: ['kubectl openstack audit -n $NS'],
+    docsPage: 'operate/after-restore.md',
+  },
+  AuditFailed: {
+    description: 'The audit Job cannot read the database or Ceph. The operator retries it.',
+    commands: ['kubectl openstack audit -n $NS'],
+    docsPage: 'operate/after-restore.md',
   },
   BackupIncompatible: {
     requiresUserAction: true,
     description:
-      'The backup contains a service that the control plane lacks, or it belongs to another OpenStack release. Nothing has been changed. The restore has ended. When the control plane matches, create a new OpenStackRestore.',
+      'The backup contains a service that the control plane lacks, belongs to another OpenStack release, or has the format of version 0.1.0. Nothing has been changed. The restore has ended. When the control plane matches, create a new OpenStackRestore.',
     commands: [describeResourceCommand],
     docsPage: 'operate/restore.md',
   },

@@ -24,6 +24,7 @@ import {
   onKeystoneDataReplaced,
   type CatalogEntry,
 } from './catalog.ts';
+import { auditJob, type AuditOptions } from './audit.ts';
 import type { CephClient } from '../ceph/client.ts';
 import { configSecret } from '../config/config-secret.ts';
 import { applicationCredential } from '../credentials/application-credential.ts';
@@ -131,6 +132,8 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
    * `rbd`, add `ceph.files` to its configuration, and mount `ceph.mountedFiles`.
    */
   readonly ceph?: CephClient<Spec>;
+  /** Set if the database describes objects outside of it, such as volumes. It adds the `-audit` Job. */
+  readonly audit?: AuditOptions<Spec>;
   /** Additions to the CRD. `rules` validate the spec, and `extraConfigRules` validate each `extraConfig` entry. */
   readonly crd?: Pick<CrdDefinition<z.ZodObject>, 'rules' | 'columns'> & {
     readonly status?: z.ZodRawShape;
@@ -282,6 +285,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     ...(wsgi === undefined ? {} : { wsgiModule: wsgi.replace(/:.*/, '') }),
     usesMessaging: options.messaging !== undefined,
     usesApiVolume: (section) => options.usesApiVolume?.(section as BaseServiceSpec) === true,
+    hasAudit: (own) => options.audit !== undefined && options.audit.isEnabled?.(own as BaseServiceSpec) !== false,
     rollback: migration.rollback,
     restrictedOptions,
     controlPlane: options.controlPlane ?? {},
@@ -373,6 +377,7 @@ function buildStandardSteps(
           workloads: options.credentialUsers,
         }),
         ...(options.housekeeping ? [housekeepingJob(options.housekeeping, [createJob, syncJob])] : []),
+        ...(options.audit ? [auditJob(options.audit, [createJob, syncJob], workload)] : []),
       ],
     },
     DBCreated: {

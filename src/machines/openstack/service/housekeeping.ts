@@ -3,6 +3,7 @@
  * operator runs the Job `-housekeeping` until it succeeds, and then stores the next scheduled time.
  */
 
+import { toKubernetesTime } from '../../../kube/clock.ts';
 import * as z from 'zod';
 import { asset } from '../../engine/asset.ts';
 import { withhold } from '../../engine/holds.ts';
@@ -86,7 +87,6 @@ type Scope = RenderContext<HousekeepingSpec>;
 
 const runTasksScript = asset(import.meta.url, 'scripts/run_housekeeping.py');
 
-const formatTime = (time: number): string => `${new Date(time).toISOString().slice(0, 19)}Z`;
 const retentionDays = ({ cr }: Scope): number => cr.spec.housekeeping?.retentionDays ?? defaultRetentionDays;
 const storedRunTime = ({ checkpoint }: Scope): string => checkpoint.handledRequests[id] ?? '';
 
@@ -106,7 +106,7 @@ export function housekeepingJob<Spec extends HousekeepingSpec>(
     inputs: (scope) => ({ scheduledFor: storedRunTime(scope), retentionDays: String(retentionDays(scope)) }),
     container: (scope) => {
       const days = retentionDays(scope);
-      const before = formatTime(Date.parse(storedRunTime(scope)) - days * dayMs).slice(0, -1);
+      const before = toKubernetesTime(Date.parse(storedRunTime(scope)) - days * dayMs).slice(0, -1);
       const tasks = JSON.stringify(options.tasks(scope, { days: String(days), before }));
       return {
         ...options.container(scope),
@@ -139,7 +139,7 @@ export function housekeepingJob<Spec extends HousekeepingSpec>(
 function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined): Observation {
   const time = nextScheduledTime(scope.cr.spec.housekeeping?.schedule ?? defaultSchedule, scope.now);
   const result = lastRun === undefined ? 'has not run yet' : `completed the run that was scheduled for ${lastRun}`;
-  const message = `Job/${name} ${result}. The next run is scheduled for ${formatTime(time)}`;
+  const message = `Job/${name} ${result}. The next run is scheduled for ${toKubernetesTime(time)}`;
   const outcome =
     lastRun === undefined
       ? ({ status: 'Unknown', reason: 'NotRun' } as const)
@@ -151,7 +151,7 @@ function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined
     message,
     involvedObject: { kind: 'Job', name },
     condition: { type: housekeepingConditionType, ...outcome, message },
-    checkpointPatch: { handledRequests: { [id]: formatTime(time) } },
+    checkpointPatch: { handledRequests: { [id]: toKubernetesTime(time) } },
     requeueAt: Math.min(time, scope.now + dayMs),
   };
 }

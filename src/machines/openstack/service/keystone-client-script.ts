@@ -1,4 +1,4 @@
-import { asset } from '../../engine/asset.ts';
+import { asset, withPythonModules } from '../../engine/asset.ts';
 
 const keystoneClient = asset(import.meta.url, 'scripts/keystone_client.py');
 
@@ -7,5 +7,5 @@ const keystoneClient = asset(import.meta.url, 'scripts/keystone_client.py');
  * of that module.
  */
 export function withKeystoneClient(script: string): string {
-  return keystoneClient + script.replace(/^from keystone_client import .*\n/m, '');
+  return withPythonModules({ keystone_client: keystoneClient }, script);
 }

@@ -21,6 +21,8 @@ export interface ServiceDescriptor {
    * plane spec, such as `spec.glance`.
    */
   readonly usesApiVolume: (section: object) => boolean;
+  /** Returns true if a resource with this spec has an `-audit` Job. */
+  readonly hasAudit: (spec: object) => boolean;
   readonly rollback: RollbackSupport;
   readonly restrictedOptions: readonly RestrictedOptions[];
   readonly controlPlane: ControlPlaneIntegration;

@@ -414,7 +414,7 @@ export function rotateAction<Spec>(
  */
 export function userSecret<Spec>(options: {
   readonly id: string;
-  readonly name: (spec: Spec) => string | undefined;
+  readonly name: (spec: Spec, scope: RenderContext<Spec>) => string | undefined;
   readonly key: (typeof userSecretKeys)[number];
   readonly field: string;
 }): ManagedResource<Spec> {
@@ -423,13 +423,13 @@ export function userSecret<Spec>(options: {
     type: Builtin.Secret,
     verb: 'require',
     retain: true,
-    name: (scope) => options.name(scope.cr.spec) ?? '',
+    name: (scope) => options.name(scope.cr.spec, scope) ?? '',
     watches: (scope) => {
-      const name = options.name(scope.cr.spec);
+      const name = options.name(scope.cr.spec, scope);
       return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
     },
     observe: (scope) => {
-      const name = options.name(scope.cr.spec);
+      const name = options.name(scope.cr.spec, scope);
       if (name === undefined) {
         return {
           health: 'ready',

@@ -84,6 +84,8 @@ export interface ContainerOptions {
    * docs/configure/resources.md).
    */
   readonly requests?: Partial<ResourceRequests>;
+  /** The labels of a Pod on whose node this Pod must run, for example to share a `ReadWriteOnce` volume. */
+  readonly nextTo?: Readonly<Record<string, string>>;
   /** Containers that must succeed, in this order, before this one starts. */
   readonly initContainers?: readonly AdditionalContainer[];
   /** Containers that run next to this one. */
@@ -117,8 +119,10 @@ export type ContainerMount =
  * Returns a Pod spec that meets the `restricted` Pod Security Standard. The Pod runs as non-root, with a read-only root
  * filesystem, no capabilities and no API token.
  */
-export function restrictedPodSpec<Spec>(
-  scope: RenderContext<Spec>,
+export function restrictedPodSpec(
+  scope: Pick<RenderContext<unknown>, 'podDefaults'> & {
+    readonly settings: { readonly pullSecret?: string | undefined };
+  },
   options: ContainerOptions,
   restartPolicy: 'Always' | 'Never' = 'Always',
 ): V1PodSpec {
@@ -156,10 +160,16 @@ export function restrictedPodSpec<Spec>(
     ...(options.scheduling?.priorityClassName === undefined
       ? {}
       : { priorityClassName: options.scheduling.priorityClassName }),
+    ...(options.nextTo && { affinity: sameNodeAffinity(options.nextTo) }),
     ...(initContainers.length === 0 ? {} : { initContainers: initContainers.map(build) }),
     containers,
     ...(volumes.size === 0 ? {} : { volumes: [...volumes.values()] }),
   };
+}
+
+function sameNodeAffinity(matchLabels: Readonly<Record<string, string>>) {
+  const term = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels } };
+  return { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
 }
 
 function buildContainer(options: AdditionalContainer, volumeMounts: V1VolumeMount[]): V1Container {

@@ -1,11 +1,11 @@
 /** The operations of a control plane, and the workflows that can overlap with them. */
 
-import { Builtin } from '../../../../src/kube/object.ts';
+import { Builtin, refOf } from '../../../../src/kube/object.ts';
 import { selectStepResources, getOutcome } from '../../../../src/machines/engine/operation.ts';
 import type { RenderContext } from '../../../../src/machines/engine/render-context.ts';
 import type { StoredResource } from '../../../../src/machines/engine/status/stored-status.ts';
 import { hasPodFinished, listComponentPods } from '../../../../src/machines/resources/pods/pods.ts';
-import { backupSpec, keys, restoreSpec } from '../../../support/backup-cloud.ts';
+import { backupSpec, confirmRestore, keys, restoreSpec } from '../../../support/backup-cloud.ts';
 import { getKindByName } from '../../suite.ts';
 import type { ScenarioCluster, WorkflowScenario } from '../scenario.ts';
 import { haRolloutScenarios } from './ha-rollout.ts';
@@ -79,12 +79,17 @@ export const schedule = inCloud({
   verify: (cluster) => expectState(cluster.cr('OpenStackBackup'), 'Succeeded'),
 });
 
+const startRestore = (spec: object) => async (cluster: ScenarioCluster) => {
+  await cluster.create('OpenStackRestore', 'r', spec);
+  await confirmRestore(cluster.admin, getKindByName('OpenStackRestore').type, refOf(cluster.cr('OpenStackRestore')));
+};
+
 export const restore = inCloud({
   kind: 'OpenStackRestore',
   workflow: 'Provisioning',
   title: 'restore',
   stateOf: operationState('OpenStackRestore'),
-  start: (cluster) => cluster.create('OpenStackRestore', 'r', restoreSpec),
+  start: startRestore(restoreSpec),
   verify: (cluster) => [
     ...expectState(cluster.cr('OpenStackRestore'), 'Succeeded'),
     ...Object.entries(keys).flatMap(([secret, entries]) =>
@@ -94,6 +99,9 @@ export const restore = inCloud({
     ),
   ],
 });
+
+/** Without the undo backup, the restore reaches its import while an earlier dump is still running. */
+export const restoreWithoutUndo = { ...restore, start: startRestore({ ...restoreSpec, backupCurrentState: false }) };
 
 export const keyRotation = inCloud({
   kind: 'Barbican',

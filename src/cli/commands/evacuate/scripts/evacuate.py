@@ -10,6 +10,7 @@ import time
 from typing import Any
 
 import openstack
+from restore_lock import LOCK_REASON
 
 # Nova reports a stopped service as up for another minute.
 SERVICE_DOWN_SECONDS = 120
@@ -22,7 +23,9 @@ compute = openstack.connect(app_name="kubectl-openstack", api_timeout=60).comput
 
 def request(method: str, path: str, body: Any = None) -> Any:
     # From microversion 2.95, an evacuated instance stays stopped. With 2.53, it returns to its previous state.
-    return compute.request(path, method, json=body, microversion="2.53", connect_retries=6, raise_exc=False)
+    # Microversion 2.73 adds the reason of a lock.
+    version = "2.53" if method == "POST" else "2.73"
+    return compute.request(path, method, json=body, microversion=version, connect_retries=6, raise_exc=False)
 
 
 def get(path: str) -> Any:
@@ -79,6 +82,10 @@ wait_until_service_is_down()
 servers = list_servers()
 accepted = []
 for server in servers:
+    if (server.get("locked_reason") or "").startswith(LOCK_REASON):
+        advice = "It may run on another node. Run `kubectl openstack audit`, and unlock it if it does not."
+        print(f"{describe(server)} was not evacuated, because no node has confirmed it since a restore.", advice)
+        continue
     reply = request("POST", f"/servers/{server['id']}/action", {"evacuate": {}})
     if reply.ok:
         accepted.append(server)

@@ -1,13 +1,15 @@
-"""Stores, verifies, prunes and reads encrypted backups. ADR 49 describes the format.
+"""Stores, verifies, prunes, lists and reads encrypted backups. docs/reference/backup-format.md describes the format.
 
-Usage: archive.py upload|verify|prune|check|download
+Usage: archive.py upload|verify|prune|list|check|download
 
 $BACKUP is the JSON description of the backup. $STORAGE is the JSON form of `spec.storage.s3`, or `{"path": ...}`.
-$SECRETS has the directories `encryption` and `s3`. $WORK holds the plain dump. `check` writes its result to $OUTPUT.
+$SECRETS has the directories `encryption` and `s3`. $WORK holds the plain dump. `verify` and `check` write their result
+to $OUTPUT.
 """
 
 import base64
 import hashlib
+import hmac
 import io
 import json
 import os
@@ -16,21 +18,24 @@ import sys
 import zlib
 from collections.abc import Iterator
 from contextlib import closing
-from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
-from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM, ChaCha20Poly1305
+from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
-FORMAT = 1
-DUMP, KEYS, MANIFEST = "databases.sql.gz.enc", "keys.json.enc", "manifest.json"
-# The manifest has this name until the backup is verified.
-UNVERIFIED = "unverified.json"
-CHUNK_BYTES, TAG_BYTES = 1 << 20, 16
-OAEP = padding.OAEP(padding.MGF1(hashes.SHA256()), hashes.SHA256(), None)
+LEGACY_FORMAT, FORMAT = 1, 2
+# The names of the dump and of the key file, by format.
+FILES = {LEGACY_FORMAT: ("databases.sql.gz.enc", "keys.json.enc"), FORMAT: ("databases.sql.gz.age", "keys.json.age")}
+# The manifest has the second name until the backup is verified.
+MANIFEST, UNVERIFIED = "manifest.json", "unverified.json"
+CHUNK_BYTES, AGE_CHUNK_BYTES, TAG_BYTES = 1 << 20, 1 << 16, 16
+# `check` returns the key file in base64, in a termination message of at most 4 KiB.
+MAX_KEY_FILE_BYTES = 2500
+AGE_VERSION = b"age-encryption.org/v1"
 
 backup = json.loads(os.environ["BACKUP"])
 secrets, work = Path(os.environ["SECRETS"]), Path(os.environ["WORK"])
@@ -114,18 +119,58 @@ def read_chunks(source: Any, size: int) -> Iterator[tuple[bytes, bytes]]:
     yield index.to_bytes(11, "big") + b"\1", chunk
 
 
+def oaep(label: Any) -> padding.OAEP:
+    return padding.OAEP(padding.MGF1(hashes.SHA256()), hashes.SHA256(), label)
+
+
+def derive_key(file_key: bytes, salt: bytes, purpose: bytes) -> bytes:
+    return HKDF(hashes.SHA256(), 32, salt, purpose).derive(file_key)
+
+
+def encode(data: bytes) -> bytes:
+    return base64.b64encode(data).rstrip(b"=")
+
+
 def encrypt(source: Any, public_key: Any) -> Iterator[bytes]:
-    key = AESGCM.generate_key(256)
-    yield public_key.encrypt(key, OAEP)
-    for nonce, chunk in read_chunks(source, CHUNK_BYTES):
-        yield AESGCM(key).encrypt(nonce, chunk, None)
+    """Yields an age file with one `ssh-rsa` recipient. Source: https://age-encryption.org/v1."""
+    file_key, salt = os.urandom(16), os.urandom(16)
+    ssh_key = public_key.public_bytes(serialization.Encoding.OpenSSH, serialization.PublicFormat.OpenSSH).split()[1]
+    tag = encode(hashlib.sha256(base64.b64decode(ssh_key)).digest()[:4])
+    body = encode(public_key.encrypt(file_key, oaep(AGE_VERSION + b"/ssh-rsa")))
+    lines = [body[start : start + 64] for start in range(0, len(body) + 1, 64)]
+    header = b"\n".join([AGE_VERSION, b"-> ssh-rsa " + tag, *lines, b"---"])
+    yield header + b" " + encode(hmac.digest(derive_key(file_key, b"", b"header"), header, "sha256")) + b"\n" + salt
+    cipher = ChaCha20Poly1305(derive_key(file_key, salt, b"payload"))
+    for nonce, chunk in read_chunks(source, AGE_CHUNK_BYTES):
+        yield cipher.encrypt(nonce, chunk, None)
 
 
-def decrypt(source: Any, private_key: Any) -> Iterator[bytes]:
+def read_age_header(source: Any, private_key: Any) -> ChaCha20Poly1305:
+    """Reads the header that `encrypt` writes, and returns the cipher of the payload. Raises ValueError if it differs."""
+    header = b""
+    while not header.endswith(b"\n---"):
+        if len(header) > 1024 or not (byte := source.read(1)):
+            raise ValueError("invalid header")
+        header += byte
+    _, _, *lines, _ = header.split(b"\n")
+    file_key = private_key.decrypt(base64.b64decode(b"".join(lines) + b"=="), oaep(AGE_VERSION + b"/ssh-rsa"))
+    mac = b" " + encode(hmac.digest(derive_key(file_key, b"", b"header"), header, "sha256")) + b"\n"
+    if not hmac.compare_digest(read_exactly(source, len(mac)), mac):
+        raise ValueError("invalid header")
+    return ChaCha20Poly1305(derive_key(file_key, read_exactly(source, 16), b"payload"))
+
+
+def decrypt(source: Any, private_key: Any, backup_format: int) -> Iterator[bytes]:
+    """The formats wrap their file keys with different OAEP labels, so a file of one never decrypts as the other."""
     try:
-        key = private_key.decrypt(read_exactly(source, (private_key.key_size + 7) // 8), OAEP)
-        for nonce, chunk in read_chunks(source, CHUNK_BYTES + TAG_BYTES):
-            yield AESGCM(key).decrypt(nonce, chunk, None)
+        cipher: Any
+        if backup_format == LEGACY_FORMAT:
+            wrapped_key = read_exactly(source, (private_key.key_size + 7) // 8)
+            cipher, size = AESGCM(private_key.decrypt(wrapped_key, oaep(None))), CHUNK_BYTES
+        else:
+            cipher, size = read_age_header(source, private_key), AGE_CHUNK_BYTES
+        for nonce, chunk in read_chunks(source, size + TAG_BYTES):
+            yield cipher.decrypt(nonce, chunk, None)
     except (ValueError, InvalidTag):
         sys.exit("The backup is corrupt, because it cannot be decrypted. Restore another backup.")
 
@@ -135,11 +180,19 @@ def fingerprint(public_key: Any) -> str:
     return hashlib.sha256(der).hexdigest()
 
 
-def checksum(source: Any) -> str:
-    digest = hashlib.sha256()
+def checksum(source: Any) -> tuple[str, int]:
+    """Returns the SHA-256 digest and the size in bytes."""
+    digest, size = hashlib.sha256(), 0
     while chunk := source.read(CHUNK_BYTES):
         digest.update(chunk)
-    return digest.hexdigest()
+        size += len(chunk)
+    return digest.hexdigest(), size
+
+
+def manifest_digest(manifest: Any) -> str:
+    """The key file contains this digest, so it must not cover the checksum of the key file."""
+    fields = {name: value for name, value in manifest.items() if name != "sha256"}
+    return hashlib.sha256(json.dumps(fields, sort_keys=True, separators=(",", ":")).encode()).hexdigest()
 
 
 def write_json(name: str, value: Any) -> None:
@@ -164,14 +217,30 @@ def read_manifests(names: set[str], file: str) -> list[Any]:
     return [manifest for *_, manifest in sorted(found)]
 
 
-def verify_checksums(manifest: Any, names: set[str]) -> None:
-    for file in (DUMP, KEYS):
+def verify_checksums(manifest: Any, names: set[str]) -> int:
+    """Returns the size of the stored files in bytes."""
+    total = 0
+    for file in FILES[manifest["format"]]:
         name = f"{manifest['id']}/{file}"
         if name not in names:
             sys.exit(f"The backup is incomplete, because {name} is missing.")
         with storage.read(name) as source:
-            if checksum(source) != manifest["sha256"][file]:
-                sys.exit(f"The backup is corrupt, because {name} does not match the checksum in its manifest.")
+            digest, size = checksum(source)
+        if digest != manifest["sha256"][file]:
+            sys.exit(f"The backup is corrupt, because {name} does not match the checksum in its manifest.")
+        total += size
+    return total
+
+
+def format_releases(manifest: Any) -> str:
+    return ",".join(f"{service}={release}" for service, release in manifest["releases"].items())
+
+
+def write_encrypted(file: str, source: Any, public_key: Any) -> tuple[str, int]:
+    with (work / file).open("w+b") as encrypted:
+        encrypted.writelines(encrypt(source, public_key))
+        encrypted.seek(0)
+        return checksum(encrypted)
 
 
 def upload() -> None:
@@ -183,30 +252,36 @@ def upload() -> None:
         sys.exit("public.pem must be an RSA public key with 2048 to 4096 bits.")
     if f"{backup['id']}/{MANIFEST}" in storage.list():
         return
-    keys = {secret.name: {key.name: key.read_text() for key in secret.iterdir()} for secret in work.glob("keys/*")}
     revisions: dict[str, list[str]] = {}
     for database, revision in (line.split() for line in (work / "revisions").read_text().splitlines() if line):
         revisions.setdefault(database, []).append(revision)
-    checksums = {}
+    dump_file, key_file = FILES[FORMAT]
     with (work / "databases.sql.gz").open("rb") as dump:
-        for file, source in {DUMP: dump, KEYS: io.BytesIO(json.dumps(keys).encode())}.items():
-            with (work / file).open("w+b") as encrypted:
-                encrypted.writelines(encrypt(source, public_key))
-                encrypted.seek(0)
-                checksums[file] = checksum(encrypted)
-    cloud_id_file = work / "cloud-id"
+        plain_checksum, _ = checksum(dump)
+        dump.seek(0)
+        dump_checksum, dump_size = write_encrypted(dump_file, dump, public_key)
     manifest = {
         "format": FORMAT,
-        **{field: backup[field] for field in ("id", "controlPlane", "series", "releases")},
-        "createdAt": datetime.fromtimestamp(cloud_id_file.stat().st_mtime, timezone.utc).isoformat("T", "milliseconds"),
-        "cloudID": cloud_id_file.read_text().strip(),
+        **{field: backup[field] for field in ("id", "controlPlane", "writer", "series", "releases", "createdAt")},
+        "cloudID": (work / "cloud-id").read_text().strip(),
+        "dumpBytes": dump_size,
         "schemaRevisions": revisions,
         "publicKeySHA256": fingerprint(public_key),
-        "sha256": checksums,
     }
+    # The key file authenticates the other files. The digest of the plain dump cannot be computed from the stored files,
+    # so not even the public key allows a client to combine this dump with another key file.
+    keys = {
+        "secrets": {each.name: {key.name: key.read_text() for key in each.iterdir()} for each in work.glob("keys/*")},
+        "manifestSHA256": manifest_digest(manifest),
+        "dumpSHA256": plain_checksum,
+    }
+    key_checksum, key_size = write_encrypted(key_file, io.BytesIO(json.dumps(keys).encode()), public_key)
+    if key_size > MAX_KEY_FILE_BYTES:
+        sys.exit("The encryption keys are too large to restore. Move some services to another MariaDB.")
+    manifest["sha256"] = {dump_file: dump_checksum, key_file: key_checksum}
     # Written first, so that `prune` can identify an interrupted upload.
     write_json(f"{backup['id']}/{UNVERIFIED}", manifest)
-    for file in checksums:
+    for file in FILES[FORMAT]:
         with (work / file).open("rb") as encrypted:
             storage.write(f"{backup['id']}/{file}", encrypted)
 
@@ -214,51 +289,60 @@ def upload() -> None:
 def verify() -> None:
     names, unverified = storage.list(), f"{backup['id']}/{UNVERIFIED}"
     manifest = read_json(unverified if unverified in names else f"{backup['id']}/{MANIFEST}")
-    verify_checksums(manifest, names)
+    size = verify_checksums(manifest, names)
     if unverified in names:
         write_json(f"{backup['id']}/{MANIFEST}", manifest)
         storage.delete(unverified)
+    Path(os.environ["OUTPUT"]).write_text(f"verified {size} {format_releases(manifest)}")
 
 
 def prune() -> None:
-    """Deletes old backups of the same series and cloud. Fails unless this backup is verified."""
+    """Deletes old backups of the same writer, series and cloud. Fails unless this backup is verified."""
     names = storage.list()
     own = read_json(f"{backup['id']}/{MANIFEST}")
 
-    def list_older(file: str) -> list[str]:
+    def list_older(file: str) -> list[Any]:
         return [
-            other["id"]
+            other
             for other in read_manifests(names, file)
-            if all(other.get(field) == own[field] for field in ("series", "cloudID"))
+            if all(field in other and other[field] == own.get(field) for field in ("writer", "series", "cloudID"))
             and other["createdAt"] < own["createdAt"]
         ]
 
     verified = list_older(MANIFEST)
-    kept = verified[::-1][: backup["keep"] - 1]
-    for backup_id in {*verified, *list_older(UNVERIFIED)} - {*kept}:
-        if backup_id in verified:
+    # The private key of a new public key may be lost or wrong, so the newest backup of each key stays.
+    newest_by_key = {each.get("publicKeySHA256"): each for each in [*verified, own]}
+    kept = {each["id"] for each in [*verified[::-1][: backup["keep"] - 1], *newest_by_key.values()]}
+    for backup_id in {each["id"] for each in [*verified, *list_older(UNVERIFIED)]} - kept:
+        if f"{backup_id}/{MANIFEST}" in names:
             # An interrupted deletion must leave an unverified backup, which the next run deletes.
             write_json(f"{backup_id}/{UNVERIFIED}", read_json(f"{backup_id}/{MANIFEST}"))
             names.add(f"{backup_id}/{UNVERIFIED}")
-        for name in (f"{backup_id}/{file}" for file in (MANIFEST, DUMP, KEYS, "partial", UNVERIFIED)):
+        for name in (f"{backup_id}/{file}" for file in (MANIFEST, *FILES[FORMAT], "partial", UNVERIFIED)):
             if name in names:
                 storage.delete(name)
         print("Deleted backup", backup_id)
 
 
-def open_backup() -> tuple[Any, Any]:
-    """Returns the manifest of the requested or the latest backup, and the private key that decrypts it."""
+def list_backups() -> None:
+    """Prints the manifest of each verified backup as one line of JSON, oldest first."""
+    for manifest in read_manifests(storage.list(), MANIFEST):
+        print(json.dumps(manifest))
+
+
+def read_backup(output: Any) -> tuple[Any, bytes]:
+    """Authenticates the requested backup and writes its dump to `output`. Returns the manifest and the key file."""
     names = storage.list()
     manifests = read_manifests(names, MANIFEST)
-    matching = [manifest for manifest in manifests if backup.get("id") in (None, manifest["id"])]
-    if not matching:
-        newest = ", ".join(manifest["id"] for manifest in manifests[::-1][:5]) or "none"
+    manifest = next((each for each in manifests if each["id"] == backup.get("id")), None)
+    if manifest is None:
+        newest = ", ".join(each["id"] for each in manifests[::-1][:5]) or "none"
         sys.exit(
-            f"The storage has no matching backup of a control plane named {backup['controlPlane']}. Check "
-            f"spec.storage, spec.controlPlaneRef and spec.backupID. The newest backups with this name are: {newest}."
+            f"The storage has no verified backup {backup.get('id')} of a control plane named {backup['controlPlane']}. "
+            f"Check spec.storage, spec.controlPlaneRef and spec.backupID. Its newest backups are: {newest}."
         )
-    manifest = matching[-1]
-    if manifest["format"] != FORMAT:
+    backup_format = manifest["format"]
+    if backup_format not in FILES:
         sys.exit(f"Backup {manifest['id']} has an unknown format. Upgrade the operator.")
     try:
         private_key = serialization.load_pem_private_key((secrets / "encryption/private.pem").read_bytes(), None)
@@ -267,38 +351,48 @@ def open_backup() -> tuple[Any, Any]:
     if fingerprint(private_key.public_key()) != manifest["publicKeySHA256"]:
         sys.exit(f"Backup {manifest['id']} was encrypted for another key. Store the matching key as private.pem.")
     verify_checksums(manifest, names)
-    return manifest, private_key
-
-
-def check() -> None:
-    manifest, private_key = open_backup()
-    with storage.read(f"{manifest['id']}/{DUMP}") as source:
-        inflater = zlib.decompressobj(wbits=31)
-        for chunk in decrypt(source, private_key):
+    dump_file, key_file = (f"{manifest['id']}/{file}" for file in FILES[backup_format])
+    with storage.read(key_file) as source:
+        encrypted_keys = read_exactly(source, CHUNK_BYTES)
+    keys = json.loads(b"".join(decrypt(io.BytesIO(encrypted_keys), private_key, backup_format)))
+    digest, inflater = hashlib.sha256(), zlib.decompressobj(wbits=31)
+    with storage.read(dump_file) as source:
+        for chunk in decrypt(source, private_key, backup_format):
+            digest.update(chunk)
+            output.write(chunk)
             while chunk:
                 inflater.decompress(chunk, CHUNK_BYTES)
                 chunk = inflater.unconsumed_tail
-        inflater.flush()
+    inflater.flush()
     if not inflater.eof:
         sys.exit("The backup is corrupt, because its dump is truncated. Restore another backup.")
-    with storage.read(f"{manifest['id']}/{KEYS}") as source:
-        encrypted_keys = source.read()
-    json.loads(b"".join(decrypt(io.BytesIO(encrypted_keys), private_key)))
-    releases = ",".join(f"{service}={release}" for service, release in manifest["releases"].items())
-    keys = base64.b64encode(encrypted_keys).decode()
-    Path(os.environ["OUTPUT"]).write_text(f"backup {manifest['id']} {releases} {keys}")
+    expected = (manifest_digest(manifest), digest.hexdigest())
+    if backup_format != LEGACY_FORMAT and (keys["manifestSHA256"], keys["dumpSHA256"]) != expected:
+        sys.exit("The backup was modified, because its files do not belong together. Restore another backup.")
+    return manifest, encrypted_keys
+
+
+def check() -> None:
+    with open(os.devnull, "wb") as output:
+        manifest, keys = read_backup(output)
+    writer = "legacy" if manifest["format"] == LEGACY_FORMAT else manifest["writer"]
+    fields = [manifest["id"], format_releases(manifest), base64.b64encode(keys).decode(), manifest["createdAt"], writer]
+    Path(os.environ["OUTPUT"]).write_text(" ".join(["backup", *fields]))
 
 
 def download() -> None:
-    manifest, private_key = open_backup()
-    with storage.read(f"{manifest['id']}/{DUMP}") as source, (work / "databases.sql.gz").open("wb") as dump:
-        dump.writelines(decrypt(source, private_key))
+    with (work / "databases.sql.gz").open("wb") as output:
+        _, keys = read_backup(output)
+    # The operator restores the keys that `check` has returned.
+    if base64.b64encode(keys).decode() != backup["keys"]:
+        sys.exit("The backup was replaced in the storage after it was checked. Restore another backup.")
 
 
 try:
     location = json.loads(os.environ["STORAGE"])
     storage = VolumeStorage(**location) if "path" in location else S3Storage(**location)
-    {"upload": upload, "verify": verify, "prune": prune, "check": check, "download": download}[sys.argv[1]]()
+    commands = {"upload": upload, "verify": verify, "prune": prune, "list": list_backups, "check": check}
+    {**commands, "download": download}[sys.argv[1]]()
 except Exception as error:
     # The status quotes the end of the log, so a traceback would hide the cause.
     sys.exit(f"{type(error).__name__}: {error}")

@@ -4,17 +4,28 @@
 #
 # Arguments: the login options of the MariaDB client. $KEYS has one directory per Secret. If $TEST_RESTORE is set, the
 # script also loads the dump into a scratch server.
+#
+# $ENCRYPTED_DATABASES is a regular expression for the names of databases that are useless without a key. Of these, the
+# dump contains only the ones in $DATABASES_WITH_KEYS, which is separated by commas. The others belong to deleted services.
 set -euo pipefail
 
 login=("$@")
 query() { mariadb "${login[@]}" --batch --skip-column-names --execute "$1"; }
 fail() { echo "$1" >&2; exit 1; }
-not_system="NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys')"
+omitted=$(query "SELECT schema_name FROM information_schema.schemata
+  WHERE schema_name REGEXP '$ENCRYPTED_DATABASES' AND NOT FIND_IN_SET(schema_name, '$DATABASES_WITH_KEYS')")
+is_included="NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys'"
+for database in $omitted; do
+  echo "Omitting the database $database, because no service provides its encryption key"
+  is_included+=", '${database//[\'\\]/}'"
+done
+is_included+=')'
 list_columns="SELECT table_schema, table_name, column_name, column_type FROM information_schema.columns
-  WHERE table_schema $not_system ORDER BY BINARY table_schema, BINARY table_name, ordinal_position"
+  WHERE table_schema $is_included ORDER BY BINARY table_schema, BINARY table_name, ordinal_position"
 
 list_revisions() {
-  query "SELECT table_schema FROM information_schema.tables WHERE table_name = 'alembic_version' ORDER BY 1" |
+  query "SELECT table_schema FROM information_schema.tables WHERE table_name = 'alembic_version'
+    AND table_schema $is_included ORDER BY 1" |
     while read -r database; do
       query "SELECT '$database', version_num FROM \`$database\`.alembic_version ORDER BY 2"
     done
@@ -32,7 +43,7 @@ echo "$revisions" >"$WORK/revisions"
 # This ID survives a restore, and differs in a new, empty cloud.
 query "SELECT id FROM \`$KEYSTONE_DATABASE\`.role WHERE name = 'admin' AND domain_id = '<<null>>'" >"$WORK/cloud-id"
 
-databases=$(query "SELECT schema_name FROM information_schema.schemata WHERE schema_name $not_system")
+databases=$(query "SELECT schema_name FROM information_schema.schemata WHERE schema_name $is_included")
 dump=$WORK/databases.sql.gz
 # shellcheck disable=SC2086 # $databases is a list.
 mariadb-dump "${login[@]}" --single-transaction --quick --routines --hex-blob --max-allowed-packet=1G \

@@ -1,9 +1,29 @@
 #!/bin/bash
-# Replaces the databases with the dump in $WORK. Arguments: the login options of the MariaDB client.
+# Replaces the databases with the dump in $WORK, and locks the restored instances. Arguments: the login options of the
+# MariaDB client.
 set -euo pipefail
 
+login=("$@")
 # `--binary-mode` disables the client's own commands. The text of an SQL error can contain row data, so only its code
 # and line number are reported.
-gzip -dc "$WORK/databases.sql.gz" | mariadb "$@" --binary-mode --max-allowed-packet=1G 2>"$WORK/errors" && exit
-echo "The import failed: $(grep -aoE '^ERROR [0-9]+[^:]*' "$WORK/errors")" >&2
-exit 1
+run() { mariadb "${login[@]}" --binary-mode --max-allowed-packet=1G --batch --skip-column-names "$@" 2>"$WORK/errors"; }
+fail() { echo "The import failed: $(grep -aoE '^ERROR [0-9]+[^:]*' "$WORK/errors")" >&2; exit 1; }
+
+gzip -dc "$WORK/databases.sql.gz" | run || fail
+
+# An instance may have moved or changed its state since the backup. Its lock keeps users and nova-compute from acting on
+# it until its node has confirmed it. `restore_lock.py` reads the reason.
+reason='Locked by a restore until the compute node confirms the instance'
+is_placed='i.deleted = 0 AND i.host IS NOT NULL'
+is_reason="m.instance_uuid = i.uuid AND m.key = 'locked_reason' AND m.deleted = 0"
+cells=$(run --execute "SELECT table_schema FROM information_schema.tables WHERE table_name = 'instance_system_metadata'") || fail
+for cell in $cells; do
+  run "$cell" --execute "
+    INSERT INTO instance_system_metadata (created_at, instance_uuid, \`key\`, value, deleted)
+      SELECT UTC_TIMESTAMP(), i.uuid, 'locked_reason', '', 0 FROM instances i
+      WHERE $is_placed AND NOT EXISTS (SELECT 1 FROM instance_system_metadata m WHERE $is_reason);
+    UPDATE instance_system_metadata m JOIN instances i ON $is_reason
+      SET m.value = LEFT(CONCAT('$reason', IF(i.locked, CONCAT('; previous lock: ', IFNULL(i.locked_by, 'owner'), ': ', m.value), '')), 255)
+      WHERE $is_placed AND NOT (i.locked_by <=> 'admin' AND m.value LIKE '$reason%');
+    UPDATE instances i SET i.locked = 1, i.locked_by = 'admin' WHERE $is_placed" || fail
+done

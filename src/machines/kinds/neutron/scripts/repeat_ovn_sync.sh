@@ -9,5 +9,6 @@ log=$(mktemp)
 for _ in 1 2 3; do
   "$@" 2>&1 | tee "$log"
   grep -qE 'in OVN NB DB failed|failed in OVN NB DB' "$log" || exit 0
+  unset REBUILD
 done
 echo 'Some Neutron objects are still missing from OVN after three runs. See the warnings above for their IDs.'

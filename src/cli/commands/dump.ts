@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createWriteStream } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
-import { Builtin, refOf } from '../../kube/object.ts';
+import { Builtin } from '../../kube/object.ts';
 import { asset } from '../../machines/engine/asset.ts';
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 import { Label } from '../../machines/engine/annotations.ts';
@@ -12,27 +12,26 @@ import type { CliEnvironment } from '../environment.ts';
 import { selectResourceOfKind } from '../resource-entries.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { loadResources } from '../resources.ts';
-import { Annotation } from '../../machines/openstack/operator.ts';
 
 const dumpScript = asset(import.meta.url, 'scripts/dump_databases.sh');
 
 /**
- * Matches the last line of a complete database dump. The backup checks for it because `kubectl exec` can truncate its
+ * Matches the last line of a complete database dump. The command checks for it because `kubectl exec` can truncate its
  * output and still exit with code 0 (kubernetes/kubernetes#124571). Line breaks in data are escaped, so a row cannot
  * imitate this line.
  */
 const dumpTrailer = /\n-- Dump completed on [^\n]+\n$/;
 
-export const backupCommand: CommandDefinition<{ file?: string }> = {
-  name: 'backup',
-  summary: 'Dump all databases as SQL',
+export const dumpCommand: CommandDefinition<{ file?: string }> = {
+  name: 'dump',
+  summary: 'Dump all databases as plain SQL',
   description:
-    'Write a consistent dump of all databases to a file or to standard output while the services keep running. After a successful dump, the BackedUp condition shows the time of the backup. The dump does not contain Kubernetes Secrets or Glance images.\n\n' +
-    'Requires permission to list and patch the custom resources, to list Pods and to run kubectl exec.',
+    'Write a consistent dump of all databases to a file or to standard output while the services keep running. The dump is not encrypted and lacks the encryption keys of the services, so it does not count as a backup. To create one, use the backup command.\n\n' +
+    'Requires permission to list the custom resources, to list Pods and to run kubectl exec.',
   arguments: [
     new Argument(
       '[resource...]',
-      'OpenStackControlPlane or MariaDB resource to back up, as KIND/NAME. You can omit this argument if the namespace contains exactly one MariaDB resource.',
+      'OpenStackControlPlane or MariaDB resource to dump, as KIND/NAME. You can omit this argument if the namespace contains exactly one MariaDB resource.',
     ),
   ],
   options: [
@@ -41,16 +40,16 @@ export const backupCommand: CommandDefinition<{ file?: string }> = {
       'Path of the file to write the SQL dump to. If the file exists, it is overwritten only after the dump succeeds.',
     ),
   ],
-  examples: { 'Back up the databases': 'backup -n openstack --file cloud.sql' },
-  run: backup,
+  examples: { 'Dump the databases': 'dump -n openstack --file cloud.sql' },
+  run: dump,
 };
 
-async function backup(context: CommandContext, { file }: { file?: string }): Promise<number> {
+async function dump(context: CommandContext, { file }: { file?: string }): Promise<number> {
   const { cli, client, kubectlFlags } = context;
   if (file === undefined && cli.isTerminal)
     throw new UsageError('Specify a file for the SQL dump, such as --file cloud.sql.');
   const { all } = await loadResources(context, 'file');
-  const { cr, kind, summary } = selectResourceOfKind(context, all, 'MariaDB');
+  const { summary } = selectResourceOfKind(context, all, 'MariaDB');
   const { namespace, name } = summary;
   const labelSelector = Object.entries({ [Label.instance]: name, [Label.name]: 'mariadb', [Label.component]: 'server' })
     .map((label) => label.join('='))
@@ -61,20 +60,19 @@ async function backup(context: CommandContext, { file }: { file?: string }): Pro
     const message = `MariaDB/${name} has no ready Pod. To find the cause, run: kubectl openstack why -n ${namespace} mariadb/${name}`;
     throw new CommandError(message, ExitCode.incomplete);
   }
-  const backupTime = new Date(cli.clock.now()).toISOString();
+  const dumpTime = new Date(cli.clock.now()).toISOString();
   const exec = ['exec', '-n', namespace, pod.metadata.name, '-c', 'mariadb', '--', 'sh', '-ec', dumpScript];
   const args = [...kubectlFlags, ...exec];
   const saved = file === undefined ? cli.download(args).then(findDumpProblem) : saveToFile(cli, args, file);
   const problem = await saved.catch((error: Error) => error.message);
   if (problem !== undefined) {
     const outputNote = file === undefined ? 'Discard the incomplete output.' : `No SQL dump was written to ${file}.`;
-    const message = `The backup failed (${problem}). Fix the cause and run the command again.`;
+    const message = `The dump failed (${problem}). Fix the cause and run the command again.`;
     throw new CommandError(`${message} ${outputNote}`, ExitCode.incomplete);
   }
-  await client.mergePatch(kind.type, refOf(cr), { metadata: { annotations: { [Annotation.backedUpAt]: backupTime } } });
   cli.printError(
     sanitizeForTerminal(
-      `Backed up all databases of MariaDB/${name} as of ${backupTime}.\n` +
+      `Dumped all databases of MariaDB/${name} as of ${dumpTime}.\n` +
         `The dump does not contain encryption keys, so also back up the Secrets in namespace ${namespace}, which store those keys. See docs/operate/manual-backup.md.\n`,
     ),
   );

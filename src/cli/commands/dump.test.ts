@@ -24,7 +24,7 @@ beforeEach(async () => {
   kubectlCalls = [];
 });
 
-function runBackup(args: readonly string[], overrides: Partial<CliEnvironment> = {}): Promise<number> {
+function runDump(args: readonly string[], overrides: Partial<CliEnvironment> = {}): Promise<number> {
   [out, err] = ['', ''];
   const download: CliEnvironment['download'] = (command) => {
     kubectlCalls.push(command);
@@ -36,30 +36,24 @@ function runBackup(args: readonly string[], overrides: Partial<CliEnvironment> =
     printError: complain,
     ...overrides,
   });
-  return runCli(['backup', ...args], cli);
+  return runCli(['dump', ...args], cli);
 }
 
 const mariadb = () => cloud.cr('MariaDB', 'mariadb');
 const recordedBackupTime = () => mariadb()?.metadata.annotations?.[Annotation.backedUpAt];
 
-describe('kubectl openstack backup', () => {
-  it('dumps the databases of a ready server and records the time', async () => {
-    expect(await runBackup([])).toBe(1);
+describe('kubectl openstack dump', () => {
+  it('dumps the databases of a ready server without recording a backup', async () => {
+    expect(await runDump([])).toBe(1);
     expect(err).toMatch(mentions('MariaDB/mariadb', 'kubectl openstack why'));
     expect(kubectlCalls).toEqual([]);
     await cloud.clock.advanceUntil(() => isReady(mariadb()), 600_000);
     expect(conditionOf(mariadb(), 'BackedUp')).toMatchObject({ status: 'Unknown', reason: 'NoBackupRecorded' });
-    const backupTime = new Date(cloud.clock.now()).toISOString();
-    expect(await runBackup(['mariadb'])).toBe(0);
+    expect(await runDump(['mariadb'])).toBe(0);
     expect(kubectlCalls.map((command) => command.slice(0, 8))).toEqual([
       ['exec', '-n', 'default', 'mariadb-0', '-c', 'mariadb', '--', 'sh'],
     ]);
-    expect([out, recordedBackupTime()]).toEqual(['', backupTime]);
-    await cloud.clock.advance(60_000);
-    expect(conditionOf(mariadb(), 'BackedUp')).toMatchObject({
-      status: 'True',
-      message: expect.stringContaining(`${backupTime.slice(0, 16)}Z`),
-    });
+    expect([out, recordedBackupTime()]).toEqual(['', undefined]);
   });
 
   it.each<[string, CliEnvironment['download']]>([
@@ -67,10 +61,9 @@ describe('kubectl openstack backup', () => {
     ['the dump is truncated with exit code 0', () => Promise.resolve({ code: 0, tail: 'INSERT INTO `user` VALUES (' })],
     ['the last line is truncated', () => Promise.resolve({ code: 0, tail: completeDump.slice(0, -5) })],
     ['the output cannot be written', () => Promise.reject(new Error('ENOSPC'))],
-  ])('fails and records no backup if %s', async (_, download) => {
+  ])('fails if %s', async (_, download) => {
     await cloud.clock.advanceUntil(() => isReady(mariadb()), 600_000);
-    expect(await runBackup([], { download })).toBe(1);
-    expect(recordedBackupTime()).toBeUndefined();
+    expect(await runDump([], { download })).toBe(1);
   });
 
   it.each([
@@ -83,13 +76,13 @@ describe('kubectl openstack backup', () => {
     const file = join(folder, 'cloud.sql');
     writeFileSync(file, 'previous backup');
     const download: CliEnvironment['download'] = (_, output) => runAndCopy('printf', ['%s', dump], output!);
-    expect(await runBackup(['--file', file], { download })).toBe(code);
+    expect(await runDump(['--file', file], { download })).toBe(code);
     expect([readFileSync(file, 'utf8'), readdirSync(folder)]).toEqual([content, ['cloud.sql']]);
   });
 
   it('does not write a dump to a terminal', async () => {
     await cloud.clock.advanceUntil(() => isReady(mariadb()), 600_000);
-    expect(await runBackup([], { isTerminal: true })).toBe(3);
+    expect(await runDump([], { isTerminal: true })).toBe(3);
     expect(err).toContain('--file');
     expect([recordedBackupTime(), kubectlCalls]).toEqual([undefined, []]);
   });

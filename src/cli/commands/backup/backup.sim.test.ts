@@ -1,0 +1,118 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { backupSpec, startCloud, type Cloud } from '../../../../test/support/backup-cloud.ts';
+import { createTestCli } from '../../../../test/support/cli.ts';
+import { isReady } from '../../../../test/support/test-cluster.ts';
+import { Builtin } from '../../../kube/object.ts';
+import type { CliEnvironment } from '../../environment.ts';
+import { runCli } from '../../run.ts';
+
+let cloud: Cloud;
+
+beforeEach(async () => {
+  cloud = await startCloud();
+});
+
+async function run(args: string, overrides: Partial<CliEnvironment> = {}): Promise<{ code: number; output: string }> {
+  let [output, code] = ['', -1];
+  const cli = createTestCli({ client: cloud.admin, clock: cloud.clock }, (text) => void (output += text), overrides);
+  void runCli(args.split(' '), cli).then((result) => (code = result));
+  await cloud.until(() => code >= 0);
+  return { code, output };
+}
+
+const addSchedule = (name = 's', spec: object = {}) =>
+  cloud.apply('OpenStackBackupSchedule', name, { ...backupSpec, schedule: '0 0 1 7 *', ...spec });
+
+async function backUp(): Promise<string> {
+  await addSchedule();
+  const { output } = await run('backup');
+  return /Backup (\S+) is verified/.exec(output)?.[1] ?? expect.fail(output);
+}
+
+describe('kubectl openstack backup', () => {
+  it('uses the settings of the schedule without its retention', async () => {
+    const id = await backUp();
+    const backup = cloud.cr('OpenStackBackup', cloud.names('OpenStackBackup')[0] ?? '');
+    expect(backup).toMatchObject({ spec: backupSpec, status: { backupID: id } });
+    expect(backup?.spec).not.toHaveProperty('keep');
+  });
+
+  it('needs exactly one location', async () => {
+    expect(await run('backup')).toMatchObject({ code: 3, output: expect.stringContaining('OpenStackBackupSchedule') });
+    await addSchedule();
+    await addSchedule('other', { storage: { claimName: 'other' } });
+    expect(await run('backup list')).toMatchObject({ code: 3, output: expect.stringContaining('--from') });
+    expect(cloud.names('OpenStackBackup')).toEqual([]);
+  });
+
+  it('lists the manifests in the log of its Job, and deletes that Job', async () => {
+    await addSchedule();
+    const own = {
+      id: 'new',
+      format: 2,
+      createdAt: '2026-01-02T03:04:05.678Z',
+      writer: cloud.controlPlane()?.metadata.uid,
+    };
+    const log = [
+      { ...own, id: 'old', format: 1 },
+      { ...own, id: 'drill', writer: 'x' },
+      { ...own, dumpBytes: 2048 },
+    ];
+    const { output } = await run('backup list', {
+      captureKubectl: async () => log.map((each) => JSON.stringify(each)).join('\n'),
+    });
+    expect(output).toMatch(/old .*version 0\.1\.0\ndrill .*another installation.*\nnew .*2\.0 KiB +this installation/);
+    expect(cloud.names('OpenStackBackup')).toEqual([]);
+    expect(cloud.world.api.store.list(Builtin.Job).filter(({ metadata }) => metadata.name.includes('list'))).toEqual(
+      [],
+    );
+  });
+});
+
+describe('kubectl openstack restore', () => {
+  it('shows the impact, and changes nothing without a confirmation', async () => {
+    const { code, output } = await run(`restore --private-key-secret keys ${await backUp()}`);
+    expect([code, output]).toEqual([1, expect.stringMatching(/Lost: +Every change since 20.*Traffic: +Not affected/s)]);
+    await cloud.until(() => cloud.names('OpenStackRestore').length === 0);
+    expect([cloud.names('OpenStackBackup').length, isReady(cloud.controlPlane())]).toEqual([1, true]);
+  });
+
+  it('restores after a confirmation, and prints a command that undoes it', async () => {
+    const { code, output } = await run(`restore --private-key-secret keys ${await backUp()}`, {
+      prompt: async () => true,
+    });
+    expect([code, isReady(cloud.controlPlane())]).toEqual([0, true]);
+    const undo = /run: kubectl openstack (restore .*)/.exec(output)?.[1];
+    expect(await run(`${undo} --yes`)).toMatchObject({ code: 0 });
+  });
+
+  it.each([
+    { args: 'typo --private-key-secret keys', error: 'no verified backup typo' },
+    { args: 'typo', error: 'Secret/backup-private-key' },
+  ])('reports "$error", and deletes its restore', async ({ args, error }) => {
+    await addSchedule();
+    expect(await run(`restore --yes ${args}`)).toMatchObject({ code: 2, output: expect.stringContaining(error) });
+    await cloud.until(() => cloud.names('OpenStackRestore').length === 0);
+  });
+});
+
+describe('kubectl openstack audit', () => {
+  const difference = { type: 'image', id: 'i-1', difference: 'missing', detail: 'Gone.', remedy: 'Delete it.' };
+
+  it.each([
+    { log: '', code: 0, text: '0 differences' },
+    { log: JSON.stringify({ ...difference, dangerous: false }), code: 0, text: '1 difference.' },
+    { log: JSON.stringify({ ...difference, dangerous: true }), code: 2, text: 'MISSING image i-1' },
+    { log: 'Error from server (Forbidden): no access', code: 1, text: 'unreadable' },
+  ])('exits with $code and prints "$text"', async ({ log, code, text }) => {
+    const result = await run('audit', { captureKubectl: async () => log });
+    expect(result).toMatchObject({ code, output: expect.stringContaining(text) });
+  });
+
+  it('runs a new Job for each request', async () => {
+    await run('audit');
+    const first = cloud.job('c-glance-audit')?.metadata.uid;
+    await run('audit');
+    expect([undefined, first]).not.toContain(cloud.job('c-glance-audit')?.metadata.uid);
+  });
+});

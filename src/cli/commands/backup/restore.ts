@@ -1,0 +1,153 @@
+import { Argument, Option } from 'commander';
+import { refOf } from '../../../kube/object.ts';
+import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
+import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
+import { confirmationReason } from '../../../machines/kinds/backup/restore-checks.ts';
+import type { RestoreSpec } from '../../../machines/kinds/backup/restore-spec.ts';
+import { Annotation } from '../../../machines/openstack/operator.ts';
+import { auditConditionType } from '../../../machines/openstack/service/audit.ts';
+import {
+  ExitCode,
+  requireConfirmation,
+  timeoutOption,
+  yesOption,
+  type CommandContext,
+  type CommandDefinition,
+} from '../../command.ts';
+import { formatDuration } from '../../format.ts';
+import { listCustomResources, resolveKindName, type ResourceEntry } from '../../resource-entries.ts';
+import { loadResources } from '../../resources.ts';
+import { createOperation, followOperation, fromOption, operationError, selectSettings } from './operations.ts';
+
+interface Flags {
+  readonly from?: string;
+  readonly privateKeySecret: string;
+  readonly backup: boolean;
+  readonly allowLegacyFormat?: true;
+  readonly yes: boolean;
+  readonly timeout: number;
+}
+
+interface Status {
+  readonly backupID: string;
+  readonly backupTime: string;
+  readonly release: string;
+  readonly isFromOtherInstallation?: boolean;
+  readonly undoBackupID?: string;
+}
+
+const kind = 'OpenStackRestore';
+const defaultKeySecret = 'backup-private-key';
+
+export const restoreCommand: CommandDefinition<Flags> = {
+  name: 'restore',
+  summary: 'Replace the data of a control plane with a backup',
+  description:
+    'Create an OpenStackRestore, show what it will change, and start it after a confirmation. The operator first backs up the current data, so that you can undo the restore.\n\n' +
+    'Requires permission to list the custom resources, and to create, patch and delete an OpenStackRestore.',
+  arguments: [new Argument('<backup>', 'ID of a stored backup, or name of an OpenStackBackup')],
+  options: [
+    fromOption,
+    new Option('--private-key-secret <name>', 'Secret whose key private.pem decrypts the backup').default(
+      defaultKeySecret,
+    ),
+    new Option('--no-backup', 'Do not back up the current data first. You then cannot undo the restore.'),
+    new Option('--allow-legacy-format', 'Accept a backup of version 0.1.0, whose files are not authenticated together'),
+    yesOption,
+    timeoutOption,
+  ],
+  examples: {
+    'Restore a backup': 'restore -n openstack nightly-202701150200-1a2b3c4d',
+    'Recover a cloud whose databases are lost': 'restore -n openstack --no-backup nightly-202701150200-1a2b3c4d',
+  },
+  async run(context, flags) {
+    const { cli, client, namespace } = context;
+    const { all } = await loadResources(context, 'text');
+    const spec = {
+      ...selectBackup(context, all, flags.from),
+      privateKeySecretName: flags.privateKeySecret,
+      backupCurrentState: flags.backup,
+      allowLegacyFormat: flags.allowLegacyFormat === true,
+    };
+    const created = await createOperation(context, kind, 'restore', spec);
+    const [{ type }, ref] = [resolveKindName(cli.kinds, kind), refOf(created)];
+    cli.print(`Created ${kind}/${ref.name}. It changes nothing until you confirm it.\n`);
+    const needsUser = ({ status }: StoredResource) => ['UserAction', 'Retry'].includes(status?.cause?.needs ?? '');
+    const cancel = async (error: unknown): Promise<never> => {
+      await client.delete(type, ref);
+      cli.print(`Deleted ${kind}/${ref.name}. The cloud is unchanged.\n`);
+      throw error;
+    };
+    const confirm = async (): Promise<void> => {
+      const checked = await followOperation<Status>(context, created, flags.timeout, needsUser);
+      if (checked.status?.cause?.reason !== confirmationReason) throw operationError(checked);
+      cli.print(describeImpact(context, all, spec, checked.status as Status));
+      await requireConfirmation(cli, flags.yes, `Replace the data of OpenStackControlPlane/${spec.controlPlaneRef}?`);
+    };
+    await confirm().catch(cancel);
+    await client.mergePatch(type, ref, {
+      metadata: { annotations: { [Annotation.confirmRestore]: created.metadata.uid } },
+    });
+    const restore = await followOperation<Status>(context, created, flags.timeout, isConfirmedAndStalled);
+    if (restore.status?.state !== 'Succeeded') throw operationError(restore);
+    const { backupID, undoBackupID } = restore.status;
+    const keyFlag =
+      flags.privateKeySecret === defaultKeySecret ? '' : ` --private-key-secret ${flags.privateKeySecret}`;
+    const lines = [
+      `Restored backup ${backupID}. Delete Secret/${flags.privateKeySecret} when you no longer need it.`,
+      ...(undoBackupID
+        ? [`To undo the restore, run: kubectl openstack restore -n ${namespace}${keyFlag} ${undoBackupID}`]
+        : []),
+      ...listAuditProblems(await listCustomResources(client, cli.kinds, namespace)),
+      'Passwords, users and permissions are as they were at the backup. See docs/operate/after-restore.md.',
+    ];
+    cli.print(sanitizeForTerminal(`${lines.join('\n')}\n`));
+    return ExitCode.success;
+  },
+};
+
+function isConfirmedAndStalled({ status }: StoredResource): boolean {
+  return status?.cause?.needs === 'UserAction' && status.cause.reason !== confirmationReason;
+}
+
+/** Returns the fields of a restore that select the backup in the arguments. */
+function selectBackup(context: CommandContext, all: readonly ResourceEntry[], from: string | undefined) {
+  const [backupID = ''] = context.args;
+  const backup: StoredResource<{ controlPlaneRef: string }> | undefined = all.find(
+    ({ cr }) => cr.kind === 'OpenStackBackup' && [cr.metadata.name, cr.status?.['backupID']].includes(backupID),
+  )?.cr;
+  if (backup !== undefined && from === undefined)
+    return { controlPlaneRef: backup.spec?.controlPlaneRef ?? '', backupRef: backup.metadata.name };
+  const { controlPlaneRef, storage } = selectSettings(context, all, from);
+  return { controlPlaneRef, storage, backupID };
+}
+
+function describeImpact(
+  { cli }: CommandContext,
+  all: readonly ResourceEntry[],
+  { controlPlaneRef, backupCurrentState }: Pick<RestoreSpec, 'controlPlaneRef' | 'backupCurrentState'>,
+  { backupID, backupTime, release, isFromOtherInstallation }: Status,
+): string {
+  const services: StoredResource<{ mariadbRef?: string; virtType?: string }>[] = all.map(({ cr }) => cr);
+  const restored = services.filter(({ spec }) => spec?.mariadbRef === `${controlPlaneRef}-mariadb`);
+  const hasInstances = restored.some((each) => each.kind === 'Nova' && each.spec?.virtType !== 'fake');
+  const facts = {
+    Backup: `${backupID}, release ${release}${isFromOtherInstallation ? ', written by ANOTHER INSTALLATION' : ''}`,
+    Lost: `Every change since ${backupTime} (${formatDuration(cli.clock.now() - Date.parse(backupTime))} ago), such as new instances, volumes and users`,
+    Stopped: `${restored.map((each) => each.kind).join(', ')}, for several minutes. All tokens become invalid`,
+    Instances: hasInstances
+      ? 'Keep running. Each is locked until its node confirms it'
+      : 'None, because Nova uses the fake driver',
+    Traffic: hasInstances ? 'INTERRUPTED while the operator rebuilds OVN' : 'Not affected',
+    Undo: backupCurrentState ? 'Possible. The current data is backed up first' : 'IMPOSSIBLE, because of --no-backup',
+  };
+  const lines = Object.entries(facts).map(([name, text]) => `  ${`${name}:`.padEnd(11)}${text}\n`);
+  return sanitizeForTerminal(`\n${lines.join('')}\n`);
+}
+
+function listAuditProblems(all: readonly ResourceEntry[]): string[] {
+  return all
+    .filter(({ cr }) => cr.kind !== 'OpenStackControlPlane')
+    .flatMap(({ cr }) => cr.status?.conditions ?? [])
+    .flatMap(({ type, reason, message }) => (type === auditConditionType && reason !== 'NoDifferences' ? message : []));
+}

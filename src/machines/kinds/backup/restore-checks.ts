@@ -1,0 +1,268 @@
+/** The steps of a restore that leave the cloud unchanged: the checks, the confirmation and the undo backup (ADR 59). */
+
+import { Builtin } from '../../../kube/object.ts';
+import { toKubernetesTime } from '../../../kube/clock.ts';
+import { Label } from '../../engine/annotations.ts';
+import type { KindDefinition } from '../../engine/kind.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts';
+import { managedResourceName } from '../../engine/render-context.ts';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
+import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
+import { describeRestore } from '../../openstack/database/restore-state.ts';
+import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
+import { Annotation } from '../../openstack/operator.ts';
+import { specRelease } from '../../openstack/upgrade/releases.ts';
+import { generatedSecret, secretDigest, userSecret } from '../../resources/data/secret.ts';
+import { addJobOutputsToObservation } from '../../resources/jobs/checkpoint-outputs.ts';
+import type { BlockedResult } from '../../resources/jobs/job.ts';
+import { task, type TaskProgress } from '../../resources/operation.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { hasPodFinished } from '../../resources/pods/pods.ts';
+import {
+  componentName,
+  controlPlaneType,
+  describeObject,
+  getControlPlane,
+  getMariaDB,
+  getStorage,
+  isWaiting,
+  listServices,
+  requireMariaDB,
+  restoreOf,
+  storageKey,
+  waitFor,
+  type DataKinds,
+} from './cloud.ts';
+import { archiveContainer, jobWithTimeout, s3Credentials } from './containers.ts';
+import {
+  getCheckedBackup,
+  legacyWriter,
+  type RestoreScope as Scope,
+  type RestoreSpec as Spec,
+} from './restore-spec.ts';
+import type { CommonSpec } from './spec.ts';
+
+/** The keys in `checkpoint.jobOutputs` for the UID of the matching control plane, and for the IDs of the two backups. */
+export const RestoreOutput = { controlPlane: 'control-plane', source: 'source', undo: 'undo' } as const;
+
+export const confirmationReason = 'ConfirmationRequired';
+
+type Backup = StoredResource<CommonSpec, { readonly backupID?: string }>;
+
+const getBackup = (scope: Scope, name = ''): Backup | undefined => scope.getCustomResource('OpenStackBackup', name);
+
+/** Declares a task that concerns the control plane. */
+export function controlPlaneTask(id: string, done: string, next: (scope: Scope) => TaskProgress) {
+  return task<Spec>({ id, type: controlPlaneType, name: (scope) => componentName(scope), done, next });
+}
+
+/** Saves the entries that `outputs` returns once the resource has completed. */
+function withOutputs(resource: ManagedResource<Spec>, outputs: (scope: Scope) => Record<string, string | undefined>) {
+  const observe = (scope: Scope): Observation => {
+    const observation = resource.observe(scope);
+    return observation.completed ? addJobOutputsToObservation(observation, outputs(scope)) : observation;
+  };
+  return { ...resource, observe };
+}
+
+/** Copies the ID and the storage from `spec.backupRef`, because a schedule can delete that resource at any time. */
+function resolveSource({ type }: KindDefinition): ManagedResource<Spec> {
+  const isResolved = ({ cr, checkpoint }: Scope) => !cr.spec.backupRef || RestoreOutput.source in checkpoint.jobOutputs;
+  const next = (scope: Scope): TaskProgress => {
+    const { backupRef } = scope.cr.spec;
+    const backup = getBackup(scope, backupRef);
+    if (isResolved(scope) || backup?.status?.backupID !== undefined) return undefined;
+    if (backup !== undefined && backup.status?.state !== 'Failed')
+      return waitFor(scope, backup, `Waiting for ${describeObject(backup)} to be verified`, 'DependencyNotReady');
+    const message = `OpenStackBackup/${backupRef} (spec.backupRef) ${backup ? 'has failed' : 'does not exist'}. Recreate ${describeObject(scope.cr)} with another backup`;
+    return waitFor(scope, scope.cr, message, 'BackupNotFound');
+  };
+  const name = ({ cr }: Scope) => cr.spec.backupRef ?? '';
+  return withOutputs(task<Spec>({ id: 'source', type, name, done: 'The backup is selected', next }), (scope) => {
+    const { spec, status } = getBackup(scope, name(scope)) ?? {};
+    return isResolved(scope)
+      ? {}
+      : { [RestoreOutput.source]: status?.backupID, [storageKey]: JSON.stringify(spec?.storage) };
+  });
+}
+
+const checkJob = jobWithTimeout<Spec>({
+  id: 'check',
+  inputs: (scope) => {
+    const mariadb = requireMariaDB(scope);
+    if (isWaiting(mariadb)) return mariadb;
+    // Retention waits for this restore, but a Pod that has already started could still delete the backup.
+    const pruning = scope.lookup
+      .pods(scope.namespace, { [Label.name]: 'openstackbackup', [Label.component]: 'prune' })
+      .find((pod) => !hasPodFinished(pod));
+    if (pruning !== undefined && scope.checkpoint.jobs['check'] === undefined)
+      return waitFor(scope, pruning, `Waiting for ${describeObject(pruning)} to delete the old backups`);
+    const secret = scope.cr.spec.privateKeySecretName;
+    return { privateKey: secretDigest(scope, { secret, key: 'private.pem', providedBy: 'user' }) ?? '' };
+  },
+  container: (scope) => {
+    const id = scope.cr.spec.backupID ?? scope.checkpoint.jobOutputs[RestoreOutput.source];
+    return archiveContainer(scope, 'check', { id }, scope.cr.spec.privateKeySecretName);
+  },
+  output: { pattern: jobOutputPatterns.backup, missingMessage: 'it does not describe a backup' },
+});
+
+/**
+ * Checks that the cloud runs every service in the backup, with the same OpenStack release. Returns undefined if it
+ * does. Returns a blocked result if it does not, or if the database of a service does not exist yet.
+ */
+function checkCompatibility(scope: Scope, kinds: DataKinds): TaskProgress {
+  const { id, releases, writer } = getCheckedBackup(scope);
+  const controlPlane = getControlPlane(scope);
+  if (controlPlane === undefined) return requireMariaDB(scope) as BlockedResult;
+  const incompatible = (problem: string): BlockedResult => {
+    const { blocked } = waitFor(scope, controlPlane, `Backup ${id} ${problem}`, 'BackupIncompatible');
+    return { blocked: { ...blocked, isFinal: true } };
+  };
+  if (writer === legacyWriter && !scope.cr.spec.allowLegacyFormat)
+    return incompatible(
+      'has the format of version 0.1.0, which does not prove that its files belong together. If you trust the storage, create a new restore with spec.allowLegacyFormat set to true',
+    );
+  const services = listServices(scope, kinds);
+  const results = Object.entries(releases).flatMap(([serviceID, release]) => {
+    const [, name = '', standalone] = /^([a-z]*)(?:\.(.*))?/.exec(serviceID) ?? [];
+    const kind = kinds.services.find(({ service }) => service.name === name);
+    if (kind === undefined)
+      return incompatible(`contains the unknown service ${name}. Upgrade the operator, and create a new restore`);
+    const { live, checkpoint } = services.find((service) => service.id === serviceID) ?? {};
+    if (standalone !== undefined && live === undefined)
+      return incompatible(`contains ${kind.type.kind}/${standalone}. Create that resource, and then a new restore`);
+    if (!standalone && !kind.service.controlPlane.isRequired && !(name in (controlPlane.spec ?? {})))
+      return incompatible(
+        `contains ${kind.type.kind}. Add spec.${name} to ${describeObject(controlPlane)}, and create a new restore`,
+      );
+    const actual = specRelease(live) ?? release;
+    if (actual !== release)
+      return incompatible(
+        `contains ${kind.type.kind} ${release}, but ${describeObject(controlPlane)} is set to ${actual}. Restore the backup into a control plane with spec.release "${release}"`,
+      );
+    if (checkpoint?.jobs[dbSyncJobId] !== undefined) return [];
+    const message = `Waiting for ${describeObject(controlPlane)} to create the database of ${kind.type.kind}`;
+    return waitFor(scope, controlPlane, message, 'DependencyNotReady');
+  });
+  return results.find(({ blocked }) => blocked.isFinal) ?? results[0];
+}
+
+/** Returns true if the backup names another control plane as its writer. A backup of version 0.1.0 names none. */
+export function isFromOtherInstallation(scope: Scope): boolean {
+  const own = scope.checkpoint.jobOutputs[RestoreOutput.controlPlane];
+  return own !== undefined && ![legacyWriter, own].includes(getCheckedBackup(scope).writer);
+}
+
+/** The confirmation is the UID of the restore. A manifest cannot contain it, so it is valid for one run only. */
+function checkConfirmation(scope: Scope): TaskProgress {
+  const { cr, namespace, name } = scope;
+  if (cr.metadata.annotations?.[Annotation.confirmRestore] === cr.metadata.uid) return undefined;
+  const { id, time } = getCheckedBackup(scope);
+  const message = [
+    `Backup ${id} will replace the data of OpenStackControlPlane/${componentName(scope)}`,
+    ...(isFromOtherInstallation(scope) ? ['Another installation wrote this backup'] : []),
+    `All changes after ${Number.isNaN(time) ? 'the backup' : toKubernetesTime(time)} will be lost`,
+    `To confirm, run: kubectl annotate -n ${namespace} --overwrite osrestore/${name} ${Annotation.confirmRestore}=${cr.metadata.uid}`,
+  ].join('. ');
+  return { blocked: { ...waitFor(scope, cr, message, confirmationReason).blocked, stalled: true } };
+}
+
+/** Holds the public key for the undo backup, so that the restore's private key also opens that backup. */
+const publicKeySecret = generatedSecret<Spec>({
+  id: 'public-key',
+  retain: false,
+  isUnused: ({ backupCurrentState }) => !backupCurrentState,
+  keys: ({ privateKeySecretName: name }, { lookup, namespace }) => {
+    const { resourceVersion = '' } = lookup.get(Builtin.Secret, { namespace, name })?.metadata ?? {};
+    return { 'public.pem': { generate: 'publicKey', privateKey: { namespace, name, resourceVersion } } };
+  },
+});
+
+/** Returns why the undo backup makes no progress. It reports a stall if waiting may not help. */
+function describeUndoBackup(scope: Scope, backup: Backup): BlockedResult {
+  const { state, cause, waitingFor = 'It has not started' } = backup.status ?? {};
+  const earlier = restoreOf(getMariaDB(scope));
+  const isIncomplete = earlier !== undefined && describeRestore(scope, earlier).stalled === true;
+  if (!isIncomplete && (cause === undefined || cause.needs === 'Wait'))
+    return waitFor(scope, backup, `Waiting for ${describeObject(backup)}, which backs up the current data`);
+  const problem = isIncomplete ? `OpenStackRestore/${earlier} was interrupted` : waitingFor;
+  const message = `The current data cannot be backed up, so nothing was restored. To continue without a way to undo the restore, recreate it with spec.backupCurrentState set to false. Cause: ${problem}`;
+  const { blocked } = waitFor(scope, backup, message, 'UndoBackupUnavailable');
+  return { blocked: { ...blocked, stalled: true, ...((isIncomplete || state === 'Failed') && { isFinal: true }) } };
+}
+
+function undoBackup({ type }: KindDefinition): ManagedResource<Spec> {
+  const name = (scope: Scope) => managedResourceName(scope, 'undo');
+  const next = (scope: Scope): TaskProgress => {
+    const backup = getBackup(scope, name(scope));
+    if (backup === undefined) {
+      const { controlPlaneRef, startDeadlineMinutes, timeoutMinutes, resources } = scope.cr.spec;
+      const [storage, publicKeySecretName] = [getStorage(scope), publicKeySecret.name(scope)];
+      const spec = { controlPlaneRef, storage, publicKeySecretName, startDeadlineMinutes, timeoutMinutes, resources };
+      const object = buildManagedObject(scope, { id: 'undo', type, retain: false, name }, 'undo');
+      return { verb: 'create', type, object: { ...object, spec } };
+    }
+    if (getControllerRef(backup)?.uid !== scope.cr.metadata.uid) {
+      const message = `${describeObject(backup)} already exists. Delete it, or recreate the restore with another name`;
+      return waitFor(scope, backup, message, 'NameConflict');
+    }
+    return backup.status?.state === 'Succeeded' ? undefined : describeUndoBackup(scope, backup);
+  };
+  const { isForeign: _, ...resource } = task<Spec>({
+    id: 'undo',
+    type,
+    name,
+    done: 'The current data is backed up',
+    next,
+  });
+  return optionalResource(
+    withOutputs(resource, (scope) => ({ [RestoreOutput.undo]: getBackup(scope, name(scope))?.status?.backupID })),
+    ({ cr }) => (cr.spec.backupCurrentState ? undefined : { ...unneeded, message: 'spec.backupCurrentState is false' }),
+  );
+}
+
+export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
+  const compatibility = controlPlaneTask('compatibility', 'The control plane matches the backup', (scope) =>
+    checkCompatibility(scope, kinds),
+  );
+  return {
+    SecretsReady: {
+      description: 'The backup is selected, and the Secrets with the private key and the storage credentials exist.',
+      completeWhen: 'Secrets exist',
+      resources: [
+        resolveSource(backup),
+        userSecret<Spec>({
+          id: 'private-key',
+          name: (cr) => cr.privateKeySecretName,
+          key: 'private.pem',
+          field: 'privateKeySecretName',
+        }),
+        ...s3Credentials<Spec>(),
+      ],
+    },
+    Checked: {
+      description: 'The backup is complete and authentic, and the private key decrypts it. Nothing has been changed.',
+      completeWhen: 'check Job succeeded',
+      resources: [checkJob],
+    },
+    Compatible: {
+      description: 'The control plane has the services and releases of the backup. Nothing has been changed.',
+      completeWhen: 'services and releases match',
+      resources: [
+        withOutputs(compatibility, (scope) => ({ [RestoreOutput.controlPlane]: getControlPlane(scope)?.metadata.uid })),
+      ],
+    },
+    Confirmed: {
+      description: 'A user has confirmed this run with the confirm-restore annotation. Nothing has been changed.',
+      completeWhen: 'user confirmed',
+      resources: [controlPlaneTask('confirmation', 'The restore is confirmed', checkConfirmation)],
+    },
+    UndoPrepared: {
+      description: 'The current data is backed up, unless spec.backupCurrentState is false.',
+      completeWhen: 'current data backed up',
+      resources: [publicKeySecret, undoBackup(backup)],
+    },
+  };
+}

@@ -1,0 +1,69 @@
+/** The spec of an OpenStackRestore, and the result of its check. */
+
+import * as z from 'zod';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { objectNameField } from '../../resources/field-validation.ts';
+import { parseReleases } from './cloud.ts';
+import { commonFields } from './spec.ts';
+
+export const restoreSpec = z.strictObject({
+  ...commonFields,
+  storage: commonFields.storage
+    .optional()
+    .describe('Location of the backup in backupID. Specify either s3 or claimName. Omit it with backupRef.'),
+  backupID: objectNameField('a backup')
+    .optional()
+    .describe('ID of the backup to restore. Requires storage. To list the IDs, run kubectl openstack backup list.'),
+  backupRef: objectNameField('an OpenStackBackup')
+    .optional()
+    .describe('Name of the OpenStackBackup to restore. Specify either this field, or backupID and storage.'),
+  privateKeySecretName: objectNameField('a Secret').describe(
+    'Name of a Secret whose key private.pem holds the RSA private key that decrypts the backup. Delete the Secret after the restore.',
+  ),
+  backupCurrentState: z
+    .boolean()
+    .default(true)
+    .describe(
+      'Whether to back up the current data first, so that you can undo the restore. That backup uses the same storage and key. Defaults to true.',
+    ),
+  allowLegacyFormat: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Whether to accept a backup that version 0.1.0 of the operator wrote. That format does not prove that the files of a backup belong together. Defaults to false.',
+    ),
+});
+
+export const restoreRules = [
+  {
+    rule: 'has(self.backupRef) != has(self.backupID) && has(self.backupID) == has(self.storage)',
+    message:
+      'spec must specify either backupRef, or backupID and storage. To list the stored backups, run: kubectl openstack backup list',
+  },
+];
+
+export type RestoreSpec = z.output<typeof restoreSpec>;
+export type RestoreScope = RenderContext<RestoreSpec>;
+
+/** The `writer` that the `check` Job reports for a backup of version 0.1.0. */
+export const legacyWriter = 'legacy';
+
+/** The result of the `check` Job. */
+interface CheckedBackup {
+  readonly id: string;
+  /** Maps the ID of each service in the backup to the OpenStack release of its schema, as in `{ nova: '2026.1' }`. */
+  readonly releases: Readonly<Record<string, string>>;
+  /** The contents of the services' key Secrets, such as Barbican's KEK, encrypted and then encoded in base64. */
+  readonly keys: string;
+  /** A time shortly before the dump, in milliseconds since the epoch. NaN if version 0.1.0 ran the check. */
+  readonly time: number;
+  /** The UID of the control plane that wrote the backup. */
+  readonly writer: string;
+}
+
+/** Returns the result of the `check` Job. Its fields are empty until that Job has succeeded. */
+export function getCheckedBackup({ checkpoint }: RestoreScope): CheckedBackup {
+  const [, id = '', releases = '', keys = '', time = '', writer = legacyWriter] =
+    checkpoint.jobOutputs['check']?.split(' ') ?? [];
+  return { id, keys, releases: parseReleases(releases), time: Date.parse(time), writer };
+}

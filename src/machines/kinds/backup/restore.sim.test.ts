@@ -1,0 +1,202 @@
+/** Restores backups that the simulated Jobs have stored, so that the keys, times and writers are those of the cloud. */
+
+import { describe, expect, it } from 'vitest';
+import {
+  backupSpec,
+  checkOutput,
+  keys,
+  readKeys,
+  restoreSpec,
+  services,
+  startCloud,
+  type Cloud,
+} from '../../../../test/support/backup-cloud.ts';
+import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { Annotation } from '../../openstack/operator.ts';
+
+const [kind, minute] = ['OpenStackRestore', 60_000];
+
+async function backUp({ apply, clock, cr, until }: Cloud, name = 'b', spec: object = {}): Promise<void> {
+  await clock.advance(minute);
+  await apply('OpenStackBackup', name, { ...backupSpec, ...spec });
+  await until(() => isReady(cr('OpenStackBackup', name)));
+}
+
+/** Runs a restore, and returns the names of the Jobs that ran meanwhile. */
+async function restore(cloud: Cloud, name: string, spec: object): Promise<string[]> {
+  const jobs: string[] = [];
+  const unsubscribe = cloud.world.api.store.subscribe(Builtin.Job, ({ type, object }) => {
+    if (type === 'ADDED') jobs.push(object.metadata.name);
+  });
+  await cloud.restore(name, spec);
+  await cloud.until(() => isReady(cloud.cr(kind, name)));
+  unsubscribe();
+  return jobs.toSorted();
+}
+
+async function rotate({ clock, controlPlane, patch, until }: Cloud, service: string, target: string): Promise<void> {
+  const annotations = { [Annotation.rotate]: `${target}=${clock.now()}` };
+  await patch(service, `c-${service.toLowerCase()}`, { metadata: { annotations } });
+  await clock.advance(10 * minute);
+  await until(() => isReady(controlPlane()));
+}
+
+const readSecret = ({ get }: Cloud, name: string) => get(Builtin.Secret, name)?.data ?? {};
+
+describe('the confirmation of a restore', () => {
+  it('is required, and is not valid for a recreated restore', async () => {
+    const cloud = await startCloud();
+    const { admin, apply, clock, cr, job, names, typeOf, until } = cloud;
+    cloud.override('check', checkOutput());
+    await apply(kind, 'r', restoreSpec);
+    await until(() => cr(kind, 'r')?.status?.cause?.reason === 'ConfirmationRequired');
+    expect(cr(kind, 'r')?.status).toMatchObject({ backupTime: '2025-12-31T02:00:00Z', isFromOtherInstallation: true });
+    const annotations = { [Annotation.confirmRestore]: cr(kind, 'r')?.metadata.uid };
+    await admin.delete(typeOf(kind), { namespace, name: 'r' });
+    await until(() => cr(kind, 'r') === undefined);
+    await apply(kind, 'r', restoreSpec, { annotations });
+    await clock.advance(59 * minute);
+    expect(cr(kind, 'r')?.status?.cause?.reason).toBe('ConfirmationRequired');
+    await until(() => cr(kind, 'r')?.status?.state === 'Failed');
+    expect([job('r-import'), names('OpenStackBackup'), isReady(cloud.controlPlane())]).toEqual([undefined, [], true]);
+  });
+
+  it('postpones the retention that could delete its backup', async () => {
+    const cloud = await startCloud();
+    const { apply, clock, cr, job, until } = cloud;
+    await backUp(cloud);
+    await apply(kind, 'r', { ...restoreSpec, backupID: cr('OpenStackBackup', 'b')?.status?.['backupID'] });
+    await apply('OpenStackBackup', 'later', { ...backupSpec, keep: 1 });
+    await clock.advance(10 * minute);
+    expect([cr('OpenStackBackup', 'later')?.status?.state, job('later-prune')]).toEqual(['Verified', undefined]);
+    await until(() => isReady(cr('OpenStackBackup', 'later')));
+    expect(cr(kind, 'r')?.status?.state).toBe('Failed');
+  });
+});
+
+describe('the keys of a restored cloud', () => {
+  it('are retained when they are replaced, and return with the undo backup', async () => {
+    const cloud = await startCloud();
+    await backUp(cloud);
+    const original = readKeys(cloud);
+    await rotate(cloud, 'Barbican', 'kek');
+    const [rotated, { kek }] = [readKeys(cloud), readSecret(cloud, 'c-barbican-kek')];
+    const { 0: _, ...tokenKeys } = readSecret(cloud, 'c-keystone-fernet-keys');
+    expect(rotated).not.toEqual(original);
+
+    await restore(cloud, 'r', { backupRef: 'b' });
+    expect(readKeys(cloud)).toEqual(original);
+    const currentTokenKeys = Object.values(readSecret(cloud, 'c-keystone-fernet-keys'));
+    expect(Object.values(tokenKeys).filter((key) => currentTokenKeys.includes(key))).toEqual([]);
+    const { metadata, status } = cloud.cr(kind, 'r') ?? {};
+    await cloud.admin.delete(cloud.typeOf(kind), { namespace, name: 'r' });
+    await cloud.until(() => cloud.cr('OpenStackBackup', 'r-undo') === undefined);
+    expect(readSecret(cloud, `r-replaced-keys-${metadata?.uid?.slice(-8)}`)['c-barbican-kek.kek']).toBe(kek);
+
+    await restore(cloud, 'undo', { backupID: status?.['undoBackupID'] });
+    expect(readKeys(cloud)).toEqual(rotated);
+  });
+
+  it('come from a backup of version 0.1.0 if the restore allows that format', async () => {
+    const cloud = await startCloud();
+    cloud.override('check', checkOutput('2025.2', services, 'legacy'));
+    await restore(cloud, 'r', { allowLegacyFormat: true });
+    expect(readKeys(cloud)).toEqual(keys);
+  });
+
+  it('include those of a standalone service, which is stopped for the import', async () => {
+    const cloud = await startCloud();
+    const { apply, cr, get, job, until } = cloud;
+    const refs = { mariadbRef: 'c-mariadb', keystoneRef: 'c-keystone', memcachedRef: 'c-memcached' };
+    await apply('Heat', 'h', { ...refs, rabbitmqRef: 'c-rabbitmq', release: '2025.2' });
+    await until(() => isReady(cr('Heat', 'h')));
+    await backUp(cloud);
+    await cloud.restore('r', { backupRef: 'b' });
+    await until(() => job('r-import') !== undefined);
+    expect(get(Builtin.Deployment, 'h-api')?.spec?.replicas).toBe(0);
+    await until(() => isReady(cr(kind, 'r')) && isReady(cr('Heat', 'h')));
+    expect(get(Builtin.Secret, 'h-encryption-key')?.metadata.annotations?.[Annotation.rotatedFor]).toMatch(/^restore=/);
+  });
+});
+
+describe('the Jobs after a restore', () => {
+  const own = (name: string) => ['check', 'import', 'undo-upload', 'undo-verify'].map((id) => `${name}-${id}`);
+  const always = ['c-glance-audit', 'c-neutron-ovn-sync'];
+
+  it('repeat only the runs that the backup lacks, also after an earlier restore', async () => {
+    const cloud = await startCloud({ leastPrivilege: true });
+    await backUp(cloud, 'old');
+    await rotate(cloud, 'Glance', 'app-credential');
+    await rotate(cloud, 'Keystone', 'db-password');
+    await rotate(cloud, 'Nova', 'broker-user');
+    await backUp(cloud, 'new');
+    const credential = ['c-glance-app-credential-grant', 'c-glance-app-credential-revoke'];
+    expect(await restore(cloud, 'r1', { backupRef: 'new' })).toEqual([...always, ...own('r1')]);
+    expect(await restore(cloud, 'r2', { backupRef: 'old' })).toEqual([...credential, ...always, ...own('r2')]);
+    expect(await restore(cloud, 'r3', { backupRef: 'old' })).toEqual([...credential, ...always, ...own('r3')]);
+  });
+
+  it('register every service again if another installation wrote the backup', async () => {
+    const cloud = await startCloud({ leastPrivilege: true });
+    cloud.override('check', checkOutput());
+    const jobs = await restore(cloud, 'r', {});
+    const registrations = services
+      .slice(1)
+      .flatMap((name) => [`c-${name}-endpoint-create`, `c-${name}-app-credential-grant`]);
+    expect(jobs).toEqual(expect.arrayContaining(['c-keystone-bootstrap', 'c-nova-cell-setup', ...registrations]));
+  });
+
+  it('rebuild OVN once, and do not rebuild it for a lost northbound volume', async () => {
+    const cloud = await startCloud();
+    const { admin, clock, job, until } = cloud;
+    const sync = () => job('c-neutron-ovn-sync');
+    const isRebuild = () =>
+      sync()?.spec?.template.spec?.containers[0]?.env?.some(({ name }) => name === 'REBUILD') === true;
+    await backUp(cloud);
+    await restore(cloud, 'r', { backupRef: 'b' });
+    const first = sync()?.metadata.uid;
+    expect(isRebuild()).toBe(true);
+    await admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-c-ovn-nb-db-0' });
+    await admin.delete(Builtin.Pod, { namespace, name: 'c-ovn-nb-db-0' });
+    await until(() => ![undefined, first].includes(sync()?.metadata.uid));
+    await clock.advance(minute);
+    expect(isRebuild()).toBe(false);
+  });
+});
+
+describe('the audit after a restore', () => {
+  const getCondition = ({ controlPlane }: Cloud) => conditionOf(controlPlane(), 'DataConsistent');
+
+  it('keeps the condition False until a repetition finds no dangerous difference', async () => {
+    const cloud = await startCloud();
+    const { clock, override, until } = cloud;
+    expect(getCondition(cloud)).toBeUndefined();
+    await backUp(cloud);
+    const stopReporting = override('audit', { terminationMessage: 'audit missing:image!=2,orphaned:image=1' });
+    await restore(cloud, 'r', { backupRef: 'b' });
+    const found = { status: 'False', message: expect.stringContaining('2 missing images, 1 orphaned image') };
+    expect(getCondition(cloud)).toMatchObject(found);
+
+    stopReporting();
+    const stopFailing = override('audit', { exitCode: 1 });
+    await clock.advance(30 * minute);
+    expect([getCondition(cloud), isReady(cloud.controlPlane())]).toMatchObject([found, true]);
+    stopFailing();
+    override('audit', { terminationMessage: 'audit orphaned:image=1' });
+    await until(() => getCondition(cloud)?.status === 'True');
+    const last = cloud.job('c-glance-audit')?.metadata.uid;
+    await clock.advance(30 * minute);
+    expect([getCondition(cloud)?.reason, cloud.job('c-glance-audit')?.metadata.uid]).toEqual(['OrphansFound', last]);
+  });
+
+  it('does not report the result of earlier data, and does not block the restore if it fails', async () => {
+    const cloud = await startCloud();
+    await backUp(cloud);
+    await restore(cloud, 'first', { backupRef: 'b' });
+    expect(getCondition(cloud)?.reason).toBe('NoDifferences');
+    cloud.override('audit', { exitCode: 1 });
+    await restore(cloud, 'second', { backupRef: 'b' });
+    expect(getCondition(cloud)).toMatchObject({ status: 'Unknown', reason: 'AuditFailed' });
+  });
+});

@@ -1,0 +1,36 @@
+"""Compares Glance's images with its stores.
+
+`settings["rbd"]` has the Ceph user and the pool, and `settings["directory"]` is the file store. Each is optional.
+"""
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+from audit import Difference, list_rbd_images, query, report, settings
+
+LOCATIONS = """SELECT i.id, l.value FROM images i JOIN image_locations l ON l.image_id = i.id
+  WHERE i.deleted = 0 AND l.deleted = 0 AND i.status IN ('active', 'deactivated')"""
+
+
+def find_differences() -> Iterator[Difference]:
+    # Maps the part of a location URL that precedes the image's name to the names in that store.
+    stores = {}
+    if rbd_store := settings.get("rbd"):
+        stores[rbd_store["pool"]] = {*list_rbd_images(rbd_store["user"], rbd_store["pool"])}
+    if directory := settings.get("directory"):
+        stores[directory] = {file.name for file in Path(directory).glob("*")}
+    referenced = {row.id for row in query("SELECT id FROM images WHERE deleted = 0")}
+    for uuid, url in query(LOCATIONS):
+        store, _, name = re.sub("^file://|^rbd://[^/]+/|/snap$", "", url).rpartition("/")
+        referenced.add(name)
+        if store in stores and name not in stores[store]:
+            remedy = f"Its data is lost. Run `openstack image delete {uuid}`, and upload it again."
+            yield Difference("image", uuid, "missing", f"{store}/{name} does not exist.", remedy)
+    for store, names in stores.items():
+        for name in filter(re.compile("[-0-9a-f]{36}").fullmatch, names - referenced):
+            remedy = "Export it and upload it as a new image if you need it. Then delete it from the store."
+            yield Difference("image", name, "orphaned", f"{store}/{name} is not recorded.", remedy, dangerous=False)
+
+
+report(find_differences)

@@ -1,0 +1,132 @@
+"""Compares Nova's instances with the libvirt domains of all compute nodes.
+
+`settings["nodes"]` maps each node's name to its address. `settings["pki"]` is the directory of the client certificate.
+"""
+
+import socket
+from collections import defaultdict
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, NamedTuple, Optional
+from xml.etree import ElementTree
+
+import libvirt
+from audit import Difference, query, report, settings
+from restore_lock import is_restore_lock, matches_domain
+
+INSTANCES = """SELECT i.uuid, i.host, i.vm_state, i.task_state, i.launched_at, i.vcpus, i.memory_mb, i.locked_by, m.value
+  FROM instances i LEFT JOIN instance_system_metadata m
+  ON m.instance_uuid = i.uuid AND m.key = 'locked_reason' AND m.deleted = 0 WHERE i.deleted = 0"""
+ATTACHMENTS = "SELECT instance_uuid, volume_id FROM block_device_mapping WHERE deleted = 0 AND volume_id IS NOT NULL"
+UNDO = "To keep it as it is, undo the restore."
+
+
+class Domain(NamedTuple):
+    uuid: str
+    state: str
+    size: tuple[int, int]
+    volumes: set[str]
+
+
+def read_domain(domain: Any) -> Optional[Domain]:
+    """Returns None for a domain that Nova did not create."""
+    text = domain.XMLDesc()
+    state, memory_kib, _, vcpus, _ = domain.info()
+    name = "paused" if state == libvirt.VIR_DOMAIN_PAUSED else "running" if domain.isActive() else "stopped"
+    volumes = {serial.text or "" for serial in ElementTree.fromstring(text).findall("devices/disk/serial")}
+    is_instance = "openstack.org/xmlns/libvirt/nova" in text
+    return Domain(domain.UUIDString(), name, (vcpus, memory_kib // 1024), volumes) if is_instance else None
+
+
+def list_domains(address: str) -> Optional[list[Domain]]:
+    """Returns None if the node does not respond."""
+    try:
+        # libvirt has no timeout for the connection.
+        socket.create_connection((address, 16514), timeout=10).close()
+        host = f"[{address}]" if ":" in address else address
+        with libvirt.openReadOnly(f"qemu+tls://{host}/system?pkipath={settings['pki']}") as connection:
+            return [domain for each in connection.listAllDomains() if (domain := read_domain(each))]
+    except (OSError, libvirt.libvirtError):
+        return None
+
+
+def remove_domain(uuid: str, node: str) -> str:
+    return f"run `virsh destroy {uuid}` and `virsh undefine --nvram {uuid}` in the libvirt Pod of {node}"
+
+
+def compare_domain(instance: Any, domain: Domain, volumes: set[str]) -> Iterator[Difference]:
+    uuid = instance.uuid
+    if is_restore_lock(instance.locked_by, instance.value) and not matches_domain(instance, domain.state):
+        recorded = instance.vm_state + (f" and {instance.task_state}" if instance.task_state else "")
+        remedy = f"Run `openstack server set --state active {uuid}`"
+        remedy += "." if domain.state == "running" else f", and then `openstack server stop {uuid}`."
+        yield Difference("instance", uuid, "changed", f"It is {domain.state}, but recorded as {recorded}.", remedy)
+    if domain.size != (instance.vcpus, instance.memory_mb):
+        detail = "It has {} vCPUs and {} MiB, but is recorded with {} and {}."
+        remedy = "Resize it to the flavor that it uses. Until then, a hard reboot returns it to the recorded size."
+        yield Difference("instance", uuid, "resized", detail.format(*domain.size, *instance[5:7]), remedy)
+    # Nova does not update the definition of every stopped domain, and generates it again at the next start.
+    for volume in domain.volumes ^ volumes if domain.state != "stopped" else ():
+        if volume in domain.volumes:
+            detail = f"Instance {uuid} uses it, but the attachment is not recorded."
+            remedy = "Do not attach or delete it. Unmount it, hard reboot the instance, and attach the volume again."
+        else:
+            detail = f"It is recorded as attached to instance {uuid}, which does not use it."
+            remedy = f"Run `openstack server remove volume {uuid} {volume}` before the instance restarts."
+        yield Difference("volume", volume, "moved", detail, remedy)
+
+
+def compare_location(instance: Any, domains: dict[str, Domain]) -> Iterator[Difference]:
+    uuid, host = instance.uuid, instance.host
+    for node in domains.keys() - {host}:
+        if host in domains:
+            detail = f"It is {domains[host].state} on its recorded host {host}, and {domains[node].state} on {node}."
+            remedy = f"If the domain on {host} is the current one, {remove_domain(uuid, node)}. {UNDO}"
+            yield Difference("instance", uuid, "duplicated", detail, remedy)
+        else:
+            detail = f"It is {domains[node].state} on {node}, but recorded on {host or 'no host'}, so it has no network."
+            remedy = (
+                f"Shut down the guest, and {remove_domain(uuid, node)}. Copy any local disks to the recorded host. "
+                f"Only then run `openstack server reboot --hard {uuid}`, or unshelve it. {UNDO}"
+            )
+            yield Difference("instance", uuid, "moved", detail, remedy)
+    if not domains and host is not None and not matches_domain(instance, None):
+        remedy = (
+            f"If it was deleted after the backup, its data is lost: run `openstack server delete {uuid}`. "
+            f"If its disks still exist, run `openstack server reboot --hard {uuid}`."
+        )
+        yield Difference("instance", uuid, "missing", f"It is recorded on {host}, but no node has it.", remedy)
+
+
+def find_differences() -> Iterator[Difference]:
+    with ThreadPoolExecutor(16) as pool:
+        nodes = dict(zip(settings["nodes"], pool.map(list_domains, settings["nodes"].values())))
+    instances = {each.uuid: each for each in query(INSTANCES)}
+    volumes, domains = defaultdict(set), defaultdict(dict)
+    for uuid, volume in query(ATTACHMENTS):
+        volumes[uuid].add(volume)
+    for node, listed in nodes.items():
+        for domain in listed or ():
+            domains[domain.uuid][node] = domain
+            if domain.uuid not in instances:
+                remedy = f"Copy its data if you need it, and {remove_domain(domain.uuid, node)}. {UNDO}"
+                detail = f"It is {domain.state} on {node}, but not recorded, so it has no network."
+                yield Difference("instance", domain.uuid, "orphaned", detail, remedy)
+    unchecked = {node for node, listed in nodes.items() if listed is None}
+    for uuid, instance in instances.items():
+        is_changing = instance.task_state is not None or instance.vm_state in ("building", "resized")
+        if is_changing and not is_restore_lock(instance.locked_by, instance.value):
+            continue
+        if instance.host is not None and nodes.get(instance.host) is None and not domains[uuid]:
+            unchecked.add(instance.host)
+            continue
+        yield from compare_location(instance, domains[uuid])
+        if instance.host in domains[uuid]:
+            yield from compare_domain(instance, domains[uuid][instance.host], volumes[uuid])
+    for node in unchecked:
+        remedy = "Start its libvirt Pod. If the node is gone, unlock its instances, and evacuate or delete them."
+        yield Difference("node", node, "unchecked", "libvirt does not respond on port 16514.", remedy)
+
+
+libvirt.registerErrorHandler(lambda *_: None, None)
+report(find_differences)

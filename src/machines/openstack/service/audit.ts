@@ -1,0 +1,126 @@
+/** The read-only Job that compares a service's database with its instances, volumes or images (ADR 59). */
+
+import { asset, withPythonModules } from '../../engine/asset.ts';
+import type { Checkpoint } from '../../engine/checkpoint.ts';
+import type { ConditionInput } from '../../engine/kind.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { waitingFor, withHold } from '../../engine/holds.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { getLiveJob, jobResource } from '../../resources/jobs/job.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { isPodReady, listComponentPods } from '../../resources/pods/pods.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
+import { verifyDatabaseDataID } from '../database/database.ts';
+import { jobOutputPatterns } from '../job-outputs.ts';
+import { Annotation } from '../operator.ts';
+import { kollaVenvBinary } from './service-container.ts';
+
+export const auditJobId = 'audit';
+const id = auditJobId;
+export const auditConditionType = 'DataConsistent';
+export const auditPendingReason = 'AuditPending';
+
+/** While dangerous differences remain, the audit repeats at this interval, so that its condition clears by itself. */
+const repeatIntervalMs = 15 * 60_000;
+
+const auditModule = asset(import.meta.url, 'scripts/audit.py');
+
+export interface AuditOptions<Spec> {
+  /** A Python program that uses the module `audit`. */
+  readonly script: string;
+  /** Returns the program's `settings`. `config` is the path of the configuration file with the database URL. */
+  readonly settings: (scope: RenderContext<Spec>) => { readonly config: string };
+  readonly container: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'command'>;
+  /** Returns false if the service has no real objects to compare. Defaults to true. */
+  readonly isEnabled?: (spec: Spec) => boolean;
+}
+
+const getAcceptedData = ({ handledRequests }: Checkpoint): string => handledRequests['acceptedData'] ?? '';
+
+/**
+ * Declares the `-audit` Job, which never affects the readiness of the service. It runs after a restore, and when the
+ * `audit` annotation changes.
+ *
+ * @param schemaJobs The Jobs that create and migrate the database.
+ * @param api The ID of the API's Deployment. The audit waits for it, so that it does not prolong an outage.
+ */
+export function auditJob<Spec>(
+  options: AuditOptions<Spec>,
+  schemaJobs: readonly ManagedResource<Spec>[],
+  api: string,
+): ManagedResource<Spec> {
+  const program = withPythonModules({ audit: auditModule }, options.script);
+  const baseJob = jobResource<Spec>({
+    id,
+    inputs: (scope) => {
+      const database = verifyDatabaseDataID(scope);
+      if (typeof database !== 'string') return database;
+      const request = scope.cr.metadata.annotations?.[Annotation.audit]?.slice(0, 64) ?? '';
+      return {
+        data: getAcceptedData(scope.checkpoint),
+        request,
+        repetition: scope.checkpoint.handledRequests[id] ?? '',
+      };
+    },
+    output: { pattern: jobOutputPatterns.audit, missingMessage: 'it does not contain the result of the audit' },
+    container: (scope) => {
+      const container = options.container(scope);
+      const env = { ...container.env, HOME: '/tmp', AUDIT: JSON.stringify(options.settings(scope)) };
+      return { ...container, name: id, env, command: [kollaVenvBinary('python3'), '-c', program] };
+    },
+  });
+  const job = withHold(
+    baseJob,
+    waitingFor(({ scope }) =>
+      findUnsettled(scope, schemaJobs) === undefined && listComponentPods(scope, api).some(isPodReady)
+        ? undefined
+        : `the API of ${scope.kind}/${scope.name}`,
+    ),
+  );
+  const disabled = optionalResource(job, () => ({ ...unneeded, message: 'No audit is requested' }));
+  const observe = (scope: RenderContext<Spec>): Observation => {
+    const { cr, checkpoint } = scope;
+    const isRequested =
+      Annotation.audit in (cr.metadata.annotations ?? {}) || /=restored/.test(getAcceptedData(checkpoint));
+    if (options.isEnabled?.(cr.spec) === false || !isRequested) return disabled.observe(scope);
+    const { stalled: _, ...observation } = job.observe(scope);
+    const condition = describeAudit(scope, observation);
+    if (!observation.completed || condition.status !== 'False') return { ...observation, condition };
+    const due = Date.parse(getLiveJob(scope, id)?.metadata.creationTimestamp ?? '') + repeatIntervalMs;
+    if (scope.now < due) return { ...observation, condition, requeueAt: due };
+    const checkpointPatch = { ...observation.checkpointPatch, handledRequests: { [id]: String(scope.now) } };
+    return { ...observation, condition, checkpointPatch, requeueAt: scope.now };
+  };
+  return { ...job, observe: (scope) => ({ ...observe(scope), nonBlocking: true, isUnneeded: true }) };
+}
+
+/** Returns the condition for the last audit of the current data. A failed repetition does not hide its differences. */
+function describeAudit<Spec>(scope: RenderContext<Spec>, observation: Observation): ConditionInput {
+  const { checkpoint, attempts, kind, name, namespace } = scope;
+  const [type, service] = [auditConditionType, `${kind}/${name}`];
+  const isCurrent = checkpoint.jobs[id]?.['data'] === getAcceptedData(checkpoint);
+  const output = observation.checkpointPatch?.jobOutputs?.[id] ?? (isCurrent ? checkpoint.jobOutputs[id] : undefined);
+  const counts = Array.from(output?.matchAll(/([a-z]+):([a-z]+)!?=(\d+)/g) ?? [], ([, difference, noun, count]) =>
+    [count, difference, count === '1' ? noun : `${noun}s`].join(' '),
+  );
+  const found = `The audit of ${service} found ${counts.join(', ')}. To list them with their remedies, run: kubectl openstack audit -n ${namespace}`;
+  if (output?.includes('!') === true) return { type, status: 'False', reason: 'DifferencesFound', message: found };
+  const { health, warning, jobInputs, message } = observation;
+  if (
+    health === 'failed' ||
+    warning === true ||
+    (!observation.completed && jobInputs && attempts[id]?.key === jobInputs)
+  )
+    return {
+      type,
+      status: 'Unknown',
+      reason: 'AuditFailed',
+      message: `The audit of ${service} has failed. ${message}`,
+    };
+  if (output === undefined)
+    return { type, status: 'Unknown', reason: auditPendingReason, message: `The audit of ${service} has not finished` };
+  return counts.length > 0
+    ? { type, status: 'True', reason: 'OrphansFound', message: found }
+    : { type, status: 'True', reason: 'NoDifferences', message: 'The last audit found no differences' };
+}

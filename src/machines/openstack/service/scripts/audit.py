@@ -1,0 +1,75 @@
+"""Helpers for the Jobs that compare a service's database with the real objects. They change nothing.
+
+$AUDIT is a JSON object. Its key `config` is the path of the service's configuration file.
+"""
+
+import json
+import os
+import sys
+import time
+from collections import Counter
+from collections.abc import Callable, Iterable
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import sqlalchemy
+from oslo_config import cfg
+
+# A difference counts only if it is still present after this time. Others come from requests that are in progress.
+CONFIRMATION_SECONDS = 10
+CEPH_TIMEOUTS = dict.fromkeys(("rados_mon_op_timeout", "rados_osd_op_timeout"), "30")
+
+settings = json.loads(os.environ["AUDIT"])
+
+
+class Difference(NamedTuple):
+    type: str
+    id: str
+    difference: str
+    detail: str
+    remedy: str
+    # False if the difference only wastes space.
+    dangerous: bool = True
+
+
+def query(statement: str) -> list[Any]:
+    conf = cfg.ConfigOpts()
+    conf.register_opt(cfg.StrOpt("connection"), "database")
+    conf(["--config-file", settings["config"]])
+    with sqlalchemy.create_engine(conf.database.connection, poolclass=sqlalchemy.NullPool).connect() as connection:
+        return list(connection.execute(sqlalchemy.text(statement)))
+
+
+def list_rbd_images(user: str, pool: str) -> dict[str, int]:
+    """Returns the size in bytes of each image in the pool, by name."""
+    import rados
+    import rbd
+
+    sizes = {}
+    with rados.Rados(rados_id=user, conffile=rados.Rados.DEFAULT_CONF_FILES, conf=CEPH_TIMEOUTS) as cluster:
+        with cluster.open_ioctx(pool) as ioctx:
+            for name in rbd.RBD().list(ioctx):
+                try:
+                    with rbd.Image(ioctx, name, read_only=True) as image:
+                        sizes[name] = image.size()
+                except rbd.ImageNotFound:
+                    continue
+    return sizes
+
+
+def report(find_differences: Callable[[], Iterable[Difference]]) -> None:
+    """Prints each difference as one line of JSON, and writes the counts to the termination message."""
+    try:
+        differences = sorted(find_differences())
+        if differences:
+            time.sleep(CONFIRMATION_SECONDS)
+            earlier = {each[:3] for each in differences}
+            differences = sorted(each for each in find_differences() if each[:3] in earlier)
+    except Exception as error:
+        # The status quotes the end of the log, so a traceback would hide the cause.
+        sys.exit(f"{type(error).__name__}: {error}")
+    for each in differences:
+        print(json.dumps(each._asdict()))
+    counts = Counter(f"{each.difference}:{each.type}{'!' if each.dangerous else ''}" for each in differences)
+    summary = ",".join(f"{name}={count}" for name, count in counts.items()) or "none"
+    Path(os.environ.get("OUTPUT", "/dev/termination-log")).write_text("audit " + summary, encoding="utf-8")
