@@ -83,10 +83,10 @@ function apply(kind: string, name: string, spec: object): Promise<string> {
 
 /** Creates the backup `name` unless it exists, and returns the fields of a restore that select it. */
 async function backUp(name: string): Promise<object> {
-  const { storage } = (await getObject(namespace, 'osbackupschedule', 'nightly'))?.['spec'] as { storage: object };
+  const { storage } = (await getObject(namespace, 'osbackupschedule', 'nightly'))!['spec'] as { storage: object };
   await apply('OpenStackBackup', name, { storage, publicKeySecretName: 'backup-public-key' });
   await waitForCondition(namespace, `osbackup/${name}`, 'Ready', 120);
-  const { backupID } = (await getObject(namespace, 'osbackup', name))?.['status'] as { backupID: string };
+  const { backupID } = (await getObject(namespace, 'osbackup', name))!['status'] as { backupID: string };
   return { storage, backupID };
 }
 

@@ -44,20 +44,24 @@ function runShell(script: 'dump.sh' | 'import.sh', work: string, env: Record<str
 }
 
 function runArchive(command: string, backup: object = {}, work = mkdtempSync(path('work-'))) {
-  return runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', asset(scripts, 'archive.py'), command], '', {
-    BACKUP: JSON.stringify({
-      controlPlane: 'c',
-      writer: 'uid-1',
-      series: 's',
-      releases: { keystone: '2026.1' },
-      createdAt: new Date().toISOString(),
-      ...backup,
-    }),
-    STORAGE: JSON.stringify({ path: path('storage') }),
-    SECRETS: path('secrets'),
-    WORK: work,
-    OUTPUT: path('output'),
-  });
+  return runSubprocess(
+    [process.env['TEST_PYTHON'] ?? '', '-c', asset(scripts, '../../../openstack/backup/scripts/archive.py'), command],
+    '',
+    {
+      BACKUP: JSON.stringify({
+        controlPlane: 'c',
+        writer: 'uid-1',
+        series: 's',
+        releases: { keystone: '2026.1' },
+        createdAt: new Date().toISOString(),
+        ...backup,
+      }),
+      STORAGE: JSON.stringify({ path: path('storage') }),
+      SECRETS: path('secrets'),
+      WORK: work,
+      OUTPUT: path('output'),
+    },
+  );
 }
 
 async function upload(
@@ -181,6 +185,7 @@ it('opens a backup with the documented commands', async () => {
   const commands = commandsUnderHeadings('docs/reference/backup-format.md', 'Open a backup');
   const result = await runSubprocess([
     'bash',
+    '--norc',
     '-eo',
     'pipefail',
     '-c',
@@ -198,20 +203,24 @@ it('restores a backup of version 0.1.0, reports its format, and locks its instan
   storeLegacyBackup(
     'old',
     `CREATE DATABASE cell; USE cell;
-     CREATE TABLE instances (uuid TEXT, host TEXT, locked BOOL, locked_by TEXT, deleted INT);
+     CREATE TABLE instances (uuid TEXT, host TEXT, locked BOOL, locked_by TEXT, vm_state TEXT, deleted INT DEFAULT 0, id SERIAL);
      CREATE TABLE instance_system_metadata (created_at DATETIME, instance_uuid TEXT, \`key\` TEXT, value TEXT, deleted INT);
-     INSERT INTO instances VALUES ('a', 'n', 0, NULL, 0), ('b', 'n', 1, 'owner', 0), ('c', 'n', 1, 'admin', 0), ('shelved', NULL, 0, NULL, 0);
+     INSERT INTO instances (uuid, host, locked, locked_by, vm_state) VALUES ('a', 'n', 0, NULL, 'active'),
+       ('b', 'n', 1, 'owner', 'active'), ('c', 'n', 1, 'admin', 'active'), ('d', NULL, 0, NULL, 'shelved_offloaded'), ('e', NULL, 0, NULL, 'error');
      INSERT INTO instance_system_metadata VALUES (NULL, 'b', 'locked_reason', 'mine', 0), (NULL, 'c', 'locked_reason', '${reason}', 0);`,
   );
   const [, , keys = '', , writer] = await restore('old');
   expect([writer, decryptBackupKeys(keys, keyPair['private.pem'], 'barbican-kek')]).toEqual(['legacy', { kek: 'old' }]);
+  await server.query("INSERT INTO cell.instances (uuid) VALUES ('new')");
+  expect(await server.query('DELETE FROM cell.instances WHERE id > 100000 RETURNING uuid')).toHaveLength(1);
   const locks = await server.query(`SELECT CONCAT_WS(' ', uuid, locked, locked_by, value) FROM cell.instances
     LEFT JOIN cell.instance_system_metadata ON uuid = instance_uuid ORDER BY 1; DROP DATABASE cell`);
   expect(locks.flat()).toEqual([
     `a 1 admin ${reason}`,
     `b 1 admin ${reason}; previous lock: owner: mine`,
     `c 1 admin ${reason}`,
-    'shelved 0',
+    `d 1 admin ${reason}`,
+    'e 0',
   ]);
 });
 

@@ -92,9 +92,11 @@ nova = sys.modules["nova"]
 nova.service.CONF, nova.service.LOG = Object(compute_driver="libvirt"), Object(warning=lambda *_, **__: None)
 nova.objects.Instance = Object(get_by_uuid=lambda *_, **__: instance)
 nova.objects.InstanceList = Object(get_by_filters=lambda *_, **__: [instance])
+nova.objects.BlockDeviceMappingList = Object(get_by_instance_uuid=lambda *_: [Object(volume_id=state.get("volume"))])
 class Manager:
     host, _set_instance_obj_error_state = "node", None
-    driver = Object(manage_image_cache=lambda *_: print("purge"), list_instance_uuids=lambda: ["a", "orphan"])
+    driver = Object(manage_image_cache=lambda *_: print("purge"), list_instance_uuids=lambda: ["a", "orphan"],
+        _host=Object(get_guest=lambda _: Object(get_all_disks=lambda: [Object(serial=None)])))
     _periodic_tasks = [("_reclaim_queued_deletes", lambda: print("reclaim"))]
     def _get_power_state(self, instance): return state["domain"]
     def _init_instance(self, context, instance): print("init")
@@ -126,6 +128,7 @@ it.each([
   { record: 'active', domain: 0, reason: 'other', output: `${allActions}admin other\n` },
   { record: 'active', domain: 0, reason, output: stillLocked },
   { record: 'active', domain: 4, reason, output: stillLocked },
+  { record: 'active', volume: 'detached', domain: 1, reason, output: stillLocked },
   { record: 'stopped', domain: 1, reason, output: stillLocked },
   { record: 'active', task: 'deleting', domain: 1, reason, output: stillLocked },
 ])(

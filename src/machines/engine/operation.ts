@@ -1,6 +1,6 @@
 /** The progress and the outcome of a custom resource that runs once, such as a backup (ADR 58). */
 
-import { toKubernetesTime } from '../../kube/clock.ts';
+import { toKubernetesTime } from '../../kube/time.ts';
 import { containsPatch, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';
 import type { MachineInput } from './machine/machine-input.ts';
 import type { ManagedResource, Observation } from './managed-resource.ts';

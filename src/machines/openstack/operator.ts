@@ -1,4 +1,5 @@
 import { defineOperator } from '../engine/operator-definition.ts';
+import type { StoredResource } from '../engine/status/stored-status.ts';
 import { certificateSecrets } from '../tls/certificate-secrets.ts';
 import { secretEncodings } from './config/secret-encodings.ts';
 import { describeRestore } from './database/restore-state.ts';
@@ -79,8 +80,11 @@ export const openStackOperator = defineOperator({
   ],
   plugin: 'kubectl openstack',
   explainPause: (scope) => {
-    const name = scope.cr.metadata.annotations?.[annotations.restore];
-    return name === undefined ? undefined : describeRestore(scope, name);
+    const { metadata, spec }: StoredResource<{ mariadbRef: string }> = scope.cr;
+    const name = metadata.annotations?.[annotations.restore];
+    if (name === undefined || metadata.annotations?.[`${API_GROUP}/paused`] !== 'true') return undefined;
+    const mariadb = scope.getCustomResource('MariaDB', spec?.mariadbRef ?? metadata.name);
+    return describeRestore(scope, name, mariadb?.metadata.annotations?.[annotations.restore] === undefined);
   },
 });
 

@@ -4,7 +4,7 @@ import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/ope
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
 import { isGate } from '../../support/tier.ts';
 import { openPage, submitPassword } from '../services/browser.ts';
-import { listStartedJobNames, waitForCondition } from '../support/cluster.ts';
+import { listStartedJobNames } from '../support/cluster.ts';
 import { patchControlPlaneSpec, showOvnNorthbound } from '../support/control-plane.ts';
 import { expectRecoveryFrom, rotateSecretAndWait, waitForStableReady } from '../support/disruption.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';

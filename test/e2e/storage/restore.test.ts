@@ -118,6 +118,11 @@ async function changeCloudAfterBackup() {
     started: await addFloatingIP(started),
     filtered: await addFloatingIP(filtered),
   };
+  const [attached, kept] = await Promise.all([create('volume', { size: 1 }), create('volume', { size: 1 })]);
+  await api('compute', 'POST', `/servers/${filtered.id}/os-volume_attachments`, {
+    volumeAttachment: { volumeId: kept },
+  });
+  await waitForStatus('volume', kept, 'in-use');
   await act(started.id, { 'os-stop': null });
   await act(filtered.id, { lock: { locked_reason: 'in use' } });
   const [extended, deletedVolume, deletedImage, oldSecret, oldKek] = await Promise.all([
@@ -142,12 +147,15 @@ async function changeCloudAfterBackup() {
     create('volume', { size: 1 }),
     uploadImage('new'),
   ]);
+  const volumeAttachment = { volumeId: attached };
+  await api('compute', 'POST', `/servers/${created.id}/os-volume_attachments`, { volumeAttachment });
+  await waitForStatus('volume', attached, 'in-use');
   const isRotated = async () => 'retired-kek' in (await readSecretData(namespace, `${cloudName}-barbican-kek`));
   await waitFor('the rotation of the key', 300, isRotated, 2000);
   await waitForCondition(namespace, controlPlane, 'Ready', 180);
   for (const address of Object.values(addresses)) await waitUntilReachable(address);
   const [newSecret, newKek] = [await storeSecret('new'), await readKek()];
-  const storage = { extended, deletedVolume, deletedImage, newVolume, newImage };
+  const storage = { attached, extended, deletedVolume, deletedImage, newVolume, newImage };
   return {
     backupID,
     moved,
@@ -196,6 +204,7 @@ describe('A restore in place', () => {
       `missing volume ${cloud.deletedVolume}`,
       `moved instance ${cloud.moved.id}`,
       `moved instance ${cloud.repaired.id}`,
+      `moved volume ${cloud.attached}`,
       `orphaned image ${cloud.newImage}`,
       `orphaned instance ${cloud.created.id}`,
       `orphaned volume ${cloud.newVolume}`,

@@ -5,9 +5,8 @@ import { formatBytes } from '../../../kube/quantity.ts';
 import { Builtin, refOf } from '../../../kube/object.ts';
 import { Label } from '../../../machines/engine/annotations.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
-import type { BackupStorage } from '../../../machines/kinds/backup/spec.ts';
-import { archiveCommand, baseContainer } from '../../../machines/kinds/backup/containers.ts';
-import { listReleases } from '../../../machines/kinds/backup/cloud.ts';
+import type { BackupStorage } from '../../../machines/openstack/backup/spec.ts';
+import { archiveCommand, baseContainer, listReleases } from '../../../machines/openstack/backup/archive.ts';
 import { jobPodMetadata, restrictedPodSpec } from '../../../machines/resources/pods/pod-spec.ts';
 import {
   CommandError,
@@ -90,9 +89,10 @@ async function listBackups(context: CommandContext, all: readonly ResourceEntry[
     Builtin.Job,
     await buildListJob(context, controlPlaneRef, storage, find('MariaDB', `${controlPlaneRef}-mariadb`), timeout),
   );
-  const items = await readJobResults<Manifest>(context, job.metadata.name, cli.clock.monotonic() + timeout).finally(
-    () => client.delete(Builtin.Job, refOf(job), { propagationPolicy: 'Background' }),
-  );
+  const results = readJobResults<Manifest>(context, job.metadata.name, cli.clock.monotonic() + timeout);
+  await Promise.allSettled([results]);
+  await client.delete(Builtin.Job, refOf(job), { propagationPolicy: 'Background' });
+  const items = await results;
   if (output === 'json') return cli.print(toJson({ items }));
   if (items.length === 0) return cli.print(`The storage has no verified backup of ${controlPlaneRef}.\n`);
   const own = find('OpenStackControlPlane', controlPlaneRef)?.metadata.uid;

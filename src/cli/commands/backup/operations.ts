@@ -5,7 +5,7 @@ import { sleep } from '../../../kube/clock.ts';
 import { apiVersionOf, Builtin, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
-import type { BackupStorage } from '../../../machines/kinds/backup/spec.ts';
+import type { BackupStorage } from '../../../machines/openstack/backup/spec.ts';
 import { UsageError } from '../../../usage-error.ts';
 import { CommandError, ExitCode, type CommandContext } from '../../command.ts';
 import { resolveKindName, selectResourceByArgs, type ResourceEntry } from '../../resource-entries.ts';
@@ -56,7 +56,7 @@ export function createOperation(context: CommandContext, kind: string, prefix: s
 }
 
 /**
- * Prints each new state and problem of a backup or restore. Resolves to the resource once it has ended or `isDone`
+ * Prints each new state and problem of a backup or restore. Resolves to the resource once it is final or `isDone`
  * returns true.
  *
  * @throws CommandError after `timeoutMs`. The operation continues in that case.

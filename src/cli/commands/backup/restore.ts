@@ -2,8 +2,7 @@ import { Argument, Option } from 'commander';
 import { refOf } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
-import { confirmationReason } from '../../../machines/kinds/backup/restore-checks.ts';
-import type { RestoreSpec } from '../../../machines/kinds/backup/restore-spec.ts';
+import { confirmationReason } from '../../../machines/openstack/backup/spec.ts';
 import { Annotation } from '../../../machines/openstack/operator.ts';
 import { auditConditionType } from '../../../machines/openstack/service/audit.ts';
 import {
@@ -125,7 +124,7 @@ function selectBackup(context: CommandContext, all: readonly ResourceEntry[], fr
 function describeImpact(
   { cli }: CommandContext,
   all: readonly ResourceEntry[],
-  { controlPlaneRef, backupCurrentState }: Pick<RestoreSpec, 'controlPlaneRef' | 'backupCurrentState'>,
+  { controlPlaneRef, backupCurrentState }: { controlPlaneRef: string; backupCurrentState: boolean },
   { backupID, backupTime, release, isFromOtherInstallation }: Status,
 ): string {
   const services: StoredResource<{ mariadbRef?: string; virtType?: string }>[] = all.map(({ cr }) => cr);

@@ -4,7 +4,7 @@ import { isApiError } from '../../../kube/errors.ts';
 import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { asset, withPythonModules } from '../../../machines/engine/asset.ts';
-import { restoreLockModule } from '../../../machines/kinds/nova/compute-launcher.ts';
+import { restoreLockModule } from '../../../machines/openstack/backup/restore-lock.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import { nodeRoleLabel } from '../../../machines/openstack/nodes/node-agent.ts';
 import { CommandError, ExitCode, timeoutOption, type CommandContext, type CommandDefinition } from '../../command.ts';

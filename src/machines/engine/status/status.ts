@@ -1,4 +1,4 @@
-import { toKubernetesTime } from '../../../kube/clock.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 import { omitUndefined, type KubeObject } from '../../../kube/object.ts';
 import { goalState, type KindDefinition, type ConditionInput } from '../kind.ts';
 import { type Checkpoint } from '../checkpoint.ts';

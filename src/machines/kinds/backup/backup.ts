@@ -8,6 +8,7 @@ import type { KindDefinition } from '../../engine/kind.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
+import { listReleases, parseReleases } from '../../openstack/backup/archive.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { lastBackupTime } from '../../openstack/database/backup-time.ts';
 import { qualifiedDatabaseName } from '../../openstack/database/database.ts';
@@ -16,7 +17,7 @@ import { schemaRelease } from '../../openstack/upgrade/releases.ts';
 import { upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import { backupJob, useDatabaseLock } from '../../openstack/database/database-lock.ts';
-import { optionalResource } from '../../resources/optional-resource.ts';
+import { optionalResource, type DisabledReason } from '../../resources/optional-resource.ts';
 import {
   componentName,
   describeObject,
@@ -26,10 +27,8 @@ import {
   isWaiting,
   listKeySecretIds,
   listKeySecrets,
-  listReleases,
   listServices,
   listSiblings,
-  parseReleases,
   type CloudService,
   mariadbName,
   migrateOutcome,
@@ -39,7 +38,7 @@ import {
   type DataKinds,
 } from './cloud.ts';
 import { archiveContainer, databaseContainer, jobWithTimeout, publicKeySecret, s3Credentials } from './containers.ts';
-import { backupFields, keepField, minimalCommonSpec, releaseStatusField } from './spec.ts';
+import { backupFields, keepField, minimalCommonSpec, releaseStatusField } from '../../openstack/backup/spec.ts';
 import { annotate, defineOperation, task } from '../../resources/operation.ts';
 import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 
@@ -159,21 +158,16 @@ function archiveJob(id: 'verify' | 'prune'): ManagedResource<Spec> {
   });
 }
 
-/** Retention waits for each restore that has not read its backup yet, because it could delete that backup. */
-const pruneJob = withHold(archiveJob('prune'), ({ scope, action }) => {
+/** Skips retention while a restore has not read its backup, which it could delete. The next backup catches up. */
+function findReasonNotToPrune(scope: Scope): DisabledReason | undefined {
+  if (scope.cr.spec.keep === undefined) return { ...unneeded, message: 'spec.keep is not set' };
   const restore = listSiblings(scope, 'OpenStackRestore').find(
     ({ status }) =>
       status?.state !== 'Failed' &&
       !status?.conditions?.some((each) => each.type === 'Imported' && each.status === 'True'),
   );
-  if (action.verb !== 'create' || restore === undefined) return undefined;
-  const { blocked } = waitFor(
-    scope,
-    restore,
-    `Old backups are kept until ${describeObject(restore)} has read its backup`,
-  );
-  return { ...blocked, health: 'blocked' };
-});
+  return restore && { ...unneeded, message: `Old backups are kept, because ${describeObject(restore)} may need one` };
+}
 
 function buildStatus(scope: Scope) {
   if ((getLegacyBackupID(scope) ?? scope.checkpoint.jobs['verify']) === undefined) return {};
@@ -193,6 +187,8 @@ function recordBackupTime({ mariadb: kind }: DataKinds): ManagedResource<Spec> {
     name: mariadbName,
     done: 'The time of the backup is recorded',
     next: (scope) => {
+      // An undo backup holds data that is about to be replaced. It must not start an upgrade that waits for a backup.
+      if (getControllerRef(scope.cr)?.kind === 'OpenStackRestore') return undefined;
       const [mariadb, time] = [getMariaDB(scope), scope.checkpoint.jobOutputs[startTimeKey]];
       if (scope.checkpoint.jobs['verify'] === undefined || time === undefined)
         return { blocked: { ...waitFor(scope, scope.cr, 'Waiting for the verification').blocked, nonBlocking: true } };
@@ -256,11 +252,7 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
           Pruned: {
             description: 'The backups beyond spec.keep are deleted from the storage.',
             completeWhen: 'old backups deleted',
-            resources: [
-              optionalResource(pruneJob, ({ cr }) =>
-                cr.spec.keep === undefined ? { ...unneeded, message: 'spec.keep is not set' } : undefined,
-              ),
-            ],
+            resources: [optionalResource(archiveJob('prune'), findReasonNotToPrune)],
           },
         },
       ],

@@ -15,7 +15,7 @@ import {
 import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import type { BlockedResult } from '../../resources/jobs/job.ts';
 import type { KubeObject, ResourceType } from '../../../kube/object.ts';
-import type { BackupStorage, CommonSpec } from './spec.ts';
+import type { BackupStorage, CommonSpec } from '../../openstack/backup/spec.ts';
 import { Annotation, API_GROUP, API_VERSION } from '../../openstack/operator.ts';
 
 /** The definitions of the custom resource kinds, such as MariaDB and Keystone, whose data a backup contains. */
@@ -85,15 +85,6 @@ export function listKeySecrets({ id, kind, live }: CloudService): { name: string
     entry: `${id}-${suffix}`,
   }));
 }
-
-/** Parses `keystone=2026.1,nova=2026.1` into a map from the ID of each service to the release of its schema. */
-export function parseReleases(text: string): Readonly<Record<string, string>> {
-  return Object.fromEntries(text.split(',').flatMap((entry) => (entry === '' ? [] : [entry.split('=')])));
-}
-
-/** Returns the different releases in a map from `parseReleases`, oldest first. */
-export const listReleases = (releases: Readonly<Record<string, string>>): string[] =>
-  [...new Set(Object.values(releases))].toSorted();
 
 /** The key in `checkpoint.jobOutputs` under which a restore stores the storage of the OpenStackBackup that it names. */
 export const storageKey = 'storage';

@@ -1,27 +1,18 @@
 /** The Secrets and containers of the backup and restore Jobs. */
 
-import { asset } from '../../engine/asset.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import type { StoredResource } from '../../engine/status/stored-status.ts';
-import { mysqlUid } from '../../openstack/database/database.ts';
+import { archiveCommand, baseContainer, workDirectory } from '../../openstack/backup/archive.ts';
 import { kollaImage } from '../../openstack/pods/images.ts';
 import { releaseForNewResources, specRelease } from '../../openstack/upgrade/releases.ts';
-import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
-import type { ContainerMount, ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
+import type { ContainerMount, ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { userSecret } from '../../resources/data/secret.ts';
 import { componentName, getMariaDB, getStorage } from './cloud.ts';
-import type { BackupStorage, CommonSpec } from './spec.ts';
+import type { CommonSpec } from '../../openstack/backup/spec.ts';
 import { serviceAddress } from '../../openstack/pods/server-addresses.ts';
 
-const archiveScript = asset(import.meta.url, 'scripts/archive.py');
-
 type Scope = RenderContext<CommonSpec>;
-
-const workDirectory = '/tmp';
-const secretsDirectory = '/etc/backup';
-const volumeDirectory = '/backups';
 
 /** Declares the user's Secret with the S3 credentials. */
 export function s3Credentials<Spec extends CommonSpec>(): ManagedResource<Spec>[] {
@@ -54,15 +45,6 @@ export function jobWithTimeout<Spec extends CommonSpec>(
   return { ...job, observe };
 }
 
-/**
- * Returns the options that all backup and restore containers share. Their Pods use the node selector, tolerations, Pod
- * labels and Pod annotations of the MariaDB resource.
- */
-export function baseContainer(mariadb: StoredResource<PodScheduling> | undefined, { resources }: PodScheduling) {
-  const { nodeSelector, tolerations, podLabels, podAnnotations } = mariadb?.spec ?? {};
-  return { user: mysqlUid, scheduling: { nodeSelector, tolerations, podLabels, podAnnotations, resources } };
-}
-
 function releaseOf(scope: Scope, kind: string): string | undefined {
   return specRelease(scope.getCustomResource(kind, componentName(scope, kind.toLowerCase())));
 }
@@ -83,33 +65,6 @@ export function archiveContainer(
     ...baseContainer(getMariaDB(scope), scope.cr.spec),
     ...archiveCommand(command, request, getStorage(scope), keySecretName),
     image: kollaImage(scope, 'glance-api', release),
-  };
-}
-
-/** Returns the name, command, environment and mounts of a container that runs `archive.py`. */
-export function archiveCommand(
-  command: string,
-  backup: { readonly controlPlane: string },
-  storage: BackupStorage,
-  keySecretName?: string,
-): Omit<ContainerOptions, 'image' | 'user'> {
-  return {
-    name: command,
-    command: [kollaVenvBinary('python3'), '-c', archiveScript, command],
-    env: {
-      BACKUP: JSON.stringify(backup),
-      STORAGE: JSON.stringify(storage.s3 ?? { path: volumeDirectory }),
-      SECRETS: secretsDirectory,
-      WORK: workDirectory,
-      OUTPUT: '/dev/termination-log',
-    },
-    mounts: [
-      { path: workDirectory, empty: true },
-      storage.s3 === undefined
-        ? { path: volumeDirectory, claim: storage.claimName ?? '' }
-        : { path: `${secretsDirectory}/s3`, secret: storage.s3.secretName },
-      ...(keySecretName === undefined ? [] : [{ path: `${secretsDirectory}/encryption`, secret: keySecretName }]),
-    ],
   };
 }
 

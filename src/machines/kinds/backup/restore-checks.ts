@@ -1,7 +1,7 @@
 /** The steps of a restore that leave the cloud unchanged: the checks, the confirmation and the undo backup (ADR 59). */
 
 import { Builtin } from '../../../kube/object.ts';
-import { toKubernetesTime } from '../../../kube/clock.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 import { Label } from '../../engine/annotations.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
@@ -41,12 +41,10 @@ import {
   type RestoreScope as Scope,
   type RestoreSpec as Spec,
 } from './restore-spec.ts';
-import type { CommonSpec } from './spec.ts';
+import { confirmationReason, type CommonSpec } from '../../openstack/backup/spec.ts';
 
 /** The keys in `checkpoint.jobOutputs` for the UID of the matching control plane, and for the IDs of the two backups. */
 export const RestoreOutput = { controlPlane: 'control-plane', source: 'source', undo: 'undo' } as const;
-
-export const confirmationReason = 'ConfirmationRequired';
 
 type Backup = StoredResource<CommonSpec, { readonly backupID?: string }>;
 
@@ -92,7 +90,7 @@ const checkJob = jobWithTimeout<Spec>({
   inputs: (scope) => {
     const mariadb = requireMariaDB(scope);
     if (isWaiting(mariadb)) return mariadb;
-    // Retention waits for this restore, but a Pod that has already started could still delete the backup.
+    // Retention is skipped during a restore, but a Pod that has already started could still delete the backup.
     const pruning = scope.lookup
       .pods(scope.namespace, { [Label.name]: 'openstackbackup', [Label.component]: 'prune' })
       .find((pod) => !hasPodFinished(pod));

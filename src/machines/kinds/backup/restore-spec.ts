@@ -3,8 +3,8 @@
 import * as z from 'zod';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { objectNameField } from '../../resources/field-validation.ts';
-import { parseReleases } from './cloud.ts';
-import { commonFields } from './spec.ts';
+import { parseReleases } from '../../openstack/backup/archive.ts';
+import { commonFields } from '../../openstack/backup/spec.ts';
 
 export const restoreSpec = z.strictObject({
   ...commonFields,

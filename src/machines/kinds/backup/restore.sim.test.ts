@@ -62,17 +62,48 @@ describe('the confirmation of a restore', () => {
     expect([job('r-import'), names('OpenStackBackup'), isReady(cloud.controlPlane())]).toEqual([undefined, [], true]);
   });
 
-  it('postpones the retention that could delete its backup', async () => {
+  it('suspends the retention that could delete its backup', async () => {
     const cloud = await startCloud();
     const { apply, clock, cr, job, until } = cloud;
     await backUp(cloud);
     await apply(kind, 'r', { ...restoreSpec, backupID: cr('OpenStackBackup', 'b')?.status?.['backupID'] });
-    await apply('OpenStackBackup', 'later', { ...backupSpec, keep: 1 });
-    await clock.advance(10 * minute);
-    expect([cr('OpenStackBackup', 'later')?.status?.state, job('later-prune')]).toEqual(['Verified', undefined]);
-    await until(() => isReady(cr('OpenStackBackup', 'later')));
-    expect(cr(kind, 'r')?.status?.state).toBe('Failed');
+    await backUp(cloud, 'later', { keep: 1 });
+    expect(job('later-prune')).toBeUndefined();
+    await clock.advance(60 * minute);
+    await until(() => cr(kind, 'r')?.status?.state === 'Failed');
+    await backUp(cloud, 'last', { keep: 1 });
+    expect(job('last-prune')).toBeDefined();
   });
+});
+
+it('the undo backup does not start an upgrade that waits for a backup', async () => {
+  const cloud = await startCloud();
+  cloud.override('check', checkOutput());
+  await cloud.patch('OpenStackControlPlane', 'c', { spec: { release: '2026.1', backupBeforeUpgrade: {} } });
+  await cloud.restore('r');
+  await cloud.until(() => cloud.cr(kind, 'r')?.status?.state === 'Audited');
+  expect(cloud.cr('Keystone', 'c-keystone')?.spec?.release).toBe('2025.2');
+});
+
+it('the services can be resumed if their restore is deleted before its import', async () => {
+  const cloud = await startCloud();
+  const { admin, cr, job, patch, until, typeOf } = cloud;
+  await backUp(cloud);
+  await cloud.restore('r', { backupRef: 'b' });
+  const listPaused = () =>
+    services
+      .map((name) => name[0]!.toUpperCase() + name.slice(1))
+      .filter((each) => cr(each, `c-${each.toLowerCase()}`)?.status?.state === 'Paused');
+  await until(() => listPaused().length === services.length);
+  await admin.delete(typeOf(kind), { namespace, name: 'r' });
+  await until(() => cr('Keystone', 'c-keystone')?.status?.cause?.reason === 'RestoreIncomplete');
+  expect([job('r-import'), cr('Keystone', 'c-keystone')?.status?.waitingFor]).toEqual([
+    undefined,
+    expect.stringContaining('resume'),
+  ]);
+  for (const each of listPaused())
+    await patch(each, `c-${each.toLowerCase()}`, { metadata: { annotations: { [Annotation.paused]: null } } });
+  await until(() => isReady(cloud.controlPlane()));
 });
 
 describe('the keys of a restored cloud', () => {
@@ -163,6 +194,18 @@ describe('the Jobs after a restore', () => {
     await clock.advance(minute);
     expect(isRebuild()).toBe(false);
   });
+});
+
+it('an incomplete OVN is reported until a retry has completed it', async () => {
+  const cloud = await startCloud();
+  const getCondition = () => conditionOf(cloud.controlPlane(), 'DataConsistent');
+  await backUp(cloud);
+  const repair = cloud.override('ovn-sync', { terminationMessage: 'incomplete' });
+  await restore(cloud, 'r', { backupRef: 'b' });
+  expect(getCondition()).toMatchObject({ status: 'False', reason: 'OVNIncomplete' });
+  repair();
+  await cloud.patch('Neutron', 'c-neutron', { metadata: { annotations: { [Annotation.retry]: '1' } } });
+  await cloud.until(() => getCondition()?.status === 'True' && isReady(cloud.controlPlane()));
 });
 
 describe('the audit after a restore', () => {

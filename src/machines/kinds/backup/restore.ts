@@ -1,12 +1,13 @@
 /** The OpenStackRestore kind, which replaces the databases and encryption keys of a control plane (ADR 49). */
 
 import * as z from 'zod';
-import { toKubernetesTime } from '../../../kube/clock.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 import { asset } from '../../engine/asset.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
 import type { OperationProgress } from '../../engine/operation.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
+import { listReleases } from '../../openstack/backup/archive.ts';
 import { useDatabaseLock } from '../../openstack/database/database-lock.ts';
 import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 import { auditConditionType, auditPendingReason } from '../../openstack/service/audit.ts';
@@ -19,7 +20,6 @@ import {
   getLegacyBackupID,
   getMariaDB,
   isWaiting,
-  listReleases,
   listServices,
   mariadbName,
   migrateOutcome,
@@ -41,7 +41,7 @@ import {
   type RestoreSpec as Spec,
 } from './restore-spec.ts';
 import { resumeServices, stopServices } from './service-pause.ts';
-import { releaseStatusField } from './spec.ts';
+import { releaseStatusField } from '../../openstack/backup/spec.ts';
 
 const importScript = asset(import.meta.url, 'scripts/import.sh');
 

@@ -11,7 +11,7 @@ import { buildDeleteAction } from '../../resources/delete-action.ts';
 import { cronScheduleField, latestScheduledTime, nextScheduledTime } from '../../resources/jobs/schedule.ts';
 import { describeObject, getControlPlane, isWaiting, requireMariaDB } from './cloud.ts';
 import { publicKeySecret, s3Credentials } from './containers.ts';
-import { backupFields, keepField, minimalCommonSpec } from './spec.ts';
+import { backupFields, keepField, minimalCommonSpec } from '../../openstack/backup/spec.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
 
 const spec = z.strictObject({

@@ -1,8 +1,8 @@
 /**
  * Stops the services of a control plane for a restore, and resumes them afterwards.
  *
- * The `restore` annotation holds the name of an OpenStackRestore. On the MariaDB resource, it keeps the database lock
- * even if the restore is deleted. On a service's resource, it records that a restore, and not a user, paused it.
+ * The `restore` annotation holds the name of an OpenStackRestore. On the MariaDB resource, it marks the data as
+ * incomplete, and keeps the database lock even if the restore is deleted. On a service's resource, it records that a restore, and not a user, paused it.
  */
 
 import { Builtin, refOf } from '../../../kube/object.ts';
@@ -23,7 +23,7 @@ import {
   type CloudService,
   type DataKinds,
 } from './cloud.ts';
-import type { CommonSpec } from './spec.ts';
+import type { CommonSpec } from '../../openstack/backup/spec.ts';
 import { annotate, type TaskProgress } from '../../resources/operation.ts';
 import { Annotation } from '../../openstack/operator.ts';
 
@@ -36,19 +36,18 @@ type Scope = RenderContext<CommonSpec>;
 const cachingComponents = { Memcached: ['server'], Nova: ['compute', 'compute-node'] };
 
 /**
- * Locks the MariaDB, pauses the services and scales their Deployments to zero, one request per call. Returns the next
+ * Pauses the services, scales their Deployments to zero and then marks the MariaDB, one request per call. Returns the next
  * request, a reason to wait, or undefined when all services have stopped.
  */
 export function stopServices(scope: Scope, kinds: DataKinds, mariadb: StoredResource): TaskProgress {
-  if (restoreOf(mariadb) !== scope.name)
-    return annotate(kinds.mariadb.type, mariadb, { [Annotation.restore]: scope.name }, 'locking the databases');
   const steps = listServices(scope, kinds).flatMap((service) => stopService(scope, service) ?? []);
-  return steps.find((step) => 'verb' in step) ?? steps[0];
+  if (steps.length > 0 || restoreOf(mariadb) === scope.name) return steps.find((step) => 'verb' in step) ?? steps[0];
+  return annotate(kinds.mariadb.type, mariadb, { [Annotation.restore]: scope.name }, 'locking the databases');
 }
 
 function stopService(scope: Scope, { kind, live }: CloudService): TaskProgress {
   const { name, uid, annotations } = live.metadata;
-  if (annotations?.[Annotation.paused] !== 'true') {
+  if (annotations?.[Annotation.paused] !== 'true' || (restoreOf(live) ?? scope.name) !== scope.name) {
     const pause = { [Annotation.paused]: 'true', [Annotation.restore]: scope.name };
     return annotate(kind.type, live, pause, `pausing ${describeObject(live)}`);
   }

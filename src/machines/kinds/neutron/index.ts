@@ -27,7 +27,7 @@ import { generatedSecret, passwordGenerator } from '../../resources/data/secret.
 import { metadataProxySecret, neutronApiPort } from './client.ts';
 import { metadataAgentConfigFiles, metadataAgentDaemonSet } from './metadata-agent.ts';
 import { dnsServersOption, ml2Options, networkDefaults, networkFields, providerNetworkSections } from './networks.ts';
-import { ovnDatabaseSyncJob, resyncOvnOnDataAccepted } from './ovn-sync.ts';
+import { ovnDatabaseSyncJob, ovnSyncConditions, resyncOvnOnDataAccepted } from './ovn-sync.ts';
 import { neutronRestrictedOptions } from './restricted-options.ts';
 import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 import { nodesStatusField } from '../../openstack/nodes/nodes-status-field.ts';
@@ -175,6 +175,7 @@ export const neutron = defineOpenStackService({
     Bootstrapped,
     NodesReady: nodeAgentsStep([metadataAgentResource], 'network'),
   }),
+  conditions: ovnSyncConditions,
   onDataAccepted: resyncOvnOnDataAccepted,
   status: (scope) => ({ nodes: toNodesStatus(countReadyNodes(scope, metadataAgentResource)) }),
   controlPlane: {

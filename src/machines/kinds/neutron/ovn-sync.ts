@@ -11,10 +11,16 @@ import { getOvnConnectionInfo, ovnClientTlsArgs } from '../../openstack/nodes/ov
 import { kollaVenvBinary, relaxedGcScript } from '../../openstack/service/service-container.ts';
 import { getLiveJob, jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { listComponentPods, terminationMessage } from '../../resources/pods/pods.ts';
+import type { ConditionInput } from '../../engine/kind.ts';
+import { Annotation } from '../../openstack/operator.ts';
+import { auditConditionType } from '../../openstack/service/audit.ts';
 
 const syncJobId = 'ovn-sync';
 /** The key in `checkpoint.jobOutputs` that is set from a restore until the northbound database has been rebuilt. */
 const rebuildKey = 'ovn-rebuild';
+/** The termination message of a run that could not create every object. */
+const incomplete = 'incomplete';
 
 const repeatScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
 const syncScript = asset(import.meta.url, 'scripts/sync_ovn.py');
@@ -41,10 +47,17 @@ export function ovnDatabaseSyncJob<Spec>(
       return {
         ...base,
         command: ['bash', '-ec', repeatScript, 'bash', ...command],
-        ...(rebuildKey in scope.checkpoint.jobOutputs && { env: { ...base.env, REBUILD: client } }),
+        env: {
+          ...base.env,
+          OUTPUT: '/dev/termination-log',
+          ...(rebuildKey in scope.checkpoint.jobOutputs && { REBUILD: client }),
+        },
       };
     },
-    checkpointOnSuccess: () => ({ jobOutputs: { [rebuildKey]: undefined } }),
+    checkpointOnSuccess: (scope) => {
+      const result = terminationMessage(listComponentPods(scope, syncJobId))?.trim();
+      return { jobOutputs: { [rebuildKey]: undefined, [syncJobId]: result === incomplete ? result : undefined } };
+    },
   });
   return {
     ...syncJob,
@@ -67,12 +80,24 @@ export function ovnDatabaseSyncJob<Spec>(
 
 /**
  * Returns the inputs of the OVN sync Job: the identifiers of Neutron's database and the OVN northbound volume. If the
- * OVNNetwork reports no identifier, the previous one is reused to avoid a needless rerun.
+ * OVNNetwork reports no identifier, the previous one is reused to avoid a needless rerun. A retry request repeats
+ * an incomplete run.
  */
 function syncJobInputs<Spec>(scope: RenderContext<Spec>, database: string): JobInputs {
   const { dataID } = scope.dependency('network').object?.status ?? {};
   const northbound = dataID ?? scope.checkpoint.jobs[syncJobId]?.['northbound'];
-  return { database, ...(northbound === undefined ? {} : { northbound }) };
+  const retry = isIncomplete(scope)
+    ? scope.cr.metadata.annotations?.[Annotation.retry]
+    : scope.checkpoint.jobs[syncJobId]?.['retry'];
+  return { database, ...(northbound === undefined ? {} : { northbound }), ...(retry === undefined ? {} : { retry }) };
+}
+
+const isIncomplete = <Spec>({ checkpoint }: RenderContext<Spec>) => checkpoint.jobOutputs[syncJobId] === incomplete;
+
+/** Returns `DataConsistent=False` if the last sync could not create every object, and otherwise no condition. */
+export function ovnSyncConditions<Spec>(scope: RenderContext<Spec>): ConditionInput[] {
+  const message = `Some Neutron objects are missing from OVN. The log of Job/${scope.name}-${syncJobId} names them`;
+  return isIncomplete(scope) ? [{ type: auditConditionType, status: 'False', reason: 'OVNIncomplete', message }] : [];
 }
 
 /**

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -18,12 +18,13 @@ it.each([
   const cwd = mkdtempSync(join(tmpdir(), 'ovn-sync-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   const tool = `echo run | tee -a runs; [ $(wc -l <runs) -gt ${row.times} ] || echo '${row.warning}' >&2; exit ${row.exitCode}`;
-  const env = { PATH: process.env['PATH'], TMPDIR: cwd };
+  const env = { PATH: process.env['PATH'], TMPDIR: cwd, OUTPUT: 'result' };
   const { status, stdout } = spawnSync('bash', ['-ec', script, 'bash', 'sh', '-c', tool], {
     cwd,
     env,
     encoding: 'utf8',
   });
   expect({ status, runs: stdout.match(/^run$/gm)?.length }).toEqual({ status: row.exitCode, runs: row.runs });
+  expect(existsSync(join(cwd, 'result'))).toBe(row.times === 9);
   expect(stdout.includes('still missing')).toBe(row.times === 9);
 });

@@ -5,7 +5,7 @@ import type { AuditOptions } from '../../openstack/service/audit.ts';
 import { configFileMounts } from '../../openstack/service/service-container.ts';
 import { listComponentPods } from '../../resources/pods/pods.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
-import { restoreLockModule } from './compute-launcher.ts';
+import { restoreLockModule } from '../../openstack/backup/restore-lock.ts';
 import { novaConfigPath } from './config.ts';
 import { libvirtId } from './migration-credentials.ts';
 import { novaUid, type StorageSpec } from './storage.ts';

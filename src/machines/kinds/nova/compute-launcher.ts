@@ -6,13 +6,13 @@
 
 import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
+import { restoreLockModule } from '../../openstack/backup/restore-lock.ts';
 import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from '../../openstack/service/service-container.ts';
 
 const key = 'run_compute.py';
 const path = `/etc/nova/${key}`;
 const heartbeatFile = '/tmp/heartbeat';
 
-export const restoreLockModule = { restore_lock: asset(import.meta.url, 'scripts/restore_lock.py') };
 const script = asset(import.meta.url, 'scripts/run_compute.py');
 
 export const computeLauncher = {

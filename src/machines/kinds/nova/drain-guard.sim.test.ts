@@ -11,6 +11,7 @@ import { mentioning } from '../../../../test/support/messages.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { isGate } from '../../../../test/support/tier.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { Annotation } from '../../openstack/operator.ts';
 import { recordAt } from '../../../sandbox/json.ts';
 
 const node = { name: 'n1' };
@@ -113,6 +114,21 @@ describe('a drain', () => {
     await confirmRestore(cloud.admin, cloud.typeOf('OpenStackRestore'), { namespace, name: 'r' });
     await cloud.waitFor(() => cloud.get(Builtin.Job, 'r-import') !== undefined);
     expect(await cloud.startDrain()()).toBe(false);
+  });
+
+  it('waits while the audit reports an instance that Nova does not list', async () => {
+    const cloud = await startCloud({});
+    cloud.setStuckInstances(0);
+    const isAudit = ({ metadata }: KubeObject) => metadata.name.startsWith('c-nova-audit');
+    const repair = cloud.world.overridePodBehavior(isAudit, { terminationMessage: 'audit orphaned:instance!=1' });
+    const annotations = { [Annotation.audit]: '1' };
+    await cloud.admin.mergePatch(cloud.typeOf('Nova'), { namespace, name: 'c-nova' }, { metadata: { annotations } });
+    await cloud.waitFor(() => conditionOf(cloud.controlPlane(), 'DataConsistent')?.status === 'False');
+    const drain = cloud.startDrain();
+    expect(await drain()).toBe(false);
+    expect(cloud.condition()).toMatchObject({ reason: 'DrainBlocked', message: mentioning('audit') });
+    repair();
+    expect(await drain(1200)).toBe(true);
   });
 
   it('by a tool with an unknown taint waits, and the condition names the taint', async () => {

@@ -7,7 +7,7 @@ export interface HostDrainReport {
   readonly remaining: number;
   /** The highest number of instances on the host since the drain started. */
   readonly total: number;
-  /** Some of the instances that cannot move. `cause` is `failed`, `rejected`, `down` or a Nova status in lowercase. */
+  /** Some of the instances that cannot move. `cause` is `failed`, `rejected`, `unconfirmed`, `down` or a Nova status in lowercase. */
   readonly blocked: readonly { readonly instance: string; readonly cause: string }[];
 }
 
@@ -31,6 +31,7 @@ export function formatDrainReport(reports: readonly HostDrainReport[]): string {
 const explanations: Readonly<Record<string, string>> = {
   failed: 'its last migration failed, for example because no other compute node has capacity',
   rejected: 'Nova rejected the request to migrate it',
+  unconfirmed: 'its node has not confirmed it since a restore. Run kubectl openstack audit',
   down: 'the compute service of the node is down',
 };
 

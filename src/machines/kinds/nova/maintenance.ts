@@ -1,6 +1,6 @@
 /** The NodeMaintenance workflow, which reacts to `kubectl cordon`, `drain` and `uncordon` of compute nodes (ADR 43). */
 
-import { asset } from '../../engine/asset.ts';
+import { asset, withPythonModules } from '../../engine/asset.ts';
 import { invalidateJobRun, isJobRunInvalidated, parseJobInputs } from '../../engine/checkpoint.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
@@ -20,6 +20,8 @@ import {
   hasRunningGuard,
   listUntoleratedTaints,
 } from './drain-guard.ts';
+import { restoreLockModule } from '../../openstack/backup/restore-lock.ts';
+import { auditJobId } from '../../openstack/service/audit.ts';
 import { describeBlockedInstances, formatDrainReport, parseDrainReport } from './drain-report.ts';
 import { allNodes, isNodeCordoned } from './drain-tools.ts';
 import { listRegisteredHosts, splitHostList } from './host-jobs.ts';
@@ -31,7 +33,9 @@ type Scope = RenderContext<LibvirtSpec>;
 const jobId = 'node-maintenance';
 
 /** The Python program of the maintenance Job. */
-export const nodeMaintenanceScript = withKeystoneClient(asset(import.meta.url, 'scripts/node_maintenance.py'));
+export const nodeMaintenanceScript = withKeystoneClient(
+  withPythonModules(restoreLockModule, asset(import.meta.url, 'scripts/node_maintenance.py')),
+);
 
 function listComputeHosts(scope: Scope): readonly string[] {
   return scope.cr.spec.virtType === 'fake' ? [] : listRegisteredHosts(scope);
@@ -44,7 +48,9 @@ const readMaintenance = cachedPerContext((scope: Scope) => {
   const cordoned = listComputeHosts(scope).filter((host) => isNodeCordoned(scope, host) ?? disabled.includes(host));
   const draining = cordoned.filter((host) => hasDrainStarted(scope, host));
   const reports = parseDrainReport(scope.checkpoint.jobOutputs[jobId]).filter(({ host }) => draining.includes(host));
-  const drained = reports.filter(({ remaining }) => remaining === 0).map(({ host }) => host);
+  const drained = hasUnrecordedGuests(scope)
+    ? []
+    : reports.filter(({ remaining }) => remaining === 0).map(({ host }) => host);
   return {
     lastRun,
     /** The hosts that are cordoned, or that a drain tool has tainted instead. */
@@ -61,6 +67,20 @@ const readMaintenance = cachedPerContext((scope: Scope) => {
     mayHaveDisabled: disabled.length > 0 || (lastRun !== undefined && isJobRunInvalidated(lastRun)),
   };
 });
+
+/** Returns true if the last audit found a guest on a node for which Nova does not list it. A reboot would stop it. */
+function hasUnrecordedGuests({ checkpoint }: Scope): boolean {
+  return /(moved|orphaned|duplicated):instance/.test(checkpoint.jobOutputs[auditJobId] ?? '');
+}
+
+function listDrainObstacles(scope: Scope): string[] {
+  const unrecorded =
+    'The audit has found instances on nodes for which Nova does not list them. Run kubectl openstack audit, and repair them';
+  return [
+    ...describeBlockedInstances(readMaintenance(scope).reports),
+    ...(hasUnrecordedGuests(scope) ? [unrecorded] : []),
+  ];
+}
 
 const hostGuard = (hosts: readonly string[], state: string) =>
   hosts.length > 0 && { satisfied: true, message: `${formatNodeList(hosts)}: ${state}` };
@@ -82,7 +102,7 @@ export const nodeMaintenance = defineWorkflow({
       return drained.length === draining.length && hostGuard(drained, 'no instances left');
     },
     'instance cannot move': (scope: Scope) => {
-      const [message] = describeBlockedInstances(readMaintenance(scope).reports);
+      const [message] = listDrainObstacles(scope);
       return message !== undefined && { satisfied: true, message };
     },
     'last node uncordoned': (scope: Scope) => readMaintenance(scope).mayHaveDisabled,
@@ -135,7 +155,7 @@ function drainProgress(scope: Scope): WorkflowProgress {
 }
 
 function describeBlockedDrain(scope: Scope): string {
-  return describeBlockedInstances(readMaintenance(scope).reports).slice(0, 3).join('. ');
+  return listDrainObstacles(scope).slice(0, 3).join('. ');
 }
 
 /** Returns the maintenance Job, and the objects that make a drain wait until the Job reports an empty node. */

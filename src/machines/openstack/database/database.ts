@@ -162,7 +162,7 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
  */
 export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const { dataID, acceptedData: accepted = 'nothing' } = getDatabaseServerStatus(scope);
-  const { dataID: recordedID, handledRequests, jobs } = scope.checkpoint;
+  const { dataID: recordedID, handledRequests } = scope.checkpoint;
   if (dataID !== undefined && recordedID !== dataID && isOnOtherServer(scope)) {
     // This resource now refers to a different MariaDB. Any existing `accept-data` annotation on that MariaDB was meant
     // for other services. Save the annotation's value and wait until the user changes it.
@@ -176,10 +176,14 @@ export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>)
   if (dataID === undefined || recordedID === undefined || (recordedID !== dataID && !isAccepted)) return undefined;
   const lastHandled = recordedID === dataID ? handledRequests['acceptedData'] : 'replaced';
   if (lastHandled === accepted) return undefined;
-  const handledPatch = { handledRequests: { acceptedData: accepted } };
   // Save the `accept-data` value but rerun no Job in two cases: the value is the first one observed, or it does not
   // name the current volume.
-  if (lastHandled === undefined || !isAccepted) return handledPatch;
+  if (lastHandled === undefined || !isAccepted) return { handledRequests: { acceptedData: accepted } };
+  return invalidateOutdatedJobs(scope, dataID, accepted);
+}
+
+function invalidateOutdatedJobs<Spec>(scope: RenderContext<Spec>, dataID: string, accepted: string): CheckpointPatch {
+  const { dataID: recordedID, jobs } = scope.checkpoint;
   const isEmpty = /=empty(:|$)/.test(accepted);
   const backupTime = recordedID === dataID ? Number(/=restored:.*\bt(\d+)$/.exec(accepted)?.[1]) * 1000 : Number.NaN;
   const outdatedJobs = Object.entries(jobs).filter(([id]) => !survivesRestore(scope, id, backupTime));
@@ -193,7 +197,7 @@ export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>)
   const release = /=restored:(\d{4}\.\d)(:|$)/.exec(accepted)?.[1] ?? '';
   const previous = isEmpty ? '' : (schemaRelease(scope.checkpoint) ?? releaseBeforeRestore(scope.checkpoint));
   return {
-    handledRequests: { ...handledPatch.handledRequests, databaseServer: scope.dependency('database').name },
+    handledRequests: { acceptedData: accepted, databaseServer: scope.dependency('database').name },
     dataID,
     jobs: Object.fromEntries(invalidatedJobs),
     ...(!survivesRestore(scope, 'db-sync', backupTime) && {

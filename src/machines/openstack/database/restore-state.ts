@@ -6,8 +6,14 @@ const kind = 'OpenStackRestore';
 /**
  * Explains why a service is stopped while a `restore` annotation has the value `name`. The result has a time to check
  * again, because a change of the restore triggers no reconcile of the service.
+ *
+ * @param isDataIntact Set if the MariaDB lacks the annotation, so that no import has started.
  */
-export function describeRestore({ getCustomResource, now }: PauseContext, name: string): PauseCause {
+export function describeRestore(
+  { getCustomResource, now, cr }: PauseContext,
+  name: string,
+  isDataIntact = false,
+): PauseCause {
   const restore: StoredResource | undefined = getCustomResource(kind, name);
   const involvedObject = { kind, name };
   // A new restore with the name of an interrupted one has not claimed the database lock yet.
@@ -15,6 +21,9 @@ export function describeRestore({ getCustomResource, now }: PauseContext, name: 
     const message = `${kind}/${name} has stopped the service to restore its database`;
     return { reason: 'RestoreInProgress', message, involvedObject, requeueAt: now + 5000 };
   }
-  const message = `${kind}/${name} was interrupted, so the databases may be incomplete. The services stay stopped until another ${kind} succeeds. Create one with spec.backupCurrentState set to false`;
+  const resume = `kubectl openstack resume -n ${cr.metadata.namespace} ${cr.kind.toLowerCase()}/${cr.metadata.name}`;
+  const message = isDataIntact
+    ? `${kind}/${name} was interrupted before it changed any data. To start the service again, run: ${resume}`
+    : `${kind}/${name} was interrupted, so the databases may be incomplete. The services stay stopped until another ${kind} succeeds. Create one with spec.backupCurrentState set to false`;
   return { reason: 'RestoreIncomplete', message, involvedObject, stalled: true, requeueAt: now + 30_000 };
 }

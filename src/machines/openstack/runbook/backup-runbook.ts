@@ -31,7 +31,7 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
   RestoreIncomplete: {
     requiresUserAction: true,
     description:
-      'A restore failed or was deleted after it had stopped the services, so the databases may be incomplete. Resuming a service does not start it. Restore the same backup again, or the undo backup of the interrupted restore. Skip the backup of the current data, which is impossible now.',
+      'A restore failed or was deleted after it had paused the services. If the message says that it changed no data, resume each service. Otherwise, the databases may be incomplete, and resuming a service does not start it. Restore the same backup or the undo backup, and skip the backup of the current data.',
     commands: ['kubectl openstack backup list -n $NS', 'kubectl openstack restore -n $NS --no-backup BACKUP'],
     docsPage: 'operate/restore.md',
   },
@@ -67,6 +67,13 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
     description:
       'The databases do not match the real instances, volumes or images, usually because of a restore. Apply the remedy of each difference. The audit repeats every 15 minutes until none is left.',
     commands: ['kubectl openstack audit -n $NS'],
+    docsPage: 'operate/after-restore.md',
+  },
+  OVNIncomplete: {
+    requiresUserAction: true,
+    description:
+      'The rebuild of the northbound database could not create some Neutron objects, so they carry no traffic. The log of the `ovn-sync` Job names them. Repair or delete them, and run `kubectl openstack retry` for the Neutron resource.',
+    commands: ['kubectl -n $NS logs -l app.kubernetes.io/component=ovn-sync --tail=-1'],
     docsPage: 'operate/after-restore.md',
   },
   AuditFailed: {

@@ -3,8 +3,8 @@
  * operator runs the Job `-housekeeping` until it succeeds, and then stores the next scheduled time.
  */
 
-import { toKubernetesTime } from '../../../kube/clock.ts';
 import * as z from 'zod';
+import { toKubernetesTime } from '../../../kube/time.ts';
 import { asset } from '../../engine/asset.ts';
 import { withhold } from '../../engine/holds.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';

@@ -15,7 +15,7 @@ TABLES = "Logical_Switch Logical_Router Address_Set DHCP_Options DNS Load_Balanc
 
 
 def delete_objects(address: str, *tls_options: str) -> None:
-    operations = [{"op": "delete", "table": table, "where": []} for table in TABLES]
+    operations: list[object] = [{"op": "delete", "table": table, "where": []} for table in TABLES]
     # This group keeps its rules, so that a recreated port drops all traffic until its security groups are complete.
     operations.append({"op": "delete", "table": "Port_Group", "where": [["name", "!=", "neutron_pg_drop"]]})
     command = ["ovsdb-client", "--timeout=120", *tls_options, "transact", address]

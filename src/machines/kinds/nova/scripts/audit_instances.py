@@ -54,25 +54,33 @@ def remove_domain(uuid: str, node: str) -> str:
     return f"run `virsh destroy {uuid}` and `virsh undefine --nvram {uuid}` in the libvirt Pod of {node}"
 
 
-def compare_domain(instance: Any, domain: Domain, volumes: set[str]) -> Iterator[Difference]:
+def compare_domain(instance: Any, domain: Domain) -> Iterator[Difference]:
     uuid = instance.uuid
     if is_restore_lock(instance.locked_by, instance.value) and not matches_domain(instance, domain.state):
         recorded = instance.vm_state + (f" and {instance.task_state}" if instance.task_state else "")
-        remedy = f"Run `openstack server set --state active {uuid}`"
-        remedy += "." if domain.state == "running" else f", and then `openstack server stop {uuid}`."
+        remedy = (
+            f"Run `openstack server set --state active {uuid}`"
+            + {
+                "running": ".",
+                "paused": f", and `virsh resume {uuid}` in the libvirt Pod of {instance.host}.",
+                "stopped": f", and then `openstack server stop {uuid}`.",
+            }[domain.state]
+        )
         yield Difference("instance", uuid, "changed", f"It is {domain.state}, but recorded as {recorded}.", remedy)
     if domain.size != (instance.vcpus, instance.memory_mb):
         detail = "It has {} vCPUs and {} MiB, but is recorded with {} and {}."
         remedy = "Resize it to the flavor that it uses. Until then, a hard reboot returns it to the recorded size."
         yield Difference("instance", uuid, "resized", detail.format(*domain.size, *instance[5:7]), remedy)
-    # Nova does not update the definition of every stopped domain, and generates it again at the next start.
-    for volume in domain.volumes ^ volumes if domain.state != "stopped" else ():
-        if volume in domain.volumes:
-            detail = f"Instance {uuid} uses it, but the attachment is not recorded."
-            remedy = "Do not attach or delete it. Unmount it, hard reboot the instance, and attach the volume again."
-        else:
-            detail = f"It is recorded as attached to instance {uuid}, which does not use it."
-            remedy = f"Run `openstack server remove volume {uuid} {volume}` before the instance restarts."
+
+
+def compare_volumes(domain: Domain, recorded: set[str]) -> Iterator[Difference]:
+    for volume in domain.volumes - recorded:
+        detail = f"Instance {domain.uuid} uses it, but the attachment is not recorded."
+        remedy = "Do not attach or delete it before you have unmounted it and hard rebooted or removed the instance."
+        yield Difference("volume", volume, "moved", detail, remedy)
+    for volume in recorded - domain.volumes:
+        detail = f"It is recorded as attached to instance {domain.uuid}, which does not use it."
+        remedy = f"Run `openstack server remove volume {domain.uuid} {volume}` before the instance restarts."
         yield Difference("volume", volume, "moved", detail, remedy)
 
 
@@ -84,25 +92,41 @@ def compare_location(instance: Any, domains: dict[str, Domain]) -> Iterator[Diff
             remedy = f"If the domain on {host} is the current one, {remove_domain(uuid, node)}. {UNDO}"
             yield Difference("instance", uuid, "duplicated", detail, remedy)
         else:
-            detail = f"It is {domains[node].state} on {node}, but recorded on {host or 'no host'}, so it has no network."
+            detail = (
+                f"It is {domains[node].state} on {node}, but recorded on {host or 'no host'}, so it has no network."
+            )
             remedy = (
                 f"Shut down the guest, and {remove_domain(uuid, node)}. Copy any local disks to the recorded host. "
                 f"Only then run `openstack server reboot --hard {uuid}`, or unshelve it. {UNDO}"
             )
             yield Difference("instance", uuid, "moved", detail, remedy)
-    if not domains and host is not None and not matches_domain(instance, None):
+
+
+def describe_absence(instance: Any, is_search_complete: bool) -> Iterator[Difference]:
+    """Reports an instance that no checked node has."""
+    uuid, is_locked = instance.uuid, is_restore_lock(instance.locked_by, instance.value)
+    if (instance.host is None and not is_locked) or matches_domain(instance, None):
+        return
+    if not is_search_complete:
+        remedy = "Do not start, unlock or delete it until the audit has checked every node."
+        yield Difference("instance", uuid, "unchecked", "No checked node has it, but an unchecked node may.", remedy)
+    elif instance.host is None:
+        detail = "It is shelved, and no node has it. The restore has locked it, because no node can confirm it."
+        yield Difference("instance", uuid, "locked", detail, f"Run `openstack server unlock {uuid}`.")
+    else:
         remedy = (
             f"If it was deleted after the backup, its data is lost: run `openstack server delete {uuid}`. "
             f"If its disks still exist, run `openstack server reboot --hard {uuid}`."
         )
-        yield Difference("instance", uuid, "missing", f"It is recorded on {host}, but no node has it.", remedy)
+        yield Difference("instance", uuid, "missing", f"It is recorded on {instance.host}, but no node has it.", remedy)
 
 
 def find_differences() -> Iterator[Difference]:
     with ThreadPoolExecutor(16) as pool:
         nodes = dict(zip(settings["nodes"], pool.map(list_domains, settings["nodes"].values())))
     instances = {each.uuid: each for each in query(INSTANCES)}
-    volumes, domains = defaultdict(set), defaultdict(dict)
+    volumes = defaultdict(set)
+    domains: dict[str, dict[str, Domain]] = defaultdict(dict)
     for uuid, volume in query(ATTACHMENTS):
         volumes[uuid].add(volume)
     for node, listed in nodes.items():
@@ -112,17 +136,21 @@ def find_differences() -> Iterator[Difference]:
                 remedy = f"Copy its data if you need it, and {remove_domain(domain.uuid, node)}. {UNDO}"
                 detail = f"It is {domain.state} on {node}, but not recorded, so it has no network."
                 yield Difference("instance", domain.uuid, "orphaned", detail, remedy)
-    unchecked = {node for node, listed in nodes.items() if listed is None}
+                yield from compare_volumes(domain, set())
+    unchecked = {
+        node for node in {*nodes, *(each.host for each in instances.values())} if node and nodes.get(node) is None
+    }
     for uuid, instance in instances.items():
         is_changing = instance.task_state is not None or instance.vm_state in ("building", "resized")
         if is_changing and not is_restore_lock(instance.locked_by, instance.value):
             continue
-        if instance.host is not None and nodes.get(instance.host) is None and not domains[uuid]:
-            unchecked.add(instance.host)
-            continue
+        if not domains[uuid] and instance.host not in unchecked:
+            yield from describe_absence(instance, not unchecked)
         yield from compare_location(instance, domains[uuid])
-        if instance.host in domains[uuid]:
-            yield from compare_domain(instance, domains[uuid][instance.host], volumes[uuid])
+        for node, domain in domains[uuid].items():
+            yield from compare_volumes(domain, volumes[uuid])
+            if node == instance.host:
+                yield from compare_domain(instance, domain)
     for node in unchecked:
         remedy = "Start its libvirt Pod. If the node is gone, unlock its instances, and evacuate or delete them."
         yield Difference("node", node, "unchecked", "libvirt does not respond on port 16514.", remedy)

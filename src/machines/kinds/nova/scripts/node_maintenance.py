@@ -22,6 +22,7 @@ from typing import Any, Optional
 
 from keystone_client import create_session, read_file
 from keystoneauth1 import exceptions
+from restore_lock import LOCK_REASON
 
 # Identifies the services that this program disabled. It never enables any other service.
 DISABLED_REASON = "Kubernetes node is cordoned (openstack-operator)"
@@ -72,6 +73,8 @@ def find_obstacle(server: Any, service: Any, migrations: list[Any]) -> Optional[
     """Returns the reason why an instance without a running task cannot move now, or None if it can."""
     if service["state"] != "up":
         return "down"
+    if (server.get("locked_reason") or "").startswith(LOCK_REASON):
+        return "unconfirmed"
     if server["status"] not in ("ACTIVE", "PAUSED", "SHUTOFF"):
         return str(server["status"]).lower()
     return "failed" if has_failed_recently(server, migrations) else None

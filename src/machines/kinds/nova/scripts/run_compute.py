@@ -107,7 +107,14 @@ def is_unconfirmed(instance: Any) -> bool:
     return instance.locked and is_restore_lock(instance.locked_by, instance.system_metadata.get("locked_reason"))
 
 
-def confirm_instance(manager: Any, instance: Any) -> bool:
+def has_recorded_volumes(manager: Any, context: Any, instance: Any) -> bool:
+    """A restart would attach the recorded volumes, although another instance may use one of them now."""
+    recorded = objects.BlockDeviceMappingList.get_by_instance_uuid(context, instance.uuid)
+    disks = manager.driver._host.get_guest(instance).get_all_disks()
+    return {each.volume_id for each in recorded if each.volume_id} == {each.serial for each in disks if each.serial}
+
+
+def confirm_instance(manager: Any, context: Any, instance: Any) -> bool:
     """Releases the restore's lock if this node's domain matches the record. Returns false if the lock stays."""
     if not is_unconfirmed(instance):
         return True
@@ -115,7 +122,8 @@ def confirm_instance(manager: Any, instance: Any) -> bool:
     if not nova_service.CONF.compute_driver.startswith("fake."):
         state = manager._get_power_state(instance)
         names = {power_state.NOSTATE: None, power_state.RUNNING: "running", power_state.PAUSED: "paused"}
-        if not matches_domain(instance, names.get(state, "stopped")):
+        name = names.get(state, "stopped")
+        if not matches_domain(instance, name) or (name and not has_recorded_volumes(manager, context, instance)):
             nova_service.LOG.warning("The domain does not match the restored record", instance=instance)
             return False
         instance.power_state = state
@@ -139,7 +147,7 @@ def protect_restored_instances(manager: Any) -> None:
     harmless = ("update_available_resource", "_sync_power_states", "_sync_scheduler_instance_info")
 
     def init_if_confirmed(context: Any, instance: Any) -> None:
-        if confirm_instance(manager, instance):
+        if confirm_instance(manager, context, instance):
             init_instance(context, instance)
 
     def sync_if_confirmed(context: Any, instance: Any, *args: Any, **kwargs: Any) -> None:
@@ -161,7 +169,7 @@ def protect_restored_instances(manager: Any) -> None:
         try:
             filters = {"host": manager.host, "locked": True, "deleted": False, "soft_deleted": True}
             locked = objects.InstanceList.get_by_filters(context, filters, expected_attrs=["system_metadata"])
-            results = [confirm_instance(manager, each) for each in locked if each.host == manager.host]
+            results = [confirm_instance(manager, context, each) for each in locked if each.host == manager.host]
             if all(results):
                 manager._periodic_tasks = all_tasks
         except Exception as error:

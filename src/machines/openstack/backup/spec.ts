@@ -1,7 +1,7 @@
 /** The spec fields that backups, schedules and restores share. */
 
 import * as z from 'zod';
-import { schedulingFields } from '../../openstack/config/spec-fields.ts';
+import { schedulingFields } from '../config/spec-fields.ts';
 import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
 
 const s3Field = z.strictObject({
@@ -101,3 +101,6 @@ export const releaseStatusField = z
   .describe('OpenStack release of the data in the backup. Lists several releases if the services differ.');
 
 export const minimalCommonSpec = { controlPlaneRef: 'cloud', storage: { claimName: 'backups' } };
+
+/** The condition reason of a restore that has checked its backup and waits for the user. */
+export const confirmationReason = 'ConfirmationRequired';

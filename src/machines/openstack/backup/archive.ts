@@ -1,0 +1,59 @@
+/** The container that runs `archive.py`, and the lists of releases in its output. */
+
+import { asset } from '../../engine/asset.ts';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
+import type { ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
+import { mysqlUid } from '../database/database.ts';
+import { kollaVenvBinary } from '../service/service-container.ts';
+import type { BackupStorage } from './spec.ts';
+
+const archiveScript = asset(import.meta.url, 'scripts/archive.py');
+
+export const workDirectory = '/tmp';
+const secretsDirectory = '/etc/backup';
+const volumeDirectory = '/backups';
+
+/**
+ * Returns the options that all backup and restore containers share. Their Pods use the node selector, tolerations, Pod
+ * labels and Pod annotations of the MariaDB resource.
+ */
+export function baseContainer(mariadb: StoredResource<PodScheduling> | undefined, { resources }: PodScheduling) {
+  const { nodeSelector, tolerations, podLabels, podAnnotations } = mariadb?.spec ?? {};
+  return { user: mysqlUid, scheduling: { nodeSelector, tolerations, podLabels, podAnnotations, resources } };
+}
+
+/** Returns the name, command, environment and mounts of a container that runs `archive.py`. */
+export function archiveCommand(
+  command: string,
+  backup: { readonly controlPlane: string },
+  storage: BackupStorage,
+  keySecretName?: string,
+): Omit<ContainerOptions, 'image' | 'user'> {
+  return {
+    name: command,
+    command: [kollaVenvBinary('python3'), '-c', archiveScript, command],
+    env: {
+      BACKUP: JSON.stringify(backup),
+      STORAGE: JSON.stringify(storage.s3 ?? { path: volumeDirectory }),
+      SECRETS: secretsDirectory,
+      WORK: workDirectory,
+      OUTPUT: '/dev/termination-log',
+    },
+    mounts: [
+      { path: workDirectory, empty: true },
+      storage.s3 === undefined
+        ? { path: volumeDirectory, claim: storage.claimName ?? '' }
+        : { path: `${secretsDirectory}/s3`, secret: storage.s3.secretName },
+      ...(keySecretName === undefined ? [] : [{ path: `${secretsDirectory}/encryption`, secret: keySecretName }]),
+    ],
+  };
+}
+
+/** Parses `keystone=2026.1,nova=2026.1` into a map from the ID of each service to the release of its schema. */
+export function parseReleases(text: string): Readonly<Record<string, string>> {
+  return Object.fromEntries(text.split(',').flatMap((entry) => (entry === '' ? [] : [entry.split('=')])));
+}
+
+/** Returns the different releases in a map from `parseReleases`, oldest first. */
+export const listReleases = (releases: Readonly<Record<string, string>>): string[] =>
+  [...new Set(Object.values(releases))].toSorted();

@@ -1,0 +1,4 @@
+import { asset } from '../../engine/asset.ts';
+
+/** The Python module that recognizes the lock that a restore sets on an instance. Pass it to `withPythonModules`. */
+export const restoreLockModule = { restore_lock: asset(import.meta.url, 'scripts/restore_lock.py') };
