@@ -34,7 +34,7 @@ it.each(examples)('the example "%s" has valid arguments', async (example) => {
 });
 
 it.each([
-  { words: ['re'], expected: ['retry', 'resume', 'retained'] },
+  { words: ['re'], expected: ['retry', 'resume', 'restore', 'retained'] },
   { words: ['-n', 'default', 'hi'], expected: ['history'] },
   { words: ['status', '--w'], expected: ['--watch'] },
   { words: ['graph', '-o', ''], expected: ['mermaid', 'svg', 'json'] },

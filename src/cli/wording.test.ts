@@ -41,6 +41,7 @@ it('without an operator', async () => {
   await expectTranscript('teardown keystone/keystone');
   await cliTestCluster.apply('MariaDB', 'mariadb', {}, { finalizers: ['openstack.k8s.io/cleanup'] });
   await expectTranscript('backup');
+  await expectTranscript('dump');
   await expectTranscript('clouds-yaml');
   await expectTranscript('adopt mariadb');
   await expectTranscript('teardown -n operator');
@@ -88,7 +89,7 @@ it('from a running cloud to its removal', async () => {
   overrideCliDependencies({ connect: () => Promise.resolve({ client, namespace }) });
   await expectTranscript('clouds-yaml', 'without permission to get Secrets');
   overrideCliDependencies({ connect: () => Promise.resolve({ client: admin, namespace }) });
-  await expectTranscript('backup', 'interrupted');
+  await expectTranscript('dump', 'interrupted');
 
   const step = (ok: boolean): string => JSON.stringify({ step: 'token', ok, seconds: 1.5, message: 'details' });
   for (const [situation, log] of Object.entries({ passed: step(true), failed: step(false), 'no steps': 'a crash' })) {

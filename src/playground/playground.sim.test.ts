@@ -47,6 +47,18 @@ it('offers only faults whose target exists, and clears them individually or all 
   expect(cloud.world.faults.list).toEqual([]);
 });
 
+it('backs up and restores the cloud, and lists both on the Backups page instead of the overview', async () => {
+  const listStates = (kind: string) => cloud.world.api.store.list(cloud.typeOf(kind)).map(isReady);
+  expect(await post('restore')).toBe(409);
+  expect(await post('backup')).toBe(303);
+  expect(await cloud.clock.advanceUntil(() => listStates('OpenStackBackup')[0] === true)).toBe(true);
+  expect(await post('restore')).toBe(303);
+  expect(await cloud.clock.advanceUntil(() => listStates('OpenStackRestore')[0] === true)).toBe(true);
+  const read = async (path: string) => (await pages.request(path)).text();
+  expect(await read('/backups')).toMatch(/OpenStackRestore\/default\/restore-.*-undo-.*244\.1 KiB/s);
+  expect(await read('/')).toContain('default/cloud is');
+});
+
 /** Starts a change, and checks that it runs the workflow to its end. */
 async function runChange(id: string, workflow: string, resource = controlPlane): Promise<void> {
   const isRunning = (): boolean => resource().status?.workflows?.some(({ name }) => name === workflow) === true;

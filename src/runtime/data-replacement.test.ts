@@ -33,6 +33,10 @@ async function jobsStartedBy(harness: Harness, action: () => Promise<unknown>): 
 }
 
 const allGlanceJobs = ['glance-db-create', 'glance-db-sync', 'glance-endpoint-create'];
+const glanceJobsAfter = (contents = '') => [
+  ...(contents.startsWith('restored') ? ['glance-audit'] : []),
+  ...allGlanceJobs,
+];
 
 async function remove(harness: Harness, kind: string): Promise<void> {
   await harness.remove(kind);
@@ -101,7 +105,7 @@ describe('a service that is recreated after its dependency was replaced', () => 
       expect(await harness.cluster.clock.advanceUntil(harness.isStackReady, 600_000)).toBe(true);
       await harness.cluster.clock.advance(60_000);
     }
-    expect(await jobsStartedBy(harness, harness.applyGlance)).toEqual(allGlanceJobs);
+    expect(await jobsStartedBy(harness, harness.applyGlance)).toEqual(glanceJobsAfter(steps.at(-1)));
     harness.end();
   });
 
@@ -112,7 +116,7 @@ describe('a service that is recreated after its dependency was replaced', () => 
     expect(await harness.cluster.clock.advanceUntil(harness.isStackReady, 600_000)).toBe(true);
     await acceptData(harness, `${uid}=restored`);
     await harness.cluster.clock.advance(600_000);
-    expect(await jobsStartedBy(harness, harness.applyGlance)).toEqual(allGlanceJobs);
+    expect(await jobsStartedBy(harness, harness.applyGlance)).toEqual(glanceJobsAfter('restored'));
     harness.end();
   });
 });
@@ -126,7 +130,12 @@ describe('a running service', () => {
         await harness.cluster.clock.advance(600_000);
       });
       expect(isAllReady(harness)).toBe(true);
-      expect(runs).toEqual([...allGlanceJobs, 'keystone-bootstrap', 'keystone-db-create', 'keystone-db-sync']);
+      expect(runs).toEqual([
+        ...glanceJobsAfter(annotationValue),
+        'keystone-bootstrap',
+        'keystone-db-create',
+        'keystone-db-sync',
+      ]);
     }
     expect(await jobsStartedBy(harness, () => harness.cluster.clock.advance(600_000))).toEqual([]);
     harness.end();

@@ -69,7 +69,7 @@ const unsupportedObjects: readonly [description: string, type: ResourceType, ...
     buildDeployment('a', {}, podTemplate({ resourceClaims: [{ name: 'x' }] })),
   ],
   [
-    'Required Pod affinity, and required Pod anti-affinity across namespaces',
+    'Required Pod affinity and anti-affinity across namespaces',
     Builtin.Deployment,
     buildDeployment(
       'a',

@@ -335,6 +335,7 @@ describe('the web UI', () => {
     '/resources',
     '/dependencies',
     '/activity',
+    '/backups',
     '/help',
     keystone,
     `${keystone}?at=2100-01-01T00:00:00Z`,

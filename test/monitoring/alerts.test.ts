@@ -145,6 +145,17 @@ const scenarios: readonly Scenario[] = [
     alerts: forKinds('OpenStackBackupTooOld', ['MariaDB']),
   },
   {
+    title: 'an image that is missing from its store',
+    run: async ({ admin, world, typeOf, recording }) => {
+      const result = { terminationMessage: 'audit missing:image!=1' };
+      world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-glance-audit'), result);
+      const metadata = { annotations: { [Annotation.audit]: '1' } };
+      await admin.mergePatch(typeOf('Glance'), { namespace, name: 'c-glance' }, { metadata });
+      await recording.record(40);
+    },
+    alerts: forKinds('OpenStackDataInconsistent', ['Glance']),
+  },
+  {
     title: 'a CA that expires soon',
     run: async ({ admin, clock, change, recording }) => {
       const { certificate, key } = await createTestCa(clock.now() + 86_400_000);

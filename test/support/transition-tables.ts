@@ -459,6 +459,6 @@ export const transitionTables: Readonly<Record<string, readonly TransitionTableR
   ...Object.entries(baseTables).map(([steps, rows]) => [steps, withOperatingStates(rows, steps.split(' '))]),
   ...[
     'SecretsReady Uploaded Verified Pruned',
-    'SecretsReady Checked Compatible ServicesStopped Imported KeysRestored ServicesResumed Completed',
+    'SecretsReady Checked Compatible Confirmed UndoPrepared ServicesStopped Imported KeysRestored ServicesResumed Audited Completed',
   ].map((steps) => [steps, operationRows(steps.split(' ') as [string, ...string[]])]),
 ]);

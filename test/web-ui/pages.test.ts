@@ -29,6 +29,7 @@ const paths = [
   `${keystone}/whatif?spec=replicas:%202`,
   ...['summary', 'timeline', 'resources', 'events', 'yaml'].map((tab) => `${keystone}/${tab}`),
   '/activity',
+  '/backups',
   '/playground',
   '/?namespace=empty',
   '/dependencies',

@@ -19,6 +19,8 @@ export const jobOutputPatterns = {
   ),
   /** The result of a backup's verification: `verified <size in bytes> <service>=<release>,…`. */
   verification: new RegExp(`^verified \\d{1,15} ${releases}$`),
+  /** The result of an OVN sync that could not create every object. A complete sync reports nothing. */
+  incompleteSync: /^incomplete$/,
   /** The counts of an audit: `audit none` or `audit <difference>:<type>=<count>,…`. `!` marks a dangerous type. */
   audit: /^audit (none|[a-z]+:[a-z]+!?=\d+(,[a-z]+:[a-z]+!?=\d+)*)$/,
 } as const;

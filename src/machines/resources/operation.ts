@@ -113,7 +113,17 @@ export function task<Spec>(options: {
       return { health: 'ready', completed: true, reason: 'Succeeded', message: done, involvedObject };
     if ('blocked' in progress) return { ...progress.blocked, health: 'blocked', completed: false };
     const message = `The operator is ${'why' in progress ? progress.why : 'working'}`;
-    return { health: 'progressing', completed: false, reason: 'Waiting', message, involvedObject, action: progress };
+    // The changed object has another owner, so the arrival of the change in the cache triggers no reconcile.
+    const requeueAt = scope.now + 1000;
+    return {
+      health: 'progressing',
+      completed: false,
+      reason: 'Waiting',
+      message,
+      involvedObject,
+      action: progress,
+      requeueAt,
+    };
   };
   return { id, type, verb: 'apply', retain: false, isForeign: true, name, observe };
 }

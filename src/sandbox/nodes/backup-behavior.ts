@@ -119,7 +119,8 @@ export class BackupStorageSimulator {
         mounts
           .filter(({ mountPath }) => String(mountPath).startsWith(path))
           .map((mount) => {
-            const data = Object.entries(recordAt(getSecret(String(mount['name'])), 'data'));
+            const volume = volumes.find((each) => each['name'] === mount['name']);
+            const data = Object.entries(recordAt(getSecret(String(recordAt(volume, 'secret')['secretName'])), 'data'));
             const decoded = Object.fromEntries(data.map(([key, value]) => [key, atob(String(value))]));
             return [String(mount['mountPath']).slice(path.length), decoded];
           }),

@@ -111,8 +111,12 @@ const haDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>> = 
  */
 const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
 
-/** Jobs that run only after a release upgrade, a key rotation, the cordon or removal of a compute node, or the loss of OVN's data. */
+/**
+ * Jobs that run only after a release upgrade, a key rotation, a restore, the cordon or removal of a compute node, or
+ * the loss of OVN's data.
+ */
 const conditionalJobIds: readonly string[] = [
+  'audit',
   'compute-versions',
   'db-contract',
   'deregister-hosts',

@@ -5,7 +5,7 @@ import { sleep } from '../../../kube/clock.ts';
 import { apiVersionOf, Builtin, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
-import type { BackupStorage } from '../../../machines/openstack/backup/spec.ts';
+import { confirmationReason, type BackupStorage } from '../../../machines/openstack/backup/spec.ts';
 import { UsageError } from '../../../usage-error.ts';
 import { CommandError, ExitCode, type CommandContext } from '../../command.ts';
 import { resolveKindName, selectResourceByArgs, type ResourceEntry } from '../../resource-entries.ts';
@@ -76,7 +76,8 @@ export async function followOperation<Status>(
     if (state === 'Succeeded' || state === 'Failed' || isDone(live)) return live;
     const key = `${state} ${cause?.needs === 'Retry' || cause?.needs === 'UserAction' ? cause.reason : ''}`;
     const seconds = Math.round((cli.clock.monotonic() - start) / 1000);
-    if (key !== previous && waitingFor !== undefined)
+    // The status can still ask for a confirmation that the command has just given.
+    if (key !== previous && waitingFor !== undefined && cause?.reason !== confirmationReason)
       cli.print(sanitizeForTerminal(`${`${seconds} s`.padStart(7)}  ${state.padEnd(15)}  ${waitingFor}\n`));
     if (waitingFor !== undefined) previous = key;
     if (seconds * 1000 > timeoutMs) {

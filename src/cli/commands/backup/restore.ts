@@ -80,7 +80,7 @@ export const restoreCommand: CommandDefinition<Flags> = {
     const confirm = async (): Promise<void> => {
       const checked = await followOperation<Status>(context, created, flags.timeout, needsUser);
       if (checked.status?.cause?.reason !== confirmationReason) throw operationError(checked);
-      cli.print(describeImpact(context, all, spec, checked.status as Status));
+      cli.print(describeImpact(context, all, spec, checked.status));
       await requireConfirmation(cli, flags.yes, `Replace the data of OpenStackControlPlane/${spec.controlPlaneRef}?`);
     };
     await confirm().catch(cancel);
@@ -125,7 +125,7 @@ function describeImpact(
   { cli }: CommandContext,
   all: readonly ResourceEntry[],
   { controlPlaneRef, backupCurrentState }: { controlPlaneRef: string; backupCurrentState: boolean },
-  { backupID, backupTime, release, isFromOtherInstallation }: Status,
+  { backupID, backupTime = '', release, isFromOtherInstallation }: Partial<Status>,
 ): string {
   const services: StoredResource<{ mariadbRef?: string; virtType?: string }>[] = all.map(({ cr }) => cr);
   const restored = services.filter(({ spec }) => spec?.mariadbRef === `${controlPlaneRef}-mariadb`);

@@ -40,7 +40,7 @@ import {
   type RestoreScope as Scope,
   type RestoreSpec as Spec,
 } from './restore-spec.ts';
-import { resumeServices, stopServices } from './service-pause.ts';
+import { restartComputes, resumeServices, stopServices } from './service-pause.ts';
 import { releaseStatusField } from '../../openstack/backup/spec.ts';
 
 const importScript = asset(import.meta.url, 'scripts/import.sh');
@@ -208,9 +208,16 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       ],
     },
     Audited: {
-      description: 'The services have compared their databases with the real instances, volumes and images.',
+      description:
+        'nova-compute is restarted, and the services have compared their databases with the real instances, volumes and images.',
       completeWhen: 'audit Jobs finished',
-      resources: [startedTask('audit', 'The audit has finished', (scope) => waitForAudits(scope, kinds))],
+      resources: [
+        startedTask(
+          'audit',
+          'The audit has finished',
+          (scope) => restartComputes(scope, kinds, getImportTime(scope)) ?? waitForAudits(scope, kinds),
+        ),
+      ],
     },
     Completed: {
       description: 'The control plane has become Ready with the restored data.',

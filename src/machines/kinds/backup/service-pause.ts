@@ -8,7 +8,7 @@
 import { Builtin, refOf } from '../../../kube/object.ts';
 import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
+import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 import { hasPodFinished, isPodTerminating } from '../../resources/pods/pods.ts';
@@ -28,12 +28,6 @@ import { annotate, type TaskProgress } from '../../resources/operation.ts';
 import { Annotation } from '../../openstack/operator.ts';
 
 type Scope = RenderContext<CommonSpec>;
-
-/**
- * Maps a kind to the component labels of its Pods that keep running during a restore and cache database contents. The
- * restore restarts these Pods after the import.
- */
-const cachingComponents = { Memcached: ['server'], Nova: ['compute', 'compute-node'] };
 
 /**
  * Pauses the services, scales their Deployments to zero and then marks the MariaDB, one request per call. Returns the next
@@ -73,22 +67,34 @@ function stopService(scope: Scope, { kind, live }: CloudService): TaskProgress {
   return pod && waitFor(scope, pod, `Waiting for ${describeObject(pod)} to terminate`);
 }
 
+/** Returns the request that deletes a Pod of these components that is older than `importedAt`, if there is one. */
+function restartPod(pods: readonly CachedPod[], components: readonly string[], importedAt: string): TaskProgress {
+  const stale = pods.find(
+    (pod) =>
+      components.includes(pod.metadata.labels?.[Label.component] ?? '') &&
+      !isPodTerminating(pod) &&
+      (pod.metadata.creationTimestamp ?? '') < importedAt,
+  );
+  return stale && buildDeleteAction(Builtin.Pod, stale, 'Background', 'restarting a Pod that caches the previous data');
+}
+
+/** Restarts nova-compute, which caches its own records. It takes one request per node, so the APIs start first. */
+export function restartComputes(scope: Scope, kinds: DataKinds, importedAt: string): TaskProgress {
+  const pods = listServices(scope, kinds).flatMap(({ live }) =>
+    live.kind === 'Nova' ? listPodsOf(scope, live.kind, live.metadata.name) : [],
+  );
+  return restartPod(pods, ['compute', 'compute-node'], importedAt);
+}
+
 /**
- * Restarts the Pods that cache old data, resumes the services and unlocks the MariaDB, one request per call. Returns
- * the next request, a reason to wait, or undefined when the lock is released. `importedAt` is an RFC 3339 time.
+ * Restarts Memcached, resumes the services and unlocks the MariaDB, one request per call. Returns the next request, or
+ * undefined when the lock is released. `importedAt` is an RFC 3339 time.
  */
 export function resumeServices(scope: Scope, kinds: DataKinds, importedAt: string): TaskProgress {
   const mariadb = getMariaDB(scope);
   if (mariadb === undefined || restoreOf(mariadb) !== scope.name) return undefined;
-  const stale = Object.entries(cachingComponents)
-    .flatMap(([kind, components]) =>
-      listPodsOf(scope, kind, componentName(scope, kind.toLowerCase())).filter(({ metadata }) =>
-        components.includes(metadata.labels?.[Label.component] ?? ''),
-      ),
-    )
-    .find((pod) => !isPodTerminating(pod) && (pod.metadata.creationTimestamp ?? '') < importedAt);
-  if (stale !== undefined)
-    return buildDeleteAction(Builtin.Pod, stale, 'Background', 'restarting a Pod that caches the previous data');
+  const restart = restartPod(listPodsOf(scope, 'Memcached', componentName(scope, 'memcached')), ['server'], importedAt);
+  if (restart !== undefined) return restart;
   const paused = listServices(scope, kinds).find(({ live }) => restoreOf(live) !== undefined);
   if (paused === undefined)
     return annotate(kinds.mariadb.type, mariadb, { [Annotation.restore]: null }, 'unlocking the databases');

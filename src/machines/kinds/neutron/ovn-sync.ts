@@ -7,20 +7,18 @@ import {
   databaseJobMutex,
   verifyDatabaseDataID,
 } from '../../openstack/database/database.ts';
-import { getOvnConnectionInfo, ovnClientTlsArgs } from '../../openstack/nodes/ovn-client.ts';
 import { kollaVenvBinary, relaxedGcScript } from '../../openstack/service/service-container.ts';
 import { getLiveJob, jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { listComponentPods, terminationMessage } from '../../resources/pods/pods.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
+import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { auditConditionType } from '../../openstack/service/audit.ts';
 
 const syncJobId = 'ovn-sync';
 /** The key in `checkpoint.jobOutputs` that is set from a restore until the northbound database has been rebuilt. */
 const rebuildKey = 'ovn-rebuild';
-/** The termination message of a run that could not create every object. */
-const incomplete = 'incomplete';
 
 const repeatScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
 const syncScript = asset(import.meta.url, 'scripts/sync_ovn.py');
@@ -43,20 +41,21 @@ export function ovnDatabaseSyncJob<Spec>(
     container: (scope) => {
       const base = buildContainer(scope);
       const command = [kollaVenvBinary('python3'), '-c', relaxedGcScript + syncScript, ...base.command];
-      const client = [getOvnConnectionInfo(scope).northboundDBAddresses, ...ovnClientTlsArgs].join(' ');
       return {
         ...base,
         command: ['bash', '-ec', repeatScript, 'bash', ...command],
         env: {
           ...base.env,
           OUTPUT: '/dev/termination-log',
-          ...(rebuildKey in scope.checkpoint.jobOutputs && { REBUILD: client }),
+          ...(rebuildKey in scope.checkpoint.jobOutputs && { REBUILD: 'true' }),
         },
       };
     },
     checkpointOnSuccess: (scope) => {
       const result = terminationMessage(listComponentPods(scope, syncJobId))?.trim();
-      return { jobOutputs: { [rebuildKey]: undefined, [syncJobId]: result === incomplete ? result : undefined } };
+      return {
+        jobOutputs: { [rebuildKey]: undefined, [syncJobId]: jobOutputPatterns.incompleteSync.exec(result ?? '')?.[0] },
+      };
     },
   });
   return {
@@ -92,7 +91,7 @@ function syncJobInputs<Spec>(scope: RenderContext<Spec>, database: string): JobI
   return { database, ...(northbound === undefined ? {} : { northbound }), ...(retry === undefined ? {} : { retry }) };
 }
 
-const isIncomplete = <Spec>({ checkpoint }: RenderContext<Spec>) => checkpoint.jobOutputs[syncJobId] === incomplete;
+const isIncomplete = <Spec>({ checkpoint }: RenderContext<Spec>) => syncJobId in checkpoint.jobOutputs;
 
 /** Returns `DataConsistent=False` if the last sync could not create every object, and otherwise no condition. */
 export function ovnSyncConditions<Spec>(scope: RenderContext<Spec>): ConditionInput[] {

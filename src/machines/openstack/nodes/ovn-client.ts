@@ -83,7 +83,7 @@ export function ovnClientLivenessProbe(
   const { northboundDBAddresses: nb = '', southboundDBAddresses: sb = '' } = network;
   if (!sb.includes(',')) return {};
   const remotes = databases.map((database) => ({ database, addresses: { nb, sb }[database] }));
-  return { liveness: staleOvsdbClientProbe(remotes, ovnClientTlsArgs, httpProbe) };
+  return { liveness: staleOvsdbClientProbe(remotes, ovnTlsArgs(tlsDirectory), httpProbe) };
 }
 
 /** Maps the container path of each OVN client TLS file to its key in the `-config` Secret. */
@@ -119,6 +119,3 @@ export function ovnCertificateMount<Spec>(scope: RenderContext<Spec>): Container
 export function ovnTlsArgs(directory = transportCertificateDirectory): readonly string[] {
   return [`--private-key=${directory}/tls.key`, `--certificate=${directory}/tls.crt`, `--ca-cert=${directory}/ca.crt`];
 }
-
-/** The TLS options for a container that mounts `ovnClientCertificatePaths`. */
-export const ovnClientTlsArgs = ovnTlsArgs(tlsDirectory);

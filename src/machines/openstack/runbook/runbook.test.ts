@@ -13,7 +13,7 @@ const reasonsWithoutAction = new Set(
   `Absent InvalidAnnotation PauseRequested Available BackupExpired BackupRecorded BackupTimeInvalid Bound CleanUpSkipped DataAccepted DataMayBeOutdated DataReadopted DeadlineExceeded CRDDeleted
   DependencyNotAvailable Done Drifted Exists JobRunning JobTerminating KeyChanged NamespaceTerminating NoAddress JobResultMissing NoBackupRecorded
   NotNeeded NotReady NotRun OldRunActive Orphaned Superseded PodNotSeen PodsTerminating NotStalled Progressing Ready Recreating Rendered RollingOut
-  SecretChanged SecretNotReady Serving Skipped Succeeded Terminating Unknown UnknownRotation Unobserved Valid Waiting`.split(
+  NoDifferences OrphansFound SecretChanged SecretNotReady Serving Skipped Succeeded Terminating Unknown UnknownRotation Unobserved Valid Waiting`.split(
     /\s+/,
   ),
 );

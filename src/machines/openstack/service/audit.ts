@@ -101,7 +101,7 @@ function describeAudit<Spec>(scope: RenderContext<Spec>, observation: Observatio
   const [type, service] = [auditConditionType, `${kind}/${name}`];
   const isCurrent = checkpoint.jobs[id]?.['data'] === getAcceptedData(checkpoint);
   const output = observation.checkpointPatch?.jobOutputs?.[id] ?? (isCurrent ? checkpoint.jobOutputs[id] : undefined);
-  const counts = Array.from(output?.matchAll(/([a-z]+):([a-z]+)!?=(\d+)/g) ?? [], ([, difference, noun, count]) =>
+  const counts = Array.from(output?.matchAll(/[ ,]([a-z]+):([a-z]+)!?=(\d+)/g) ?? [], ([, difference, noun, count]) =>
     [count, difference, count === '1' ? noun : `${noun}s`].join(' '),
   );
   const found = `The audit of ${service} found ${counts.join(', ')}. To list them with their remedies, run: kubectl openstack audit -n ${namespace}`;

@@ -44,6 +44,22 @@ describe('a restricted Pod', () => {
     expect(containers[1]?.securityContext).toEqual(container?.securityContext);
   });
 
+  it('gives a separate, valid volume name to each Secret and PVC', () => {
+    const { containers, volumes = [] } = pod({
+      mounts: [
+        { path: '/storage', claim: 'backups' },
+        { path: '/key', secret: 'backups' },
+        { path: '/s3', secret: 's3.example.org' },
+      ],
+    });
+    expect(containers[0]?.volumeMounts?.map(({ name }) => name)).toEqual(['backups', 'secret-1', 'secret-2']);
+    expect(volumes).toMatchObject([
+      { name: 'backups', persistentVolumeClaim: { claimName: 'backups' } },
+      { name: 'secret-1', secret: { secretName: 'backups' } },
+      { name: 'secret-2', secret: { secretName: 's3.example.org' } },
+    ]);
+  });
+
   it('runs as the service user, without privilege escalation or an API token', () => {
     expect(pod()).toMatchObject({
       automountServiceAccountToken: false,

@@ -129,13 +129,13 @@ export function restrictedPodSpec(
   const { initContainers = [], sidecars = [] } = options;
   const { sysctls, servers } = scope.podDefaults();
   const volumes = new Map<string, V1Volume>();
-  const emptyDirNames = new Map<string, string>();
+  const volumeNames = new Map<string, string>();
   // A Job may use its grace period to finish, because some, such as migrations, must not be interrupted.
   const mode = restartPolicy === 'Always' ? 'interruptible' : 'direct';
   const build = (each: AdditionalContainer) =>
     buildContainer(
       { ...each, command: launchCommand(mode, each.command, each.servers ?? servers) },
-      declareVolumes(each.mounts, volumes, emptyDirNames),
+      declareVolumes(each.mounts, volumes, volumeNames),
     );
   const containers = [options, ...sidecars].map(build);
   return {
@@ -265,15 +265,24 @@ function envVar([name, value]: [string, string | { secret: string; key: string }
 }
 
 /**
- * Returns the volume mounts of one container, and adds the volumes that they need to `volumes`. `emptyDirNames` maps a
- * mount path to the name of its `emptyDir` volume, so that containers with the same path share one volume.
+ * Returns the volume mounts of one container, and adds the volumes that they need to `volumes`. `volumeNames` maps each
+ * source to the name of its volume, so that containers with the same source share one volume. The source of an
+ * `emptyDir` volume is its mount path.
  */
 function declareVolumes(
   mounts: readonly ContainerMount[],
   volumes: Map<string, V1Volume>,
-  emptyDirNames: Map<string, string>,
+  volumeNames: Map<string, string>,
 ): V1VolumeMount[] {
   const suffix = volumes.size === 0 ? '' : `-${volumes.size}`;
+  /** A volume has the name of its object, unless that name is in use or is not a valid volume name. */
+  const declare = (type: string, id: string, index: number, source: Omit<V1Volume, 'name'>): string => {
+    const isUsable = /^[a-z\d-]{1,63}$/.test(id) && !volumes.has(id);
+    const name = volumeNames.get(`${type}/${id}`) ?? (isUsable ? id : `${type}-${index}${suffix}`);
+    volumeNames.set(`${type}/${id}`, name);
+    volumes.set(name, { name, ...source });
+    return name;
+  };
   return mounts.map((mount, index): V1VolumeMount => {
     if ('volume' in mount) {
       return {
@@ -283,19 +292,13 @@ function declareVolumes(
       };
     }
     if ('claim' in mount) {
-      volumes.set(mount.claim, { name: mount.claim, persistentVolumeClaim: { claimName: mount.claim } });
-      return { name: mount.claim, mountPath: mount.path };
-    }
-    if ('empty' in mount) {
-      const name = emptyDirNames.get(mount.path) ?? `empty-${index}${suffix}`;
-      emptyDirNames.set(mount.path, name);
-      volumes.set(name, { name, emptyDir: {} });
+      const name = declare('claim', mount.claim, index, { persistentVolumeClaim: { claimName: mount.claim } });
       return { name, mountPath: mount.path };
     }
-    // Only root and the service's group can read the files.
-    volumes.set(mount.secret, { name: mount.secret, secret: { secretName: mount.secret, defaultMode: 0o440 } });
+    if ('empty' in mount) return { name: declare('empty', mount.path, index, { emptyDir: {} }), mountPath: mount.path };
     return {
-      name: mount.secret,
+      // Only root and the service's group can read the files.
+      name: declare('secret', mount.secret, index, { secret: { secretName: mount.secret, defaultMode: 0o440 } }),
       mountPath: mount.path,
       readOnly: true,
       ...('file' in mount ? { subPath: mount.file } : {}),

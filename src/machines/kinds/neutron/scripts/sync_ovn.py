@@ -1,38 +1,51 @@
-"""Runs `neutron-ovn-db-sync-util` with the arguments, and then creates the address sets, which that tool omits.
+"""Runs `neutron-ovn-db-sync-util` with the arguments, and creates the objects that this tool omits.
 
 The tool creates and deletes objects, but does not revert the attributes of an existing one. OVN would also ignore
 updates while it has a higher revision number than Neutron. If $REBUILD is set, the script therefore first deletes
-Neutron's objects from the northbound database. $REBUILD holds the address and the TLS options for `ovsdb-client`.
+Neutron's objects from the northbound database. It does so after Neutron has loaded, to shorten the interruption.
 """
 
-import json
 import os
-import subprocess
 import sys
+from typing import Any
+
+from neutron.cmd.ovn import neutron_ovn_db_sync_util
+from neutron.plugins.ml2.drivers.ovn.mech_driver.ovsdb.ovn_db_sync import OvnNbSynchronizer
+from neutron_lib import context
 
 # The root tables that Neutron writes. OVSDB deletes the rows of other tables together with their parents.
-TABLES = "Logical_Switch Logical_Router Address_Set DHCP_Options DNS Load_Balancer HA_Chassis_Group BFD".split()
+TABLES = "Logical_Switch Logical_Router Port_Group Address_Set DHCP_Options DNS Load_Balancer HA_Chassis_Group BFD"
+# This port group keeps its rules, so that a recreated port drops all traffic until its security groups are complete.
+DROP_GROUP = "neutron_pg_drop"
+
+do_sync = OvnNbSynchronizer.do_sync
 
 
-def delete_objects(address: str, *tls_options: str) -> None:
-    operations: list[object] = [{"op": "delete", "table": table, "where": []} for table in TABLES]
-    # This group keeps its rules, so that a recreated port drops all traffic until its security groups are complete.
-    operations.append({"op": "delete", "table": "Port_Group", "where": [["name", "!=", "neutron_pg_drop"]]})
-    command = ["ovsdb-client", "--timeout=120", *tls_options, "transact", address]
-    output = subprocess.check_output([*command, json.dumps(["OVN_Northbound", *operations])], text=True)
-    if any("error" in (result or {}) for result in json.loads(output)):
-        sys.exit(f"The northbound database rejected the deletion of the old objects: {output}")
+def delete_objects(api: Any) -> None:
+    with api.transaction(check_error=True) as transaction:
+        for table in TABLES.split():
+            for row in api.db_list_rows(table).execute(check_error=True):
+                if table != "Port_Group" or row.name != DROP_GROUP:
+                    transaction.add(api.db_destroy(table, row.uuid))
 
 
+def sync_completely(synchronizer: Any) -> None:
+    client = synchronizer._ovn_client
+    api, create_network = client._nb_idl, client.create_network
+
+    def create_network_with_uplink(*args: Any) -> Any:
+        """With Neutron 2026.1, the tool creates a provider network without its localnet port. A second call adds it."""
+        create_network(*args)
+        return create_network(*args)
+
+    client.create_network = create_network_with_uplink
+    if "REBUILD" in os.environ:
+        delete_objects(api)
+    for group in synchronizer.core_plugin.get_address_groups(context.get_admin_context()):
+        client.create_address_group(context.get_admin_context(), group)
+    do_sync(synchronizer)
+
+
+OvnNbSynchronizer.do_sync = sync_completely
 del sys.argv[0]
-from neutron.cmd.ovn import neutron_ovn_db_sync_util  # noqa: E402
-from neutron_lib import context  # noqa: E402
-from neutron_lib.plugins import directory  # noqa: E402
-
-if "REBUILD" in os.environ:
-    delete_objects(*os.environ["REBUILD"].split())
 neutron_ovn_db_sync_util.main()
-plugin = directory.get_plugin()
-client = plugin.mechanism_manager.mech_drivers["ovn-sync"].obj.ovn_client
-for group in plugin.get_address_groups(context.get_admin_context()):
-    client.create_address_group(context.get_admin_context(), group)
