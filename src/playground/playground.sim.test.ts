@@ -54,7 +54,7 @@ it('backs up and restores the cloud, and lists both on the Backups page instead 
   expect(await cloud.clock.advanceUntil(() => listStates('OpenStackBackup')[0] === true)).toBe(true);
   expect(await post('restore')).toBe(303);
   expect(await cloud.clock.advanceUntil(() => listStates('OpenStackRestore')[0] === true)).toBe(true);
-  const read = async (path: string) => (await pages.request(path)).text();
+  const read = async (path: string) => (await pages.request(path)).text;
   expect(await read('/backups')).toMatch(/OpenStackRestore\/default\/restore-.*-undo-.*244\.1 KiB/s);
   expect(await read('/')).toContain('default/cloud is');
 });
