@@ -204,10 +204,17 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
     return pods.every(isPodReady) ? pods.map((pod) => String(getPath(pod, 'spec', 'nodeName'))) : [];
   }
 
+  const hasRestore = ({ metadata: { namespace = '' } }: KubeObject): boolean =>
+    ctx.kinds.some(
+      ({ type }) => type.kind === 'OpenStackRestore' && ctx.api.list(type, { namespace }).items.length > 0,
+    );
+
   function isJobRequired(id: string, cr: KubeObject): boolean {
     if (/-(grant|revoke)$/.test(id)) return getPath(cr, 'spec', 'leastPrivilege') === true;
     if (id === 'discover-hosts') return usesFakeDriver(cr) || listComputeHosts(cr).length > 0;
     if (id === 'availability-zones') return usesZones(cr) && listComputeHosts(cr).length > 0;
+    // A restore suspends retention.
+    if (id === 'prune') return getPath(cr, 'spec', 'keep') !== undefined && !hasRestore(cr);
     if (id === 'policy-check') return Object.keys(getPath(cr, 'spec', 'policyOverrides') ?? {}).length > 0;
     return !conditionalJobIds.includes(id);
   }

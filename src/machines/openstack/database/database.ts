@@ -275,7 +275,7 @@ export function databaseSqlFiles(database: ServiceDatabase): FileTemplates {
 }
 
 /**
- * The mutex of all Jobs that modify the database. Concurrent Jobs could change tables and passwords that another Job is
+ * The mutex of all Jobs that use the database. Concurrent Jobs could change tables and passwords that another Job is
  * using.
  */
 export const databaseJobMutex = 'database';

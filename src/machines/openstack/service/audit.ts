@@ -4,16 +4,15 @@ import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
-import { waitingFor, withHold } from '../../engine/holds.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { getLiveJob, jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { isPodReady, listComponentPods } from '../../resources/pods/pods.ts';
-import { findUnsettled } from '../../resources/unsettled.ts';
-import { verifyDatabaseDataID } from '../database/database.ts';
+import { databaseJobMutex, verifyDatabaseDataID } from '../database/database.ts';
 import { jobOutputPatterns } from '../job-outputs.ts';
 import { Annotation } from '../operator.ts';
+import { holdUntilSafe } from './background-job.ts';
 import { kollaVenvBinary } from './service-container.ts';
 
 export const auditJobId = 'audit';
@@ -51,8 +50,9 @@ export function auditJob<Spec>(
   api: string,
 ): ManagedResource<Spec> {
   const program = withPythonModules({ audit: auditModule }, options.script);
-  const baseJob = jobResource<Spec>({
+  const job = jobResource<Spec>({
     id,
+    mutex: databaseJobMutex,
     inputs: (scope) => {
       const database = verifyDatabaseDataID(scope);
       if (typeof database !== 'string') return database;
@@ -70,21 +70,15 @@ export function auditJob<Spec>(
       return { ...container, name: id, env, command: [kollaVenvBinary('python3'), '-c', program] };
     },
   });
-  const job = withHold(
-    baseJob,
-    waitingFor(({ scope }) =>
-      findUnsettled(scope, schemaJobs) === undefined && listComponentPods(scope, api).some(isPodReady)
-        ? undefined
-        : `the API of ${scope.kind}/${scope.name}`,
-    ),
-  );
   const disabled = optionalResource(job, () => ({ ...unneeded, message: 'No audit is requested' }));
   const observe = (scope: RenderContext<Spec>): Observation => {
     const { cr, checkpoint } = scope;
     const isRequested =
       Annotation.audit in (cr.metadata.annotations ?? {}) || /=restored/.test(getAcceptedData(checkpoint));
     if (options.isEnabled?.(cr.spec) === false || !isRequested) return disabled.observe(scope);
-    const { stalled: _, ...observation } = job.observe(scope);
+    const { stalled: _, ...current } = job.observe(scope);
+    const precondition = listComponentPods(scope, api).some(isPodReady) ? undefined : 'the API is available';
+    const observation = current.completed ? current : holdUntilSafe(scope, job, schemaJobs, current, precondition);
     const condition = describeAudit(scope, observation);
     if (!observation.completed || condition.status !== 'False') return { ...observation, condition };
     const due = Date.parse(getLiveJob(scope, id)?.metadata.creationTimestamp ?? '') + repeatIntervalMs;

@@ -6,18 +6,15 @@
 import * as z from 'zod';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { asset } from '../../engine/asset.ts';
-import { withhold } from '../../engine/holds.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
-import { buildManagedObject, isOwned } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady } from '../../engine/status/dependencies.ts';
-import { findUnsettled } from '../../resources/unsettled.ts';
-import { deleteJobForRerun } from '../../resources/jobs/job-failure.ts';
-import { getLiveJob, isJobFinished, jobResource } from '../../resources/jobs/job.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { cronScheduleField, nextScheduledTime } from '../../resources/jobs/schedule.ts';
-import { databaseJobMutex, verifyDatabaseDataID } from '../database/database.ts';
+import { databaseJobMutex } from '../database/database.ts';
+import { holdUntilSafe } from './background-job.ts';
 import { kollaVenvBinary } from './service-container.ts';
 import { upgradeWorkflowName } from '../upgrade/upgrade-workflow.ts';
 
@@ -125,7 +122,8 @@ export function housekeepingJob<Spec extends HousekeepingSpec>(
     const isDue = Date.parse(storedRunTime(scope)) <= scope.now;
     if (!isDue) return scheduleNextRun(scope, job.name(scope), scope.checkpoint.jobs[id]?.['scheduledFor']);
     const observation = job.observe(scope);
-    if (!observation.completed) return reportDueRun(scope, holdUntilSafe(scope, job, schemaJobs, observation));
+    if (!observation.completed)
+      return reportDueRun(scope, holdUntilSafe(scope, job, schemaJobs, observation, describeAwaitedChange(scope)));
     const next = scheduleNextRun(scope, job.name(scope), storedRunTime(scope));
     return { ...next, checkpointPatch: { ...observation.checkpointPatch, ...next.checkpointPatch } };
   };
@@ -156,46 +154,12 @@ function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined
   };
 }
 
-/**
- * Postpones the run while the database or its schema is changing, and cancels a Job that has not started. A running Job
- * is canceled only if the MariaDB data was replaced. A schema migration waits for a running housekeeping Job, because
- * both Jobs use `databaseJobMutex`.
- */
-function holdUntilSafe<Spec>(
-  scope: RenderContext<Spec>,
-  job: ManagedResource<Spec>,
-  schemaJobs: readonly ManagedResource<Spec>[],
-  observation: Observation,
-): Observation {
-  const isDataReplaced = typeof verifyDatabaseDataID(scope) !== 'string';
-  const awaited = isDataReplaced ? 'the data in MariaDB is confirmed' : describeAwaitedChange(scope, schemaJobs);
-  if (awaited === undefined) return observation;
-  const live = getLiveJob(scope, id);
-  const holder = job.lock?.holderState(scope);
-  const { requeueAt: _, ...rest } = withhold(observation);
-  const message = `Job/${job.name(scope)} is postponed until ${awaited}`;
-  const postponed = { ...rest, reason: 'Waiting', message };
-  if (holder === undefined) return observation.health === 'failed' ? rest : postponed;
-  const isCancelable =
-    live !== undefined &&
-    live.metadata.deletionTimestamp === undefined &&
-    !isJobFinished(live) &&
-    isOwned(scope.operator, live, buildManagedObject(scope, job, id));
-  if (!isCancelable || (holder === 'running' && !isDataReplaced)) return observation;
-  return { ...postponed, ...deleteJobForRerun(live, `postponing the Job until ${awaited}`) };
-}
-
 /** Completes the sentence "The Job is postponed until …". Returns undefined if the Job may run. */
-function describeAwaitedChange<Spec>(
-  scope: RenderContext<Spec>,
-  schemaJobs: readonly ManagedResource<Spec>[],
-): string | undefined {
+function describeAwaitedChange(scope: Scope): string | undefined {
   const database = scope.dependency('database');
   if (dependencyNotReady(scope.operator, database) !== undefined) return `${database.kind}/${database.name} is Ready`;
-  if (scope.workflowState<string>({ name: upgradeWorkflowName, states: {} }) !== 'Idle')
-    return 'the upgrade or rollback has finished';
-  const unsettled = findUnsettled(scope, schemaJobs);
-  return unsettled && `${unsettled.kind}/${unsettled.name} has succeeded`;
+  const isUpgrading = scope.workflowState<string>({ name: upgradeWorkflowName, states: {} }) !== 'Idle';
+  return isUpgrading ? 'the upgrade or rollback has finished' : undefined;
 }
 
 /**
