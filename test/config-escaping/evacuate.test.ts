@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { evacuateScript } from '../../src/cli/commands/evacuate/evacuate.ts';
 import { runSubprocess, virtualTime } from './subprocess.ts';
 
 /** Replaces openstacksdk with a cloud that has one instance. Each read returns the next entry of `$STATES`. */
@@ -23,7 +23,7 @@ it.each([
   { states: [rebuilding, ['old', null, 'ACTIVE']], code: 1, output: 'was not evacuated: ACTIVE' },
   { states: [rebuilding, ['new', null, 'ERROR']], code: 1, output: 'was not evacuated: ERROR' },
 ])('evacuate waits for the new host, and reports that the instance $output', async ({ states, code, output }) => {
-  const program = virtualTime + fakeSdk + readFileSync('src/cli/commands/evacuate/scripts/evacuate.py', 'utf8');
+  const program = virtualTime + fakeSdk + evacuateScript;
   const env = { HOST: 'old', STATES: JSON.stringify(states) };
   const result = await runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', program], '', env);
   expect(result).toEqual({ code, stdout: expect.stringContaining(output), stderr: '' });

@@ -19,7 +19,8 @@ interface Flags {
 }
 
 const computeLabel = 'openstack.k8s.io/compute';
-const evacuateScript = withPythonModules(restoreLockModule, asset(import.meta.url, 'scripts/evacuate.py'));
+/** The program that evacuates the instances of the host in `$HOST`. */
+export const evacuateScript = withPythonModules(restoreLockModule, asset(import.meta.url, 'scripts/evacuate.py'));
 
 export const evacuateCommand: CommandDefinition<Flags> = {
   name: 'evacuate',
