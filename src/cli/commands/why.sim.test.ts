@@ -45,7 +45,11 @@ it.each([
 });
 
 it.each([
-  { by: 'a restore', annotations: { [Annotation.restore]: 'r' }, root: { name: 'r', reason: 'RestoreInProgress' } },
+  {
+    by: 'a deleted restore',
+    annotations: { [Annotation.restore]: 'r' },
+    root: { name: 'r', reason: 'RestoreIncomplete' },
+  },
   { by: 'a user', annotations: {}, root: { reason: 'Paused' } },
 ])('does not blame a finished rotation after $by has stopped a service', async ({ annotations, root }) => {
   await startCliFixture(keystoneStack);
