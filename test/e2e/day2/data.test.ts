@@ -29,7 +29,7 @@ useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
 describe('Control plane data', () => {
   it('stalls when the MariaDB volume is replaced, and has the same data after the backup is restored', async () => {
     const before = await readPersistentState();
-    const backup = await runKubectlPlugin(readClusterInfo().kubeconfig, 'backup', '-n', controlPlaneNamespace);
+    const backup = await runKubectlPlugin(readClusterInfo().kubeconfig, 'dump', '-n', controlPlaneNamespace);
     const lostAt = Date.now();
     await kubectl([
       'delete',

@@ -1,7 +1,7 @@
 /** The cases that the generated pairs in test/model/workflows/operations.ts do not cover. */
 
 import { describe, expect, it } from 'vitest';
-import { backupSpec, checkOutput, restoreSpec, startCloud, type Cloud } from '../../../../test/support/backup-cloud.ts';
+import { backupSpec, checkOutput, startCloud, type Cloud } from '../../../../test/support/backup-cloud.ts';
 import { isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation } from '../operator.ts';
@@ -13,7 +13,7 @@ async function startImport(): Promise<Cloud> {
   const cloud = await startCloud();
   cloud.override('check', checkOutput());
   cloud.override('import', { runMs: 90_000 });
-  await cloud.apply('OpenStackRestore', 'r', restoreSpec);
+  await cloud.restore('r');
   await cloud.until(() => cloud.job('r-import') !== undefined);
   return cloud;
 }
@@ -31,7 +31,7 @@ describe('The database lock', () => {
 
   it('lets a restore continue after the loss of its status, although another restore has a higher priority', async () => {
     const cloud = await startImport();
-    await cloud.apply('OpenStackRestore', 'a', restoreSpec);
+    await cloud.restore('a', { backupCurrentState: false });
     await cloud.until(() => cloud.cr('OpenStackRestore', 'a')?.status?.locks !== undefined);
     await cloud.restartOperator(() =>
       cloud.admin.mergePatch(
@@ -42,7 +42,8 @@ describe('The database lock', () => {
       ),
     );
     await cloud.until(() => cloud.job('a-import') !== undefined);
-    expect(cloud.cr('OpenStackRestore', 'r')?.status?.state).toBe('ServicesResumed');
+    expect(cloud.cr('OpenStackRestore', 'r')?.status?.state).toBe('Audited');
+    expect(cloud.cr('Glance', 'c-glance')?.status?.machine?.checkpoint?.jobs).toHaveProperty('audit');
   });
 
   it('postpones a restart of MariaDB, and completes the restore although a service gets its own release', async () => {
@@ -92,7 +93,7 @@ describe('The database lock', () => {
     await cloud.apply('OpenStackBackup', 'b', backupSpec);
     await cloud.until(() => isReady(cloud.cr('OpenStackBackup', 'b')));
     cloud.override('check', checkOutput('2026.1'));
-    await cloud.apply('OpenStackRestore', 'r', restoreSpec);
+    await cloud.restore('r');
     await cloud.until(() => cloud.job('r-import') !== undefined);
   });
 });
