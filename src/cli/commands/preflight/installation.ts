@@ -1,0 +1,59 @@
+/** Checks whether the current user can install the operator in the cluster. */
+import type { KubeClient } from '../../../kube/client.ts';
+import { apiVersionOf, qualifiedResourceName, type KubeObject, type ResourceType } from '../../../kube/object.ts';
+import type { CommandContext } from '../../command.ts';
+import { failed, ignoreNotFound, passed, unknown, type Finding } from './result.ts';
+
+/** The oldest supported minor version of Kubernetes 1. */
+const minMinorVersion = 31;
+
+export async function checkVersion({ cli, kubectlFlags }: Pick<CommandContext, 'cli' | 'kubectlFlags'>): Promise<Finding[]> {
+  const output = await cli.captureKubectl(['get', '--raw=/version', ...kubectlFlags]);
+  const [, version, minor] = /"gitVersion": ?"(v1\.(\d+)\.[^"]*)"/.exec(output) ?? [];
+  if (version === undefined)
+    return [unknown(`kubectl returned no server version: ${output.trim()}`, "Check that 'kubectl version' works.")];
+  if (Number(minor) >= minMinorVersion) return [passed(`Kubernetes ${version} is supported.`)];
+  return [failed(`Kubernetes ${version} is not supported.`, `Upgrade the cluster to 1.${minMinorVersion} or later.`)];
+}
+
+const AccessReview: ResourceType<KubeObject & { status?: { allowed?: boolean } }> = {
+  group: 'authorization.k8s.io',
+  version: 'v1',
+  kind: 'SelfSubjectAccessReview',
+  plural: 'selfsubjectaccessreviews',
+  namespaced: false,
+};
+
+/** Returns true if the user may create a resource such as `deployments.apps`. No namespace means all namespaces. */
+export async function isCreateAllowed(client: KubeClient, name: string, namespace?: string): Promise<boolean> {
+  const [resource, ...group] = name.split('.');
+  const spec = { resourceAttributes: { verb: 'create', group: group.join('.'), resource, namespace } };
+  const review = { apiVersion: apiVersionOf(AccessReview), kind: AccessReview.kind, metadata: { name: '' }, spec };
+  return (await client.create(AccessReview, review, { dryRun: true })).status?.allowed === true;
+}
+
+/** The cluster-scoped resources of a default installation. */
+const installedResources = [
+  'customresourcedefinitions.apiextensions.k8s.io',
+  'namespaces',
+  'clusterroles.rbac.authorization.k8s.io',
+  'clusterrolebindings.rbac.authorization.k8s.io',
+  'validatingadmissionpolicies.admissionregistration.k8s.io',
+  'validatingadmissionpolicybindings.admissionregistration.k8s.io',
+];
+
+/** Checks the permissions to create `types` in the namespace and, unless their CRDs exist, to install the operator. */
+export async function checkPermissions(client: KubeClient, namespace: string, types: readonly ResourceType[]): Promise<Finding[]> {
+  const listDenied = async (names: readonly string[], scope?: string): Promise<string> => {
+    const allowed = await Promise.all(names.map((name) => isCreateAllowed(client, name, scope)));
+    return names.filter((_, index) => !allowed[index]).join(', ');
+  };
+  const deniedTypes = await listDenied(types.map(qualifiedResourceName), namespace);
+  if (deniedTypes !== '')
+    return [failed(`You cannot create ${deniedTypes} in Namespace/${namespace}.`, 'Ask a cluster administrator for a Role with this permission.')];
+  const denied = await listDenied(installedResources);
+  if (denied === '') return [passed('You can create the cluster-scoped objects of the operator, and its custom resources.')];
+  const lists = await Promise.all(types.map((type) => ignoreNotFound(client.list(type, { namespace, limit: 1 }))));
+  if (!lists.includes(undefined)) return [passed('The CRDs are installed, and you can create the custom resources.')];
+  return [failed(`The CRDs are not installed, and you cannot create ${denied}.`, 'Ask a cluster administrator to install the operator, or only the CRDs for a namespace-scoped installation.')];
+}
