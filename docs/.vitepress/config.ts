@@ -64,6 +64,7 @@ export default defineConfig({
         collapsed: false,
         items: [
           page('Prerequisites and supported versions', '/installation/prerequisites'),
+          page('Run preflight checks', '/installation/preflight'),
           page('Install with Helm or Kustomize', '/installation/install'),
           page('Upgrade or roll back the operator', '/installation/upgrade-operator'),
           page('Namespace-scoped installation', '/installation/namespace-scoped'),

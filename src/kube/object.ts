@@ -211,7 +211,11 @@ export const Builtin = {
 
 /** The fields of an HTTPRoute that the operator reads. `@kubernetes/client-node` has no models for CRDs. */
 export interface HTTPRoute extends KubeObject {
-  spec?: { parentRefs?: { name: string; namespace?: string; sectionName?: string }[]; hostnames?: string[]; rules?: { backendRefs?: { port?: number }[] }[] };
+  spec?: {
+    parentRefs?: { name: string; namespace?: string; sectionName?: string }[];
+    hostnames?: string[];
+    rules?: { backendRefs?: { port?: number }[] }[];
+  };
   status?: { parents?: (GatewayStatus & { parentRef: { name: string; namespace?: string } })[] };
 }
 

@@ -1,6 +1,11 @@
 /** Runs the node script of `preflight` as an unprivileged user in new network, mount and PID namespaces. */
 import { expect, it } from 'vitest';
-import { buildInspectCommand, evaluateNode, type NodeFacts, type NodeRequirements } from '../../src/cli/commands/preflight/node-checks.ts';
+import {
+  buildInspectCommand,
+  evaluateNode,
+  type NodeFacts,
+  type NodeRequirements,
+} from '../../src/cli/commands/preflight/node-checks.ts';
 import { runSubprocess } from './subprocess.ts';
 
 const computeNode: NodeRequirements = {
@@ -62,9 +67,19 @@ it.each<[setup: string, requirements: Partial<NodeRequirements>, problems: strin
 ])('after `%s`, a node with %o has the problems %j', async (setup, requirements, problems) => {
   const node = { ...computeNode, ...requirements };
   const shell = ['sh', '-ec', [prepareNode, setup, runScript].join('\n'), 'sh'];
-  const command = ['unshare', '--net', '--pid', '--mount-proc', '--kill-child', ...shell, ...buildInspectCommand(node, '192.0.2.10', '/mnt/facts')];
+  const command = [
+    'unshare',
+    '--net',
+    '--pid',
+    '--mount-proc',
+    '--kill-child',
+    ...shell,
+    ...buildInspectCommand(node, '192.0.2.10', '/mnt/facts'),
+  ];
   const { code, stdout, stderr } = await runSubprocess(command, '', { PATH: '/usr/sbin:/usr/bin' });
   expect(code, stderr).toBe(0);
   const results = evaluateNode(node, JSON.parse(stdout) as NodeFacts).filter(({ status }) => status !== 'passed');
-  expect(results.map(({ status, check, message }) => `${status} ${check} ${message}`)).toEqual(problems.map((pattern) => expect.stringMatching(pattern)));
+  expect(results.map(({ status, check, message }) => `${status} ${check} ${message}`)).toEqual(
+    problems.map((pattern) => expect.stringMatching(pattern)),
+  );
 });

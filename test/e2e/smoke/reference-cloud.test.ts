@@ -89,6 +89,23 @@ describe('A new reference cloud', () => {
       });
   });
 
+  it('passes the preflight checks, which inspect the node with a Pod', async () => {
+    const args = [
+      'preflight',
+      '-n',
+      namespace,
+      '-f',
+      'samples/controlplane-production.yaml',
+      '--nodes',
+      '--timeout=2m',
+    ];
+    const { code, stdout, stderr } = await spawnKubectlPlugin(readClusterInfo().kubeconfig, ...args).exited;
+    expect(code, stdout + stderr).toBe(0);
+    for (const check of ['StorageClass', 'Capacity', 'Pod Security', 'Gateway', 'Host paths'])
+      expect(stdout).toContain(`✓ ${check}`);
+    expect(stdout).toMatch(/The interface \S+ has the MTU \d+/);
+  });
+
   it('lets unrelated Pods reach only the APIs, and each service only its dependencies', expectOnlyDeclaredConnections);
 
   it('registers the compute node in Placement and reports all Nova services as up', async () => {

@@ -24,7 +24,8 @@ const podOf = ({ spec }: Replicated): PodPlacement => spec?.template.spec ?? {};
 const replicasOf = ({ spec }: Replicated): number => spec?.replicas ?? 1;
 const requestOf = (pod: PodPlacement, name: string): number => (name === 'pods' ? 1 : (sumPodRequests(pod)[name] ?? 0));
 const allocatableOf = ({ status }: Node, name: string): number => parseQuantity(status?.allocatable?.[name]) ?? 0;
-const formatAmounts = ({ cpu, memory, pods }: Amounts): string => `${cpu} CPUs, ${formatBytes(memory)} and ${pods} Pods`;
+const formatAmounts = ({ cpu, memory, pods }: Amounts): string =>
+  `${cpu} CPUs, ${formatBytes(memory)} and ${pods} Pods`;
 
 function sumAmounts<T>(items: readonly T[], amountOf: (item: T, name: string) => number): Amounts {
   const sum = (name: string) => Number(items.reduce((total, item) => total + amountOf(item, name), 0).toFixed(3));
@@ -32,24 +33,42 @@ function sumAmounts<T>(items: readonly T[], amountOf: (item: T, name: string) =>
 }
 
 export async function checkCapacity(client: KubeClient, objects: readonly KubeObject[]): Promise<readonly Finding[]> {
-  const workloads = objects.flatMap((object) => ofType(Builtin.Deployment, object) ?? ofType(Builtin.StatefulSet, object) ?? []);
+  const workloads = objects.flatMap(
+    (object) => ofType(Builtin.Deployment, object) ?? ofType(Builtin.StatefulSet, object) ?? [],
+  );
   if (workloads.length === 0) return [];
   const { items: allNodes } = await client.list(Builtin.Node);
   const lasting = reportMisfits(workloads, allNodes, '');
   if (lasting.length > 0) return lasting;
-  const nodes = await subtractOtherPods(client, allNodes.filter((node) => isNodeReady(node) && node.spec?.unschedulable !== true), workloads);
-  const current = reportMisfits(workloads, nodes, ' This excludes unready and cordoned nodes, and the requests of other Pods.');
+  const nodes = await subtractOtherPods(
+    client,
+    allNodes.filter((node) => isNodeReady(node) && node.spec?.unschedulable !== true),
+    workloads,
+  );
+  const current = reportMisfits(
+    workloads,
+    nodes,
+    ' This excludes unready and cordoned nodes, and the requests of other Pods.',
+  );
   if (current.length > 0) return current;
 
   // Each set of nodes must have room for all workloads that can run nowhere else.
-  const placements = workloads.map((workload) => ({ workload, pool: nodes.filter((node) => findMisfit(podOf(workload), [node]) === undefined) }));
+  const placements = workloads.map((workload) => ({
+    workload,
+    pool: nodes.filter((node) => findMisfit(podOf(workload), [node]) === undefined),
+  }));
   const compare = (available: ReadonlySet<Node>): Finding => {
     const confined = placements.filter(({ pool }) => pool.every((node) => available.has(node)));
-    const needed = sumAmounts(confined, ({ workload }, name) => replicasOf(workload) * requestOf(podOf(workload), name));
+    const needed = sumAmounts(
+      confined,
+      ({ workload }, name) => replicasOf(workload) * requestOf(podOf(workload), name),
+    );
     const free = sumAmounts([...available], allocatableOf);
     const names = formatNames([...available].map(({ metadata }) => metadata.name));
     const message = `The workloads need ${formatAmounts(needed)}. Their nodes (${names}) have room for ${formatAmounts(free)}.`;
-    return resourceNames.every((name) => needed[name] <= free[name]) ? passed(message) : failed(message, remedies.resources);
+    return resourceNames.every((name) => needed[name] <= free[name])
+      ? passed(message)
+      : failed(message, remedies.resources);
   };
   const shortage = placements.map(({ pool }) => compare(new Set(pool))).find(({ status }) => status === 'failed');
   return [shortage ?? compare(new Set(placements.flatMap(({ pool }) => pool)))];
@@ -61,19 +80,33 @@ function reportMisfits(workloads: readonly Replicated[], nodes: readonly Node[],
     return misfit === undefined ? [] : [{ ...misfit, name: workload.metadata.name }];
   });
   return [...Map.groupBy(misfits, ({ message }) => message)].map(([message, group]) =>
-    failed(`${formatNames(group.map(({ name }) => name))} cannot be scheduled: ${message}.${note}`, remedies[group[0]!.field]),
+    failed(
+      `${formatNames(group.map(({ name }) => name))} cannot be scheduled: ${message}.${note}`,
+      remedies[group[0]!.field],
+    ),
   );
 }
 
 /** Returns copies of the nodes in which `allocatable` is the amount that other Pods leave for the workloads. */
-async function subtractOtherPods(client: KubeClient, nodes: readonly Node[], workloads: readonly Replicated[]): Promise<Node[]> {
+async function subtractOtherPods(
+  client: KubeClient,
+  nodes: readonly Node[],
+  workloads: readonly Replicated[],
+): Promise<Node[]> {
   const isOwn = ({ metadata: { namespace, labels } }: KubeObject): boolean =>
-    workloads.some(({ metadata, spec }) => metadata.namespace === namespace && matchesLabelSelector(spec?.selector ?? {}, labels));
+    workloads.some(
+      ({ metadata, spec }) => metadata.namespace === namespace && matchesLabelSelector(spec?.selector ?? {}, labels),
+    );
   const { items } = await client.list(Builtin.Pod);
-  const podsByNode = Map.groupBy(items.filter((pod) => !hasTerminalPhase(pod) && !isOwn(pod)), ({ spec }) => spec?.nodeName);
+  const podsByNode = Map.groupBy(
+    items.filter((pod) => !hasTerminalPhase(pod) && !isOwn(pod)),
+    ({ spec }) => spec?.nodeName,
+  );
   return nodes.map((node) => {
     const used = sumAmounts(podsByNode.get(node.metadata.name) ?? [], ({ spec }, name) => requestOf(spec ?? {}, name));
-    const free = resourceNames.map((name) => [name, Math.max(0, allocatableOf(node, name) - used[name]).toFixed(3)] as const);
+    const free = resourceNames.map(
+      (name) => [name, Math.max(0, allocatableOf(node, name) - used[name]).toFixed(3)] as const,
+    );
     return { ...node, status: { allocatable: { ...node.status?.allocatable, ...Object.fromEntries(free) } } };
   });
 }

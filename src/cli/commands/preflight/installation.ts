@@ -7,7 +7,10 @@ import { failed, ignoreNotFound, passed, unknown, type Finding } from './result.
 /** The oldest supported minor version of Kubernetes 1. */
 const minMinorVersion = 31;
 
-export async function checkVersion({ cli, kubectlFlags }: Pick<CommandContext, 'cli' | 'kubectlFlags'>): Promise<Finding[]> {
+export async function checkVersion({
+  cli,
+  kubectlFlags,
+}: Pick<CommandContext, 'cli' | 'kubectlFlags'>): Promise<Finding[]> {
   const output = await cli.captureKubectl(['get', '--raw=/version', ...kubectlFlags]);
   const [, version, minor] = /"gitVersion": ?"(v1\.(\d+)\.[^"]*)"/.exec(output) ?? [];
   if (version === undefined)
@@ -43,17 +46,32 @@ const installedResources = [
 ];
 
 /** Checks the permissions to create `types` in the namespace and, unless their CRDs exist, to install the operator. */
-export async function checkPermissions(client: KubeClient, namespace: string, types: readonly ResourceType[]): Promise<Finding[]> {
+export async function checkPermissions(
+  client: KubeClient,
+  namespace: string,
+  types: readonly ResourceType[],
+): Promise<Finding[]> {
   const listDenied = async (names: readonly string[], scope?: string): Promise<string> => {
     const allowed = await Promise.all(names.map((name) => isCreateAllowed(client, name, scope)));
     return names.filter((_, index) => !allowed[index]).join(', ');
   };
   const deniedTypes = await listDenied(types.map(qualifiedResourceName), namespace);
   if (deniedTypes !== '')
-    return [failed(`You cannot create ${deniedTypes} in Namespace/${namespace}.`, 'Ask a cluster administrator for a Role with this permission.')];
+    return [
+      failed(
+        `You cannot create ${deniedTypes} in Namespace/${namespace}.`,
+        'Ask a cluster administrator for a Role with this permission.',
+      ),
+    ];
   const denied = await listDenied(installedResources);
-  if (denied === '') return [passed('You can create the cluster-scoped objects of the operator, and its custom resources.')];
+  if (denied === '')
+    return [passed('You can create the cluster-scoped objects of the operator, and its custom resources.')];
   const lists = await Promise.all(types.map((type) => ignoreNotFound(client.list(type, { namespace, limit: 1 }))));
   if (!lists.includes(undefined)) return [passed('The CRDs are installed, and you can create the custom resources.')];
-  return [failed(`The CRDs are not installed, and you cannot create ${denied}.`, 'Ask a cluster administrator to install the operator, or only the CRDs for a namespace-scoped installation.')];
+  return [
+    failed(
+      `The CRDs are not installed, and you cannot create ${denied}.`,
+      'Ask a cluster administrator to install the operator, or only the CRDs for a namespace-scoped installation.',
+    ),
+  ];
 }

@@ -43,10 +43,26 @@ const stopListener = 'Stop the process that listens on this port, or use another
 
 /** The ports and Unix sockets that the node agents open on the host. */
 const listeners = [
-  { agent: 'ovs', port: '6081/udp', purpose: 'the Geneve tunnels of OVN', remedy: 'If the CNI plugin uses Geneve, as Cilium and Antrea can, change its tunnel port or switch it to VXLAN.' },
-  { agent: 'ovs', socket: 'openvswitch/db.sock', purpose: 'Open vSwitch', remedy: 'Stop Open vSwitch on the node. A CNI plugin that runs it, such as Kube-OVN, OVN-Kubernetes or Antrea, cannot share a node with the cloud.' },
+  {
+    agent: 'ovs',
+    port: '6081/udp',
+    purpose: 'the Geneve tunnels of OVN',
+    remedy: 'If the CNI plugin uses Geneve, as Cilium and Antrea can, change its tunnel port or switch it to VXLAN.',
+  },
+  {
+    agent: 'ovs',
+    socket: 'openvswitch/db.sock',
+    purpose: 'Open vSwitch',
+    remedy:
+      'Stop Open vSwitch on the node. A CNI plugin that runs it, such as Kube-OVN, OVN-Kubernetes or Antrea, cannot share a node with the cloud.',
+  },
   { agent: 'ovs', port: '6640/tcp', purpose: 'the Open vSwitch database', remedy: stopListener },
-  { agent: 'libvirt', socket: 'libvirt/libvirt-sock', purpose: 'libvirt', remedy: 'Stop and disable libvirtd and its systemd sockets on the node.' },
+  {
+    agent: 'libvirt',
+    socket: 'libvirt/libvirt-sock',
+    purpose: 'libvirt',
+    remedy: 'Stop and disable libvirtd and its systemd sockets on the node.',
+  },
   { agent: 'libvirt', port: '16514/tcp', purpose: 'live migration', remedy: stopListener },
   { agent: 'libvirt', port: '8022/tcp', purpose: 'cold migration', remedy: stopListener },
 ];
@@ -70,17 +86,28 @@ type NodeCheck = (node: NodeRequirements, facts: NodeFacts) => readonly Finding[
 const checkKVM: NodeCheck = ({ virtType }, { hasKVM }) => {
   if (virtType !== 'kvm') return [];
   if (hasKVM) return [passed('The kernel provides /dev/kvm.')];
-  return [failed('The kernel does not provide /dev/kvm.', 'Enable hardware or nested virtualization and load kvm_intel or kvm_amd, or set spec.nova.virtType to qemu.')];
+  return [
+    failed(
+      'The kernel does not provide /dev/kvm.',
+      'Enable hardware or nested virtualization and load kvm_intel or kvm_amd, or set spec.nova.virtType to qemu.',
+    ),
+  ];
 };
 
 const checkModules: NodeCheck = ({ virtType, hasPeers, tunnelInterface }, { modules }) => {
   const problems: Finding[] = [];
   const need = (name: string, report: typeof failed, impact: string): void => {
     if (!modules.includes(name))
-      problems.push(report(`The module ${name} is missing, so ${impact}.`, `Install the package that provides ${name} for the running kernel.`));
+      problems.push(
+        report(
+          `The module ${name} is missing, so ${impact}.`,
+          `Install the package that provides ${name} for the running kernel.`,
+        ),
+      );
   };
   const hasKernelDatapath = modules.includes('openvswitch');
-  if (hasPeers && tunnelInterface === undefined) need('openvswitch', failed, 'tunnels carry no traffic without a dedicated tunnelInterface');
+  if (hasPeers && tunnelInterface === undefined)
+    need('openvswitch', failed, 'tunnels carry no traffic without a dedicated tunnelInterface');
   else need('openvswitch', warning, 'Open vSwitch uses the slower userspace datapath');
   if (hasKernelDatapath) need('geneve', hasPeers ? failed : warning, 'tunnels to other nodes carry no traffic');
   if (virtType !== undefined || !hasKernelDatapath) need('tun', failed, 'the node cannot create tap devices');
@@ -94,7 +121,10 @@ function findInterface({ interfaces }: NodeFacts, name: string | undefined): Net
 }
 
 function reportMissingInterface(name: string, { interfaceNames }: NodeFacts): Finding {
-  return failed(`The interface ${name} does not exist. The node has these interfaces: ${interfaceNames.join(', ')}.`, 'Correct the name in spec.nodeGroups, or create the interface.');
+  return failed(
+    `The interface ${name} does not exist. The node has these interfaces: ${interfaceNames.join(', ')}.`,
+    'Correct the name in spec.nodeGroups, or create the interface.',
+  );
 }
 
 // The node agent applies the same rules to interfaces in configure_node_network.sh, which needs a running Open vSwitch.
@@ -105,9 +135,16 @@ const checkTunnelInterface: NodeCheck = ({ tunnelInterface: name, runningAgents 
   // With the userspace datapath, the node agent moves the address to br-tun.
   const movedAddress = runningAgents.includes('ovs') ? findInterface(facts, 'br-tun')?.address : undefined;
   if (!link.address && !movedAddress)
-    return [failed(`The tunnel interface ${name} has no IP address.`, 'Assign an address to it, or change tunnelInterface.')];
+    return [
+      failed(`The tunnel interface ${name} has no IP address.`, 'Assign an address to it, or change tunnelInterface.'),
+    ];
   if (!facts.modules.includes('openvswitch') && (link.hasHostIP || link.hasGateway || link.master !== ''))
-    return [failed(`The node uses the tunnel interface ${name}, but the userspace datapath needs it exclusively.`, 'Specify a dedicated tunnelInterface, or install the openvswitch kernel module.')];
+    return [
+      failed(
+        `The node uses the tunnel interface ${name}, but the userspace datapath needs it exclusively.`,
+        'Specify a dedicated tunnelInterface, or install the openvswitch kernel module.',
+      ),
+    ];
   return [passed(`The tunnel interface ${name} is usable.`)];
 };
 
@@ -116,7 +153,8 @@ const checkUplinks: NodeCheck = ({ uplinks, runningAgents }, facts) =>
     const link = findInterface(facts, name);
     if (link === undefined) return reportMissingInterface(name, facts);
     const subject = `The uplink interface ${name}`;
-    const remedy = 'In networkMappings, specify an interface that has no addresses or routes and is not part of a bond or bridge.';
+    const remedy =
+      'In networkMappings, specify an interface that has no addresses or routes and is not part of a bond or bridge.';
     const isAttached = link.master === 'ovs-system' && runningAgents.includes('ovs');
     if (link.address !== '') return failed(`${subject} has the address ${link.address}.`, remedy);
     if (link.master !== '' && !isAttached) return failed(`${subject} belongs to ${link.master}.`, remedy);
@@ -130,11 +168,17 @@ const checkMTU: NodeCheck = ({ tunnelInterface, tunnelMTU, uplinks, hasPeers }, 
     const link = findInterface(facts, name);
     if (link === undefined) return [];
     const message = `The interface ${link.name} has the MTU ${link.mtu}, and ${field} is ${mtu}.`;
-    return [link.mtu >= mtu ? passed(message) : report(message, `Raise the MTU of the interface and its network, or lower ${field}.`)];
+    return [
+      link.mtu >= mtu
+        ? passed(message)
+        : report(message, `Raise the MTU of the interface and its network, or lower ${field}.`),
+    ];
   };
   return [
     ...compare(tunnelInterface, tunnelMTU, 'spec.neutron.tunnelMTU', hasPeers ? failed : warning),
-    ...uplinks.flatMap((uplink) => compare(uplink.interface, uplink.mtu, `spec.neutron.providerNetworks[${uplink.providerNetwork}].mtu`)),
+    ...uplinks.flatMap((uplink) =>
+      compare(uplink.interface, uplink.mtu, `spec.neutron.providerNetworks[${uplink.providerNetwork}].mtu`),
+    ),
   ];
 };
 
@@ -144,14 +188,19 @@ const checkConflicts: NodeCheck = ({ virtType, runningAgents }, { ports, sockets
       .filter(({ agent }) => !runningAgents.includes(agent) && (agent === 'ovs' || virtType !== undefined))
       .filter(({ port, socket }) => (port === undefined ? sockets.includes(socket) : ports.includes(port)))
       .map(({ port, socket, purpose, remedy }) =>
-        failed(`The ${port === undefined ? `socket ${socket}` : `port ${port}`} is in use, but the cloud needs it for ${purpose}.`, remedy),
+        failed(
+          `The ${port === undefined ? `socket ${socket}` : `port ${port}`} is in use, but the cloud needs it for ${purpose}.`,
+          remedy,
+        ),
       ),
     'No conflict with the CNI plugin or other software was found.',
   );
 
 const checkHostPaths: NodeCheck = (_, { readOnlyPaths }) =>
   orPassed(
-    readOnlyPaths.map((path) => failed(`${path} is on a read-only file system.`, 'Mount a writable directory at this path, or use another node.')),
+    readOnlyPaths.map((path) =>
+      failed(`${path} is on a read-only file system.`, 'Mount a writable directory at this path, or use another node.'),
+    ),
     'The state directories are on writable file systems.',
   );
 
@@ -166,5 +215,7 @@ const nodeChecks = {
 };
 
 export function evaluateNode(node: NodeRequirements, facts: NodeFacts): CheckResult[] {
-  return Object.entries(nodeChecks).flatMap(([check, run]) => run(node, facts).map((finding) => Object.assign({ check }, finding)));
+  return Object.entries(nodeChecks).flatMap(([check, run]) =>
+    run(node, facts).map((finding) => Object.assign({ check }, finding)),
+  );
 }

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { sleep } from '../../../kube/clock.ts';
-import { Builtin, refOf, type KubeObject, type Pod } from '../../../kube/object.ts';
+import { Builtin, ofType, refOf, type KubeObject, type Pod } from '../../../kube/object.ts';
 import { KubernetesLabel } from '../../../machines/engine/annotations.ts';
 import { findPodFailure, hasTerminalPhase } from '../../../machines/resources/pods/pods.ts';
 import type { CommandContext } from '../../command.ts';
@@ -23,14 +23,44 @@ const check = 'Nodes';
 const appName = 'openstack-preflight';
 
 /** Checks the compute and network nodes of the cloud that consists of `objects`. */
-export async function checkNodes(context: CommandContext, objects: readonly KubeObject[], options: NodePodOptions): Promise<CheckResult[]> {
+export async function checkNodes(
+  context: CommandContext,
+  objects: readonly KubeObject[],
+  flags: Pick<NodePodOptions, 'namespace' | 'timeoutMs'> & { readonly image: string | undefined },
+): Promise<CheckResult[]> {
   const { client } = context;
+  const agent = objects
+    .map((object) => ofType(Builtin.DaemonSet, object)?.spec?.template.spec)
+    .find((spec) => spec?.containers[0]?.name === 'ovn-controller');
+  const image = flags.image ?? agent?.containers[0]?.image;
+  if (image === undefined)
+    return [
+      {
+        check,
+        ...unknown(
+          'The manifests result in no ovn-controller, whose image the node Pods use.',
+          'Set spec.ovnNetwork, or use --image.',
+        ),
+      },
+    ];
+  const options = { ...flags, image, imagePullSecrets: agent?.imagePullSecrets };
   const nodes = await client.list(Builtin.Node);
-  const targets = selectNodeTargets(objects, nodes.items, (await client.list(Builtin.Pod, { namespace: options.namespace })).items);
-  const pods = await runPods(context, targets.filter(({ node }) => isNodeReady(node)), options);
+  const targets = selectNodeTargets(
+    objects,
+    nodes.items,
+    (await client.list(Builtin.Pod, { namespace: options.namespace })).items,
+  );
+  const pods = await runPods(
+    context,
+    targets.filter(({ node }) => isNodeReady(node)),
+    options,
+  );
   const results = targets.flatMap((target) => {
     const node = target.node.metadata.name;
-    return evaluatePod(target, pods.find(({ spec }) => spec?.nodeName === node)).map((result): CheckResult =>
+    return evaluatePod(
+      target,
+      pods.find(({ spec }) => spec?.nodeName === node),
+    ).map((result): CheckResult =>
       Object.assign(result, { node }, target.isCandidate && result.status === 'failed' ? { status: 'warning' } : {}),
     );
   });
@@ -43,38 +73,62 @@ export async function checkNodes(context: CommandContext, objects: readonly Kube
 }
 
 function evaluatePod({ node, requirements }: NodeTarget, pod: Pod | undefined): CheckResult[] {
-  if (!isNodeReady(node)) return [{ check, ...unknown('The node is not Ready.', 'Repair the node, and run the command again.') }];
+  if (!isNodeReady(node))
+    return [{ check, ...unknown('The node is not Ready.', 'Repair the node, and run the command again.') }];
   const report = pod?.status?.containerStatuses?.[0]?.state?.terminated?.message ?? '';
-  if (pod?.status?.phase === 'Succeeded' && /^\{.*\}$/.test(report)) return evaluateNode(requirements, JSON.parse(report) as NodeFacts);
-  const cause = pod === undefined ? 'it was deleted' : (findPodFailure([pod])?.message ?? `its phase is ${pod.status?.phase}`);
+  if (pod?.status?.phase === 'Succeeded' && /^\{.*\}$/.test(report))
+    return evaluateNode(requirements, JSON.parse(report) as NodeFacts);
+  const cause =
+    pod === undefined ? 'it was deleted' : (findPodFailure([pod])?.message ?? `its phase is ${pod.status?.phase}`);
   const remedy = 'Use --image to specify an image with python3 and ip that the node can pull, or increase --timeout.';
   return [{ check, ...unknown(`The Pod reported no result: ${cause}.`, remedy) }];
 }
 
 /** Creates the Pods, waits for them and deletes them. Returns their last state. */
-async function runPods({ cli, client }: CommandContext, targets: readonly NodeTarget[], options: NodePodOptions): Promise<Pod[]> {
+async function runPods(
+  { cli, client }: CommandContext,
+  targets: readonly NodeTarget[],
+  options: NodePodOptions,
+): Promise<Pod[]> {
   const run = `${appName}-${randomBytes(3).toString('hex')}`;
   const labels = { 'app.kubernetes.io/name': appName, 'app.kubernetes.io/instance': run };
   const live = await ignoreNotFound(client.get(Builtin.Namespace, { name: options.namespace }));
   const namespace = live?.metadata.labels?.[KubernetesLabel.podSecurity] === 'privileged' ? options.namespace : run;
   const isTemporary = namespace === run;
-  const listPods = async () => (await client.list(Builtin.Pod, { namespace, labelSelector: `app.kubernetes.io/instance=${run}` })).items;
-  cli.printError(`Inspecting ${pluralize(targets.length, 'node')} with Pods in the ${isTemporary ? 'temporary ' : ''}namespace ${namespace}.\n`);
+  const listPods = async () =>
+    (await client.list(Builtin.Pod, { namespace, labelSelector: `app.kubernetes.io/instance=${run}` })).items;
+  cli.printError(
+    `Inspecting ${pluralize(targets.length, 'node')} with Pods in the ${isTemporary ? 'temporary ' : ''}namespace ${namespace}.\n`,
+  );
   if (isTemporary) {
     const metadata = { name: run, labels: { ...labels, [KubernetesLabel.podSecurity]: 'privileged' } };
     await client.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata });
   }
   try {
     // The API server rejects Pods until the default ServiceAccount of a new namespace exists.
-    if (isTemporary) await client.apply(Builtin.ServiceAccount, { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { namespace, name: 'default' } });
+    if (isTemporary)
+      await client.apply(Builtin.ServiceAccount, {
+        apiVersion: 'v1',
+        kind: 'ServiceAccount',
+        metadata: { namespace, name: 'default' },
+      });
     for (const [index, target] of targets.entries()) {
       const metadata = { namespace, name: `${run}-${index}`, labels };
-      await client.create(Builtin.Pod, { apiVersion: 'v1', kind: 'Pod', metadata, spec: buildPodSpec(target, options) });
+      await client.create(Builtin.Pod, {
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata,
+        spec: buildPodSpec(target, options),
+      });
     }
     const deadline = cli.clock.now() + options.timeoutMs;
     for (;;) {
       const pods = await listPods();
-      if (cli.clock.now() >= deadline || pods.every((pod) => hasTerminalPhase(pod) || findPodFailure([pod]) !== undefined)) return pods;
+      if (
+        cli.clock.now() >= deadline ||
+        pods.every((pod) => hasTerminalPhase(pod) || findPodFailure([pod]) !== undefined)
+      )
+        return pods;
       await sleep(cli.clock, 1000);
     }
   } finally {
@@ -83,7 +137,10 @@ async function runPods({ cli, client }: CommandContext, targets: readonly NodeTa
   }
 }
 
-function buildPodSpec({ node, requirements }: NodeTarget, { image, imagePullSecrets = [], timeoutMs }: NodePodOptions): V1PodSpec {
+function buildPodSpec(
+  { node, requirements }: NodeTarget,
+  { image, imagePullSecrets = [], timeoutMs }: NodePodOptions,
+): V1PodSpec {
   return {
     nodeName: node.metadata.name,
     tolerations: [{ operator: 'Exists' }],
@@ -95,7 +152,12 @@ function buildPodSpec({ node, requirements }: NodeTarget, { image, imagePullSecr
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     imagePullSecrets,
-    securityContext: { runAsNonRoot: true, runAsUser: 65534, runAsGroup: 65534, seccompProfile: { type: 'RuntimeDefault' } },
+    securityContext: {
+      runAsNonRoot: true,
+      runAsUser: 65534,
+      runAsGroup: 65534,
+      seccompProfile: { type: 'RuntimeDefault' },
+    },
     // The container has no requests, because the kubelet of a full node would reject it.
     containers: [
       {
@@ -104,7 +166,11 @@ function buildPodSpec({ node, requirements }: NodeTarget, { image, imagePullSecr
         command: buildInspectCommand(requirements, '$(HOST_IP)', '/dev/termination-log'),
         env: [{ name: 'HOST_IP', valueFrom: { fieldRef: { fieldPath: 'status.hostIP' } } }],
         terminationMessagePolicy: 'FallbackToLogsOnError',
-        securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ['ALL'] } },
+        securityContext: {
+          allowPrivilegeEscalation: false,
+          readOnlyRootFilesystem: true,
+          capabilities: { drop: ['ALL'] },
+        },
         volumeMounts: [{ name: 'modules', mountPath: '/lib/modules', readOnly: true }],
       },
     ],

@@ -14,7 +14,10 @@ interface Resource extends KubeObject {
     virtType?: 'kvm' | 'qemu' | 'fake';
     tunnelMTU?: number;
     providerNetworks?: { name: string; mtu?: number }[];
-    nodeGroups?: (NodeGroup & { tunnelInterface?: string; networkMappings?: { providerNetwork: string; interface: string }[] })[];
+    nodeGroups?: (NodeGroup & {
+      tunnelInterface?: string;
+      networkMappings?: { providerNetwork: string; interface: string }[];
+    })[];
   };
 }
 
@@ -28,10 +31,15 @@ export interface NodeTarget {
 const ethernetMtu = 1500;
 
 /** Returns the nodes that have a label of the cloud, or all nodes if none has. `pods` are the live Pods of the cloud. */
-export function selectNodeTargets(objects: readonly KubeObject[], nodes: readonly Node[], pods: readonly Pod[]): NodeTarget[] {
+export function selectNodeTargets(
+  objects: readonly KubeObject[],
+  nodes: readonly Node[],
+  pods: readonly Pod[],
+): NodeTarget[] {
   const [ovn, neutron, nova] = ['OVNNetwork', 'Neutron', 'Nova'].map((kind): Resource | undefined => {
     const [resource, other] = objects.filter((object) => object.kind === kind);
-    if (other !== undefined) throw new CommandError(`--nodes supports one ${kind} resource. Check each cloud separately.`);
+    if (other !== undefined)
+      throw new CommandError(`--nodes supports one ${kind} resource. Check each cloud separately.`);
     return resource;
   });
   const { tunnelMTU = ethernetMtu, providerNetworks = [] } = neutron?.spec ?? {};
@@ -67,4 +75,9 @@ function hasRole(node: Node, role: NodeRole, resource: Resource | undefined): bo
   if (resource === undefined) return false;
   const { namespace = '', name } = resource.metadata;
   return matchesLabelSelector({ matchLabels: nodeRoleLabel(role, namespace, name) }, node.metadata.labels);
+}
+
+/** Returns true if the cloud runs instances on compute nodes, and false if it uses the fake driver or has no Nova. */
+export function isHypervisorRequired(objects: readonly Resource[]): boolean {
+  return objects.some(({ kind, spec }) => kind === 'Nova' && spec?.virtType !== 'fake');
 }
