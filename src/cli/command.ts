@@ -30,6 +30,8 @@ export interface CommandContext {
   readonly client: KubeClient;
   /** The namespace that the command works in. Undefined with `--all-namespaces`. */
   readonly namespace: string | undefined;
+  /** True if the user set `--namespace`. */
+  readonly hasNamespaceFlag: boolean;
   /** Positional arguments. */
   readonly args: readonly string[];
   /** The flags to pass to kubectl so that it connects to the same cluster as this command. */
@@ -52,6 +54,14 @@ export interface CommandDefinition<Flags = never> {
   readonly examples: Readonly<Record<string, string>>;
   /** Runs the command and resolves to its exit code. */
   readonly run: (context: CommandContext, flags: Flags) => Promise<number>;
+  /** A mode of the command that needs no cluster and no kubeconfig. */
+  readonly offline?: {
+    readonly isRequested: (flags: Flags) => boolean;
+    readonly run: (
+      context: Pick<CommandContext, 'cli' | 'namespace' | 'hasNamespaceFlag'>,
+      flags: Flags,
+    ) => Promise<number>;
+  };
 }
 
 export const allNamespacesOption = new Option(

@@ -5,7 +5,7 @@ import { sanitizeForTerminal } from '../kube/sanitize.ts';
 import { UsageError } from '../usage-error.ts';
 import { version } from '../version.ts';
 import type { CliEnvironment } from './environment.ts';
-import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from './command.ts';
+import { CommandError, ExitCode, type CommandDefinition } from './command.ts';
 import { adoptCommand } from './commands/adopt.ts';
 import { auditCommand } from './commands/backup/audit.ts';
 import { backupCommand } from './commands/backup/backup.ts';
@@ -16,6 +16,7 @@ import { addCompletionCommands } from './commands/completion.ts';
 import { graphCommand } from './commands/graph.ts';
 import { historyCommand } from './commands/history.ts';
 import { pauseCommand } from './commands/pause.ts';
+import { planCommand } from './commands/plan/plan.ts';
 import { resumeCommand } from './commands/resume.ts';
 import { retainedCommand } from './commands/retained/retained.ts';
 import { retryCommand } from './commands/retry.ts';
@@ -41,6 +42,7 @@ const commandGroups: Readonly<Record<string, readonly CommandDefinition[]>> = {
     verifyCommand,
     supportBundleCommand,
   ],
+  'Check before you apply:': [planCommand],
   'Operate:': [
     cloudsYamlCommand,
     rotateCommand,
@@ -122,10 +124,16 @@ function createProgram(cli: CliEnvironment, setExitCode: (code: number) => void)
       for (const option of definition.options ?? []) command.addOption(option);
       command.addHelpText('after', formatExamples(definition.examples));
       command.action(async () => {
-        const context = await connect(cli, command.optsWithGlobals<GlobalFlags>(), command.args);
+        const globals = command.optsWithGlobals<GlobalFlags>();
         // The cast is needed because Commander builds the flags from `definition.options` at run time, so TypeScript
         // cannot infer their type.
-        setExitCode(await definition.run(context, command.opts() as never));
+        const flags = command.opts() as never;
+        const base = { cli, namespace: globals.namespace, hasNamespaceFlag: globals.namespace !== undefined };
+        setExitCode(
+          definition.offline?.isRequested(flags)
+            ? await definition.offline.run(base, flags)
+            : await definition.run({ ...base, ...(await connect(cli, globals, command.args)) }, flags),
+        );
       });
     }
   }
@@ -133,7 +141,7 @@ function createProgram(cli: CliEnvironment, setExitCode: (code: number) => void)
   return program;
 }
 
-async function connect(cli: CliEnvironment, flags: GlobalFlags, args: readonly string[]): Promise<CommandContext> {
+async function connect(cli: CliEnvironment, flags: GlobalFlags, args: readonly string[]) {
   const cluster = {
     ...(flags.kubeconfig === undefined ? {} : { kubeconfig: flags.kubeconfig }),
     ...(flags.context === undefined ? {} : { context: flags.context }),
@@ -153,7 +161,7 @@ async function connect(cli: CliEnvironment, flags: GlobalFlags, args: readonly s
     return output;
   };
   const namespace = flags.allNamespaces === true ? undefined : (flags.namespace ?? connection.namespace);
-  return { cli, client: connection.client, namespace, args, kubectlFlags, capture };
+  return { client: connection.client, namespace, args, kubectlFlags, capture };
 }
 
 function formatExamples(examples: CommandDefinition['examples']): string {

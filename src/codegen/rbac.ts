@@ -87,6 +87,8 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
       for (const type of [Builtin.Namespace, Builtin.Node]) grant(type, 'list', 'watch');
   }
   grant(Builtin.Pod, 'list', 'watch');
+  // The preview in the web UI copies the ReplicaSets.
+  grant(Builtin.ReplicaSet, 'list');
   grant(Builtin.Namespace, 'get');
   // The operator writes Events for `kubectl describe` and reads them for the web UI.
   grant(Builtin.Event, 'list', 'create', 'patch');

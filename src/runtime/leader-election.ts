@@ -128,12 +128,17 @@ export class LeaderElector {
   }
 
   #buildClaimedLease(lease: Lease | undefined): Lease {
-    const { identity, clock } = this.#options;
+    const { identity, clock, annotations } = this.#options;
     const time = microTime(clock.now());
     const previousSpec = lease?.spec ?? {};
     const isHeldBySelf = previousSpec.holderIdentity === identity;
     return {
-      ...(lease ?? { apiVersion: apiVersionOf(Builtin.Lease), kind: 'Lease', metadata: this.#ref }),
+      apiVersion: apiVersionOf(Builtin.Lease),
+      kind: 'Lease',
+      metadata: {
+        ...(lease?.metadata ?? this.#ref),
+        ...(annotations && { annotations: { ...lease?.metadata.annotations, ...annotations } }),
+      },
       spec: {
         ...previousSpec,
         holderIdentity: identity,
@@ -230,6 +235,8 @@ export class LeaderElector {
 }
 
 export interface LeaderElectorOptions {
+  /** The annotations that the leader sets on the Lease. */
+  readonly annotations?: Readonly<Record<string, string>>;
   readonly client: KubeClient;
   readonly clock: Clock;
   readonly random: Random;

@@ -8,6 +8,7 @@ import { withWriteFence } from './client/fence.ts';
 import { findUnavailableCrds, logUnavailableCrds } from './crd-check.ts';
 import { watchAndRestoreDigestKey } from './digest.ts';
 import { LeaderElector } from './leader-election.ts';
+import { leaderInfoAnnotation } from './leader-info.ts';
 import { createOperator, errorLogFields, type Operator, type OperatorHooks, type OperatorOptions } from './operator.ts';
 import {
   cacheSyncCheck,
@@ -107,6 +108,7 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
     namespace: ownNamespace,
     name,
     identity: options.identity,
+    annotations: leaderInfoAnnotation(definition, options),
     onStartedLeading: () => {
       log.info({ identity: options.identity }, 'Acquired the leader lease');
       resolveLeadership();

@@ -17,6 +17,7 @@ import { startScheduler } from './controllers/scheduler.ts';
 import { startStatefulSetController } from './controllers/statefulset.ts';
 import { startVolumeController } from './controllers/volumes.ts';
 import { SandboxFaultInjector } from './faults/faults.ts';
+import { importObjects } from './import.ts';
 import type { PodBehavior } from './nodes/behavior.ts';
 import { createDelaySampler, type SimulationDelays, INSTANT_DELAYS, REALISTIC_DELAYS } from './nodes/delays.ts';
 import { Kubelet, type KubeletSnapshot } from './nodes/kubelet.ts';
@@ -54,6 +55,8 @@ export interface SimulatedCluster {
    * snapshot.
    */
   readonly restore: (snapshot: SimulatedClusterSnapshot) => void;
+  /** Adds the objects of another cluster. See `importObjects`. */
+  readonly import: (objects: readonly KubeObject[]) => void;
   /** Pauses the controllers and nodes until the returned function is called. The API server keeps running. */
   readonly pause: () => () => void;
   /** Stops all faults and controllers. The timers of watches that are still open keep running. */
@@ -97,6 +100,7 @@ export function startSimulatedCluster(options: SimulatedClusterOptions): Simulat
       kubelet.restore(snapshot.kubelet);
       api.restore(snapshot.api);
     },
+    import: (objects) => importObjects(api, kubelet, objects),
     pause: () => {
       const resumers = controllers.map((controller) => controller.pause());
       return () => resumers.forEach((resume) => resume());

@@ -53,8 +53,16 @@ export interface OperatorDeclaration<Annotations> {
   readonly conditionsInMetrics?: readonly string[];
   /** The command of a kubectl plugin with the subcommands `adopt`, `resume` and `why`. Messages recommend it. */
   readonly plugin?: string;
+  /** What users notice when a workload restarts or a Job runs, by `KIND/ID` of its managed resource. A plan lists it. */
+  readonly impacts?: Readonly<Record<string, Impact>>;
   /** Explains why a custom resource is paused. Returns undefined if a user paused it. */
   readonly explainPause?: (scope: PauseContext) => PauseCause | undefined;
+}
+
+export interface Impact {
+  /** `traffic` is the network traffic of the users' workloads. `data` is the permanent loss of data. */
+  readonly on: 'traffic' | 'data';
+  readonly message: string;
 }
 
 export interface PauseContext {

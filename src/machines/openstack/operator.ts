@@ -79,6 +79,21 @@ export const openStackOperator = defineOperator({
     'HousekeepingSucceeded',
   ],
   plugin: 'kubectl openstack',
+  impacts: {
+    'OVNNetwork/ovs': {
+      on: 'traffic',
+      message: 'The traffic of instances stops on each node while Open vSwitch is down',
+    },
+    'OVNNetwork/controller': {
+      on: 'traffic',
+      message:
+        'New ports and DHCP wait on each node while ovn-controller is down. Changed network settings can also interrupt connections',
+    },
+    'OpenStackRestore/import': {
+      on: 'data',
+      message: 'The backup replaces all databases, and the rebuild of OVN interrupts the traffic of instances',
+    },
+  },
   explainPause: (scope) => {
     const { metadata, spec }: StoredResource<{ mariadbRef: string }> = scope.cr;
     const name = metadata.annotations?.[annotations.restore];

@@ -67,6 +67,8 @@ export interface SandboxApiOptions {
   clock: Clock;
   random: Random;
   historyLength?: number;
+  /** Set if the objects come from another cluster. A field that the sandbox does not emulate is then no error. */
+  isCopy?: boolean;
 }
 
 export interface SandboxWriteOptions extends RequestDecodeOptions {
@@ -105,6 +107,8 @@ export class SandboxApi {
 
   constructor(options: SandboxApiOptions) {
     this.#options = options;
+    // The original can be a sandbox too, so a copy must generate other UIDs and names.
+    if (options.isCopy) this.#serial = 100_000_000;
     this.store = new ObjectStore(options.historyLength);
     this.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'default' } });
   }
@@ -143,6 +147,14 @@ export class SandboxApi {
     for (const [uid, entry] of ownership) this.#ownership.set(uid, entry.copy());
     this.store.restoreSnapshot(store);
     this.store.replayAllObjects();
+  }
+
+  /** Stores an object from another cluster without validation. It keeps its UID, status and field managers. */
+  import(type: ResourceType, object: KubeObject): KubeObject {
+    const served = this.registry.find(type);
+    const { managedFields } = object.metadata;
+    if (managedFields !== undefined) this.#getOwnership(served, object).setEntries(managedFields);
+    return this.store.put(served.type, object);
   }
 
   get(type: ResourceType, ref: ObjectRef): KubeObject {
@@ -284,7 +296,7 @@ export class SandboxApi {
     const admitted = served.custom ? defaulted : admitCreate(this.store, type, defaulted, () => ++this.#serial);
     if (!served.custom) {
       validateBuiltInObject(type, admitted);
-      rejectUnsupportedFeatures(type, admitted);
+      if (!this.#options.isCopy) rejectUnsupportedFeatures(type, admitted);
       if (type.kind === 'CustomResourceDefinition') assertCrdSchemasSupported(admitted);
     }
     const existing = this.store.get(type, storageKeyFor(type, object.metadata));
@@ -388,7 +400,7 @@ export class SandboxApi {
     if (custom) return;
     validateBuiltInUpdate(type, live, next, (name) => this.store.get(Builtin.StorageClass, `/${name}`));
     validateBuiltInObject(type, next, live);
-    rejectUnsupportedFeatures(type, next);
+    if (!this.#options.isCopy) rejectUnsupportedFeatures(type, next);
     if (type.kind === 'CustomResourceDefinition') assertCrdSchemasSupported(next);
   }
 

@@ -161,7 +161,8 @@ function writeStatus(api: SandboxApi, statefulSet: KubeObject): void {
   api.update(Builtin.StatefulSet, statefulSet.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
 }
 
-function revisionOf(statefulSet: KubeObject): string {
+/** Returns the revision label of the Pods that have the current template. */
+export function revisionOf(statefulSet: KubeObject): string {
   return `${statefulSet.metadata.name}-${hashPodTemplate(recordAt(statefulSet, 'spec', 'template'))}`;
 }
 

@@ -2,7 +2,7 @@ import { Builtin, type KubeObject } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { SimulatedController, type RequeueHandle, enqueueObject, objectRefFromKey } from '../controllers/controller.ts';
 import { recordWarningEvent } from '../controllers/events.ts';
-import { isPodFinished, isTerminating } from '../controllers/pods.ts';
+import { isPodFinished, isPodReady, isTerminating } from '../controllers/pods.ts';
 import { isJsonEqual, recordAt, recordsAt } from '../json.ts';
 import { objectStoreKey } from '../store/store.ts';
 import { behaviorFromAnnotations, type PodBehavior, hasReadinessOrStartupProbe, runsToCompletion } from './behavior.ts';
@@ -28,6 +28,8 @@ interface SimulatedPod {
   readonly main: readonly SimulatedContainer[];
   readonly ip: string;
   stopAt: number | undefined;
+  /** Set if the Pod keeps its status until it is deleted. */
+  isFrozen?: boolean;
 }
 
 /** A point-in-time copy of the containers on all nodes. Faults and behavior overrides are not included. */
@@ -103,6 +105,23 @@ export class Kubelet {
     };
   }
 
+  /**
+   * Takes over a Pod from another cluster. A ready Pod keeps running, and a failing Pod keeps failing. Any other Pod,
+   * including the Pod of a Job, starts again.
+   */
+  adopt(pod: KubeObject): void {
+    const simulated = this.#getSimulatedPod(objectStoreKey(pod), pod);
+    if (runsToCompletion(pod) || !isPodReady(pod)) {
+      simulated.isFrozen = ['initContainerStatuses', 'containerStatuses']
+        .flatMap((field) => recordsAt(pod, 'status', field))
+        .some((status) => /BackOff|Err|OOM|Invalid/.test(JSON.stringify(status['state'] ?? {})));
+      return;
+    }
+    const startedAt = Date.parse(pod.metadata.creationTimestamp ?? '');
+    for (const container of simulated.init) exitContainer(container, startedAt, 0);
+    for (const container of simulated.main) Object.assign(container, { state: 'running', ready: true, startedAt });
+  }
+
   snapshot(): KubeletSnapshot {
     return {
       pods: new Map([...this.#pods].map(([key, simulated]) => [key, cloneSimulatedPod(simulated)])),
@@ -155,7 +174,7 @@ export class Kubelet {
       this.#stop(pod, simulated, now, queue);
       return;
     }
-    if (isPodFinished(pod)) return;
+    if (isPodFinished(pod) || simulated.isFrozen) return;
     const problem = findVolumeMountError(this.#api, pod);
     if (problem !== undefined && [...simulated.init, ...simulated.main].every(({ state }) => state === 'created')) {
       this.#blockedPods.add(key);

@@ -1,0 +1,91 @@
+/** Reads the manifests and the operator's settings for a simulation. */
+import { readFileSync } from 'node:fs';
+import { Option } from 'commander';
+import { operatorConfigFromFlags, parseOperatorFlags } from '../../../flags.ts';
+import type { KubeClient } from '../../../kube/client.ts';
+import { isApiError } from '../../../kube/errors.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import type { OperatorConfig } from '../../../machines/engine/operator-definition.ts';
+import { Annotation, defaultOperatorConfig, openStackOperator } from '../../../machines/openstack/operator.ts';
+import { parseManifests } from '../../../plan/manifests.ts';
+import { readLeaderInfo } from '../../../runtime/leader-info.ts';
+import { UsageError } from '../../../usage-error.ts';
+import { version } from '../../../version.ts';
+import type { CommandContext } from '../../command.ts';
+import { defaultOperatorNamespace, operatorName } from '../../operator-health.ts';
+
+/** Returns an option that can be repeated. Its parsed value is a list of file names. */
+export function filesOption(flags: string, description: string): Option {
+  return new Option(flags, description).argParser((file, earlier: string[] = []) => [...earlier, file]);
+}
+
+export const operatorFlagsOption = new Option(
+  '--operator-flags <flags>',
+  "Flags of the operator, such as '--allow-privileged --allowed-images=example.org/kolla'. Defaults to the flags of the running operator.",
+).argParser((text) => operatorConfigFromFlags(parseOperatorFlags(text.split(/\s+/).filter(Boolean))));
+
+/** Reads the objects in the files. The name `-` is standard input. */
+export function readManifests(files: readonly string[]): KubeObject[] {
+  return files.flatMap((file) => parseManifests(readFile(file), file));
+}
+
+function readFile(file: string): string {
+  try {
+    return readFileSync(file === '-' ? 0 : file, 'utf8');
+  } catch (error) {
+    throw new UsageError(
+      `Cannot read ${file} (${(error as NodeJS.ErrnoException).code}). Specify a YAML file, or - for standard input.`,
+    );
+  }
+}
+
+/** Returns the one namespace of the manifests. As in kubectl, `--namespace` must not contradict them. */
+export function selectNamespace(
+  manifests: readonly KubeObject[],
+  { namespace = 'default', hasNamespaceFlag }: Pick<CommandContext, 'namespace' | 'hasNamespaceFlag'>,
+): string {
+  const relevant = manifests.filter(
+    ({ apiVersion, kind }) => apiVersion.startsWith(openStackOperator.group) || kind === 'Secret',
+  );
+  const names = new Set(relevant.map(({ metadata }) => metadata.namespace ?? namespace));
+  if (hasNamespaceFlag) names.add(namespace);
+  if (names.size > 1)
+    throw new UsageError(
+      `The objects must be in one namespace, but the manifests and the flags name ${[...names].join(' and ')}.`,
+    );
+  return [...names][0] ?? namespace;
+}
+
+/** Finds the operator that manages a namespace. `warnings` is not empty if a simulation may differ from that operator. */
+export async function findOperator(
+  { cli, client }: CommandContext,
+  namespace: string,
+  override: OperatorConfig | undefined,
+): Promise<{ operatorNamespace: string; settings: OperatorConfig; warnings: string[] }> {
+  const lists = await Promise.all(cli.kinds.map(({ type }) => ifReadable(client.list(type, { namespace, limit: 1 }))));
+  const [recorded] = lists.flatMap((list) => list?.items[0]?.metadata.annotations?.[Annotation.operator] ?? []);
+  const operatorNamespace = recorded ?? (await findLeaseNamespace(client)) ?? defaultOperatorNamespace;
+  const lease = await ifReadable(client.get(Builtin.Lease, { namespace: operatorNamespace, name: operatorName }));
+  const leader = readLeaderInfo(openStackOperator, lease);
+  const warning =
+    leader === undefined
+      ? `The version of the operator is unknown, because Lease/${operatorName} in the namespace ${operatorNamespace} is unreadable or does not name it. The plan assumes version ${version}${override ? '' : ' with the default flags. To set others, use --operator-flags'}.`
+      : `The operator has version ${leader.version}, but this plugin simulates version ${version}. For an exact plan, use the plugin of version ${leader.version}.`;
+  const settings = override ?? { ...defaultOperatorConfig, ...leader?.settings };
+  return { operatorNamespace, settings, warnings: leader?.version === version ? [] : [warning] };
+}
+
+async function findLeaseNamespace(client: KubeClient): Promise<string | undefined> {
+  const { items = [] } =
+    (await ifReadable(client.list(Builtin.Lease, { fieldSelector: `metadata.name=${operatorName}` }))) ?? {};
+  return items.length === 1 ? items[0]?.metadata.namespace : undefined;
+}
+
+async function ifReadable<T>(request: Promise<T>): Promise<T | undefined> {
+  try {
+    return await request;
+  } catch (error) {
+    if (isApiError(error, 'NotFound', 'Forbidden')) return undefined;
+    throw error;
+  }
+}

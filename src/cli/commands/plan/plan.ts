@@ -1,0 +1,112 @@
+import { Option } from 'commander';
+import type { KubeClient } from '../../../kube/client.ts';
+import { isApiError } from '../../../kube/errors.ts';
+import { refOf, type KubeObject } from '../../../kube/object.ts';
+import type { OperatorConfig } from '../../../machines/engine/operator-definition.ts';
+import { API_GROUP, defaultOperatorConfig } from '../../../machines/openstack/operator.ts';
+import { createEmptyCopy, readClusterCopy } from '../../../plan/cluster-copy.ts';
+import { describeObject, type Change } from '../../../plan/manifests.ts';
+import type { Plan } from '../../../plan/schema.ts';
+import type { AppliedChange } from '../../../plan/simulation.ts';
+import { UsageError } from '../../../usage-error.ts';
+import { CommandError, outputOption, toJson, type CommandDefinition } from '../../command.ts';
+import type { CliEnvironment } from '../../environment.ts';
+import { defaultOperatorNamespace } from '../../operator-health.ts';
+import { formatPlanAsMarkdown, formatPlanAsText } from './format.ts';
+import { filesOption, findOperator, operatorFlagsOption, readManifests, selectNamespace } from './input.ts';
+
+const formats = { text: formatPlanAsText, json: toJson, markdown: formatPlanAsMarkdown };
+const exitCodes: Readonly<Record<Plan['result'], number>> = { NoChange: 0, Change: 1, Disruptive: 2, Held: 4 };
+
+interface Flags {
+  readonly filename: readonly string[];
+  readonly from?: readonly string[];
+  readonly delete?: true;
+  readonly operatorFlags?: OperatorConfig;
+  readonly output: keyof typeof formats;
+}
+
+/** The simulation is loaded on demand, so that it does not delay the start of other commands. */
+const loadPlanner = () => import('../../../plan/plan.ts');
+
+export const planCommand: CommandDefinition<Flags> = {
+  name: 'plan',
+  summary: 'Show what applying a manifest would do',
+  description:
+    'Run the operator on a simulated copy of the cluster, and show the Jobs, restarts, downtime, irreversible steps and holds that a change would cause. The command changes nothing.\n\n' +
+    'The exit code is 0 for no change, 1 for a change, 2 for a disruptive change, 3 for an error, and 4 for a change that would not complete.\n\n' +
+    "Requires permission to list the custom resources and the objects that they manage, including Secrets, and to get the digest key Secret and the Lease in the operator's namespace. With --from, it needs no cluster.",
+  options: [
+    filesOption(
+      '-f, --filename <file>',
+      'Manifests to apply, or - for standard input. Can be repeated.',
+    ).makeOptionMandatory(),
+    filesOption(
+      '--from <file>',
+      'Start from these manifests instead of the cluster. Objects that only they contain are deleted.',
+    ),
+    new Option('--delete', 'Plan the deletion of the objects in the manifests'),
+    operatorFlagsOption,
+    outputOption(...Object.keys(formats)),
+  ],
+  examples: {
+    'Plan a change': 'plan -n openstack -f cloud.yaml',
+    'Plan a deletion': 'plan -n openstack -f cloud.yaml --delete',
+    'Describe a pull request without a cluster': 'plan --from old.yaml -f cloud.yaml -o markdown',
+  },
+  offline: {
+    isRequested: ({ from }) => from !== undefined,
+    async run(context, flags) {
+      const { cli } = context;
+      const [baseline, manifests] = [readManifests(flags.from ?? []), readManifests(flags.filename)];
+      const kept = new Set(manifests.map(describeObject));
+      const removed = flags.delete ? [] : baseline.filter((object) => !kept.has(describeObject(object)));
+      const copy = createEmptyCopy({
+        namespace: selectNamespace([...baseline, ...manifests], context),
+        operatorNamespace: defaultOperatorNamespace,
+        settings: flags.operatorFlags ?? { ...defaultOperatorConfig, allowPrivileged: true },
+        // A fixed time gives the same plan in every run. Schedules are unlikely to be due soon after this one.
+        time: Date.UTC(2026, 0, 6, 14, 1),
+      });
+      const changes = [...toChanges(manifests, flags.delete), ...toChanges(removed, true)];
+      return report(cli, await (await loadPlanner()).createPlan(cli.kinds, { copy, baseline, changes }), flags);
+    },
+  },
+  async run(context, flags) {
+    const { cli, client } = context;
+    const manifests = readManifests(flags.filename);
+    if (manifests.length === 0) throw new UsageError(`${flags.filename.join(', ')} contains no objects.`);
+    const namespace = selectNamespace(manifests, context);
+    const { warnings, ...operator } = await findOperator(context, namespace, flags.operatorFlags);
+    const copy = await readClusterCopy(client, cli.kinds, { ...operator, namespace, time: cli.clock.now() });
+    const request = { copy, changes: toChanges(manifests, flags.delete) };
+    const plan = await (await loadPlanner()).createPlan(cli.kinds, request, (change) => dryRun(client, change));
+    return report(cli, { ...plan, warnings: [...warnings, ...plan.warnings] }, flags);
+  },
+};
+
+function toChanges(objects: readonly KubeObject[], isDeletion = false): Change[] {
+  return objects.map((object) => ({ verb: isDeletion ? 'delete' : 'apply', object }));
+}
+
+function report(cli: CliEnvironment, plan: Plan, { output }: Flags): number {
+  cli.print(formats[output](plan));
+  return exitCodes[plan.result];
+}
+
+/** Lets the real API server check a custom resource with its own CRD and admission policies. Returns warnings. */
+async function dryRun(client: KubeClient, { type, request, before, after }: AppliedChange): Promise<string[]> {
+  if (after === undefined || type.group !== API_GROUP) return [];
+  try {
+    await (before
+      ? client.mergePatch(type, refOf(before), request, { dryRun: true })
+      : client.create(type, request, { dryRun: true }));
+    return [];
+  } catch (error) {
+    if (!isApiError(error, 'NotFound', 'Forbidden', 'Invalid', 'BadRequest')) throw error;
+    // A denial by RBAC has the same status as a denial by an admission webhook, and differs only in this text.
+    const isUnchecked = error.reason === 'NotFound' || / cannot \w+ resource /.test(error.message);
+    if (!isUnchecked) throw new CommandError(`The API server rejects ${describeObject(request)}: ${error.message}`);
+    return [`The API server could not check ${describeObject(request)} in a dry run: ${error.message}`];
+  }
+}

@@ -1,0 +1,106 @@
+/** Reads the part of a cluster that a plan needs. It sends only `get` and `list` requests. */
+import type { KubeClient, ListOptions } from '../kube/client.ts';
+import { isApiError } from '../kube/errors.ts';
+import { apiVersionOf, Builtin, ofType, type KubeObject, type ResourceType } from '../kube/object.ts';
+import { Label } from '../machines/engine/annotations.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { getOperatorOf, type OperatorConfig } from '../machines/engine/operator-definition.ts';
+import { PlanError } from './schema.ts';
+
+/** The observed state of one namespace, as plain JSON. It contains Secret values, so it must stay in memory. */
+export interface ClusterCopy {
+  readonly namespace: string;
+  readonly operatorNamespace: string;
+  readonly settings: OperatorConfig;
+  /** The time of the observation, in milliseconds since the epoch. */
+  readonly time: number;
+  readonly objects: readonly KubeObject[];
+  /** The kinds whose CRD is not installed. */
+  readonly missingKinds: readonly string[];
+  /** The kinds that were not read. The simulation creates suitable Namespaces, Nodes, StorageClasses and Secrets. */
+  readonly unknownKinds: readonly string[];
+}
+
+export type CopyOptions = Pick<ClusterCopy, 'namespace' | 'operatorNamespace' | 'settings' | 'time'>;
+
+/** Returns a copy for a plan without a cluster. */
+export function createEmptyCopy(options: CopyOptions): ClusterCopy {
+  return { ...options, objects: [], missingKinds: [], unknownKinds: ['Namespace', 'Node', 'StorageClass', 'Secret'] };
+}
+
+/** Returns the types of the custom resources, and of all objects that they manage. */
+export function listManagedTypes(kinds: readonly KindDefinition[]): ResourceType[] {
+  const types = [...kinds, ...kinds.flatMap((kind) => kind.managedResources)].map(({ type }) => type);
+  return [...new Map(types.map((type) => [type.kind, type])).values()];
+}
+
+/**
+ * Copies a namespace, the operator's digest key, the Nodes and the StorageClasses.
+ *
+ * @param maxBytes The size limit of the copy as JSON.
+ * @throws PlanError if the copy is too large, or if it has custom resources but no digest key.
+ * @throws ApiError if the client may not list a type in the namespace.
+ */
+export async function readClusterCopy(
+  client: KubeClient,
+  kinds: readonly KindDefinition[],
+  options: CopyOptions,
+  maxBytes = Infinity,
+): Promise<ClusterCopy> {
+  const { namespace, operatorNamespace } = options;
+  const operator = getOperatorOf(kinds);
+  const [objects, missingKinds, unknownKinds]: [KubeObject[], string[], string[]] = [[], [], []];
+  let bytes = 0;
+  const copy = async (type: ResourceType, query: ListOptions): Promise<void> => {
+    const transformItem = (item: KubeObject): KubeObject | undefined => {
+      const object = trim({ ...item, apiVersion: apiVersionOf(type), kind: type.kind }, namespace);
+      bytes += JSON.stringify(object).length;
+      return bytes > maxBytes ? undefined : object;
+    };
+    try {
+      objects.push(...(await client.list(type, { ...query, transformItem })).items);
+    } catch (error) {
+      if (isApiError(error, 'NotFound')) missingKinds.push(type.kind);
+      else if (isApiError(error, 'Forbidden') && query.namespace !== namespace) unknownKinds.push(type.kind);
+      else throw error;
+    }
+    if (bytes > maxBytes)
+      throw new PlanError(`The cluster is too large to copy, because it exceeds ${maxBytes} bytes.`);
+  };
+  await copy(Builtin.Namespace, { fieldSelector: `metadata.name=${namespace}` });
+  for (const type of [Builtin.Node, Builtin.StorageClass]) await copy(type, {});
+  for (const type of [...listManagedTypes(kinds), Builtin.ReplicaSet, Builtin.Pod]) await copy(type, { namespace });
+  await copy(Builtin.Pod, { fieldSelector: `metadata.namespace!=${namespace},status.phase=Running` });
+
+  if (objects.some(({ metadata }) => metadata.labels?.[Label.managedBy] === operator.name)) {
+    const ref = { namespace: operatorNamespace, name: operator.digestKeySecret };
+    try {
+      objects.push(await client.get(Builtin.Secret, ref));
+    } catch (error) {
+      if (!isApiError(error, 'Forbidden', 'NotFound')) throw error;
+      throw new PlanError(
+        `A plan needs Secret/${ref.name} in the namespace ${ref.namespace}, because the operator recognizes its objects with that key: ${error.message}. Without access to it, use the Preview tab of the web UI, or compare two manifests with --from.`,
+      );
+    }
+  }
+  return { ...options, objects, missingKinds, unknownKinds };
+}
+
+/** Drops large fields that cannot affect a plan. The Pod of another application keeps only what the scheduler reads. */
+function trim(object: KubeObject, namespace: string): KubeObject {
+  const { managedFields: _, ...metadata } = object.metadata;
+  const node = ofType(Builtin.Node, object);
+  if (node !== undefined) return { ...node, metadata, status: { ...node.status, images: [] } };
+  if (object['type'] === 'helm.sh/release.v1') return { ...object, metadata, data: {} };
+  const pod = ofType(Builtin.Pod, object);
+  if (pod === undefined) return object.kind === 'ReplicaSet' ? { ...object, metadata } : object;
+  if (metadata.namespace === namespace) return { ...pod, metadata };
+  const { name, uid = '' } = metadata;
+  const containers = pod.spec?.containers.map(({ name, resources }) => ({ name, resources }));
+  return {
+    ...pod,
+    metadata: { name, uid, namespace: metadata.namespace ?? '' },
+    spec: { nodeName: pod.spec?.nodeName, containers, restartPolicy: 'Always', tolerations: [{ operator: 'Exists' }] },
+    status: { phase: 'Running' },
+  };
+}

@@ -1,0 +1,105 @@
+/** Compares objects and configuration files. No result contains a Secret value. */
+import { isEmptyValue, isObject } from '../kube/difference.ts';
+import { Builtin, ofType, type KubeObject } from '../kube/object.ts';
+import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
+import { validateValue } from '../machines/engine/secret-template.ts';
+import { isJsonEqual } from '../sandbox/json.ts';
+import { withoutServerFields } from './manifests.ts';
+import type { Plan } from './schema.ts';
+
+type FieldChange = Plan['changes'][number]['fields'][number];
+
+const mask = '(sensitive)';
+/** Matches the name of an option or a Secret key that usually holds a credential. */
+const sensitiveName = /(pass(wd|word|phrase)?|secret|token|kek|keys?|credentials?|_auth)$/i;
+
+/** Lists the fields that differ. A list counts as one field. */
+export function compareFields(before: unknown, after: unknown, path = ''): FieldChange[] {
+  if (isJsonEqual(before, after)) return [];
+  const [a, b] = [before ?? {}, after ?? {}];
+  if (!isObject(a) || !isObject(b) || Object.keys({ ...a, ...b }).length === 0) return [{ path, before, after }];
+  return Object.keys({ ...a, ...b }).flatMap((key) => compareFields(a[key], b[key], path ? `${path}.${key}` : key));
+}
+
+/** Lists the fields that a user changes. The values in a Secret, and credentials in `extraConfig`, are masked. */
+export function compareObjects(before: KubeObject, after: KubeObject): FieldChange[] {
+  return compareFields(withoutServerFields(before), withoutServerFields(after)).map(({ path, ...values }) => {
+    const isSensitive = after.kind === 'Secret' || (path.includes('Config.') && sensitiveName.test(path));
+    const show = (value: unknown): unknown =>
+      isEmptyValue(value) ? value : isSensitive ? mask : JSON.parse(maskUrls(JSON.stringify(value)));
+    return { path, before: show(values.before), after: show(values.after) };
+  });
+}
+
+const maskUrls = (text: string): string => text.replaceAll(/((?:\/\/|,)[^\s:/@,"]*:)[^\s@"]+@/g, `$1${mask}@`);
+const decode = (base64 = ''): string => Buffer.from(base64, 'base64').toString();
+const dataOf = (object: KubeObject): Record<string, string> => ofType(Builtin.Secret, object)?.data ?? {};
+
+/** Returns true for a Secret with configuration files that the operator renders. */
+export function isRendered(operator: OperatorDefinition, { metadata }: KubeObject): boolean {
+  return metadata.annotations?.[operator.annotations.content] !== undefined;
+}
+
+/** Returns the credentials in the Secrets among `objects`, in every encoding, longest first. */
+export function listSecretValues(operator: OperatorDefinition, objects: readonly KubeObject[]): string[] {
+  const values = objects
+    .filter((object) => !isRendered(operator, object))
+    .flatMap((object) => Object.entries(dataOf(object)))
+    .flatMap(([key, data]) => (sensitiveName.test(key) || data.length > 20 ? decode(data) : []))
+    .filter((value) => value !== '' && !value.includes('\n'))
+    .flatMap((value) => [
+      value,
+      ...Object.values(operator.secretEncodings).flatMap((encoding) =>
+        validateValue(value, encoding) === undefined ? (encoding.escape?.(value) ?? []) : [],
+      ),
+    ]);
+  return [...new Set(values)].toSorted((a, b) => b.length - a.length);
+}
+
+/** Returns the removed and added lines of each changed file in a rendered Secret, below their INI section. */
+export function compareFiles(before: KubeObject, after: KubeObject, secretValues: readonly string[]) {
+  const [oldFiles, newFiles] = [dataOf(before), dataOf(after)];
+  return Object.keys({ ...oldFiles, ...newFiles })
+    .filter((file) => oldFiles[file] !== newFiles[file])
+    .map((file) => {
+      const [oldText, newText] = [decode(oldFiles[file]), decode(newFiles[file])];
+      if (!(file in oldFiles)) return { file, diff: ['+ (new file)'] };
+      if (!(file in newFiles)) return { file, diff: ['- (removed file)'] };
+      if ((oldText + newText).includes('-----BEGIN')) return { file, diff: [`- ${mask}`, `+ ${mask}`] };
+      return { file, diff: compareLines(oldText, newText, secretValues) };
+    });
+}
+
+function compareLines(oldText: string, newText: string, secretValues: readonly string[]): string[] {
+  const maskValues = (text: string): string => secretValues.reduce((rest, value) => rest.replaceAll(value, mask), text);
+  // The old file can contain a value that no Secret has any more. Such a value is recognized by its position.
+  const prefixes = maskValues(newText)
+    .split('\n')
+    .flatMap((line) => (line.includes(mask) ? line.slice(0, line.indexOf(mask)) : []));
+  const maskLine = (line: string): string => {
+    const [option, name = ''] = /^\s*"?([\w.-]+)"?\s*[=: ]\s*/.exec(line) ?? [];
+    if (sensitiveName.test(name)) return option + mask;
+    const masked = maskUrls(maskValues(line));
+    const prefix = prefixes.find((each) => masked.startsWith(each) && !masked.startsWith(each + mask));
+    return prefix === undefined ? masked : prefix + mask;
+  };
+  const [oldSections, newSections] = [splitSections(oldText), splitSections(newText)];
+  return [...new Set([...newSections.keys(), ...oldSections.keys()])].flatMap((section) => {
+    const [oldLines = [], newLines = []] = [oldSections.get(section), newSections.get(section)];
+    const lines = [
+      ...oldLines.filter((line) => !newLines.includes(line)).map((line) => `- ${maskLine(line)}`),
+      ...newLines.filter((line) => !oldLines.includes(line)).map((line) => `+ ${maskLine(line)}`),
+    ];
+    return lines.length === 0 || section === '' ? lines : [`  ${section}`, ...lines];
+  });
+}
+
+function splitSections(text: string): Map<string, string[]> {
+  const sections = new Map<string, string[]>();
+  let section = '';
+  for (const line of text.split('\n')) {
+    if (/^\[[\w.:-]+]$/.test(line)) section = line;
+    else if (line !== '') sections.set(section, [...(sections.get(section) ?? []), line]);
+  }
+  return sections;
+}

@@ -1,0 +1,171 @@
+import type { KubeObject } from '../kube/object.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { getControllerRef } from '../machines/engine/ownership.ts';
+import type { StoredResource } from '../machines/engine/status/stored-status.ts';
+import type { ClusterCopy } from './cluster-copy.ts';
+import { compareObjects } from './differences.ts';
+import { describeObject, withRemovals, type Change } from './manifests.ts';
+import { Recorder } from './recorder.ts';
+import { PlanError, type Finding, type Plan } from './schema.ts';
+import { Simulation, type AppliedChange } from './simulation.ts';
+
+export interface PlanRequest {
+  readonly copy: ClusterCopy;
+  readonly changes: readonly Change[];
+  /** Manifests that are deployed to the copy first. The plan starts from the result. */
+  readonly baseline?: readonly KubeObject[] | undefined;
+}
+
+/**
+ * Predicts the effect of changes by running the controller on a copy of the cluster.
+ *
+ * @param admit Called with each valid change before the simulation, for example to send a dry run. It returns warnings.
+ * @throws PlanError if a manifest is invalid, or if the baseline does not become Ready.
+ */
+export async function createPlan(
+  kinds: readonly KindDefinition[],
+  { copy, changes, baseline }: PlanRequest,
+  admit?: (change: AppliedChange) => Promise<readonly string[]>,
+): Promise<Plan> {
+  const simulation = new Simulation(kinds, copy);
+  try {
+    if (baseline !== undefined) await deployBaseline(simulation, baseline);
+    const recorder = new Recorder(kinds, simulation.listObjects());
+    const earlierHolds = listHolds(simulation);
+    const applied = simulation.apply(changes);
+    const warnings = listWarnings(simulation, changes, applied);
+    for (const change of applied) warnings.push(...((await admit?.(change)) ?? []));
+
+    const elapsedMs = await simulation.run(recorder);
+    const effects = recorder.summarize(simulation.listObjects());
+    const targets = new Set(changes.map(({ object }) => describeObject(object)));
+    const allHolds = listHolds(simulation);
+    // An earlier problem matters only if it belongs to a resource in the manifests.
+    const holds = allHolds.filter(
+      (hold) => !isAmong(earlierHolds, hold) || hold.owners.some((name) => targets.has(name)),
+    );
+    const isEstimated = holds.length === 0 && simulation.durations.isRepresentative;
+    const plan = {
+      namespace: copy.namespace,
+      ...(isEstimated && { estimatedSeconds: Math.round(elapsedMs / 1000) }),
+      changes: applied.flatMap(describeChange),
+      holds: holds.map(({ resource, object, reason, message }) => ({ resource, object, reason, message })),
+      ...effects,
+      assumptions: [...simulation.assumptions.used],
+      warnings,
+    };
+    plan.irreversible.push(...(await tryRevert(simulation, applied, [...earlierHolds, ...allHolds])));
+    return { result: classify(plan), ...plan };
+  } finally {
+    simulation.stop();
+  }
+}
+
+async function deployBaseline(simulation: Simulation, baseline: readonly KubeObject[]): Promise<void> {
+  try {
+    simulation.apply(baseline.map((object) => ({ verb: 'apply', object })));
+  } catch (error) {
+    throw error instanceof PlanError ? new PlanError(`The old manifests are invalid:\n${error.message}`) : error;
+  }
+  await simulation.run();
+  const problems = listHolds(simulation)
+    .filter(({ isOperation }) => !isOperation)
+    .map(({ resource, message }) => `\n${resource}: ${message}`);
+  if (problems.length > 0) throw new PlanError(`The old manifests do not become Ready:${problems.join('')}`);
+}
+
+function listWarnings(simulation: Simulation, changes: readonly Change[], applied: readonly AppliedChange[]): string[] {
+  const ignored = changes.flatMap(({ object }) => (simulation.isSupported(object) ? [] : describeObject(object)));
+  const owned = applied.flatMap(({ before }) => {
+    const owner = before && getControllerRef(before);
+    return owner
+      ? `${owner.kind}/${owner.name} manages ${describeObject(before)}, and reverts the fields that it sets.`
+      : [];
+  });
+  return ignored.length === 0 ? owned : [...owned, `The plan ignores ${ignored.join(', ')}.`];
+}
+
+function describeChange({ request, before, after }: AppliedChange): Plan['changes'] {
+  const object = describeObject(request);
+  if (before === undefined || after === undefined) return [{ object, action: after ? 'create' : 'delete', fields: [] }];
+  const fields = compareObjects(before, after);
+  return fields.length === 0 ? [] : [{ object, action: 'update', fields }];
+}
+
+type Hold = ReturnType<typeof listHolds>[number];
+
+const isAmong = (holds: readonly Hold[], { resource, reason }: Hold): boolean =>
+  holds.some((hold) => hold.resource === resource && hold.reason === reason);
+
+/**
+ * Returns the status of each resource that is not Ready, unless it only waits for another such resource. `owners` names
+ * the resource and those that wait for it.
+ */
+function listHolds(simulation: Simulation) {
+  const unready = new Map(simulation.listUnready().map((cr) => [describeObject(cr), cr]));
+  const causeOf = ({ status }: StoredResource): string => `${status?.cause?.kind}/${status?.cause?.name}`;
+  const findRoot = (cr: StoredResource, visited: readonly StoredResource[]): StoredResource => {
+    const next = cr.status?.cause?.needs === 'UserAction' ? undefined : unready.get(causeOf(cr));
+    return next === undefined || visited.includes(next) ? cr : findRoot(next, [...visited, next]);
+  };
+  return Array.from(
+    Map.groupBy(unready.values(), (cr) => findRoot(cr, [cr])),
+    ([cr, waiting]) => {
+      const { reason = 'NotReconciled', message = 'This operator does not reconcile the resource' } =
+        cr.status?.conditions?.find(({ type }) => type === 'Ready') ?? {};
+      const resource = describeObject(cr);
+      const isOperation = simulation.kinds.some(({ type, plan }) => type.kind === cr.kind && plan.operation);
+      return {
+        resource,
+        object: cr.status?.cause ? causeOf(cr) : resource,
+        reason,
+        message,
+        isOperation,
+        owners: waiting.map(describeObject),
+      };
+    },
+  );
+}
+
+/** Sets the changed specs back, as `git revert` would, and returns the reasons why that does not work. */
+async function tryRevert(
+  simulation: Simulation,
+  applied: readonly AppliedChange[],
+  known: readonly Hold[],
+): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  const updates = applied.filter(({ before, after }) => before && after && before['spec'] !== after['spec']);
+  for (const { request, before, after } of updates) {
+    const object = describeObject(request);
+    try {
+      simulation.apply([
+        { verb: 'patch', object: { ...request, spec: withRemovals(after?.['spec'], before?.['spec']) } },
+      ]);
+    } catch (error) {
+      if (!(error instanceof PlanError)) throw error;
+      findings.push({
+        resource: object,
+        object,
+        message: `A revert would be rejected: ${error.message.replaceAll(`${object}: `, '')}`,
+      });
+    }
+  }
+  if (findings.length === updates.length) return findings;
+  await simulation.run();
+  const holds = listHolds(simulation).filter((hold) => !isAmong(known, hold));
+  return [
+    ...findings,
+    ...holds.map(({ resource, message }) => ({
+      resource,
+      object: resource,
+      message: `A revert would be held: ${message}`,
+    })),
+  ];
+}
+
+function classify(plan: Omit<Plan, 'result'>): Plan['result'] {
+  const hasAny = (...lists: readonly unknown[][]): boolean => lists.some((list) => list.length > 0);
+  if (hasAny(plan.holds)) return 'Held';
+  if (hasAny(plan.downtime, plan.traffic, plan.irreversible, plan.deletedData)) return 'Disruptive';
+  return hasAny(plan.changes, plan.jobs, plan.workloads, plan.files, plan.otherObjects) ? 'Change' : 'NoChange';
+}

@@ -1,0 +1,105 @@
+/** The wording and the order of a plan. The terminal, Markdown and the web UI all render these sections. */
+import { formatDuration } from '../diagnosis/duration.ts';
+import type { Finding, Plan } from './schema.ts';
+
+export type PlanSection = { readonly title: string } & (
+  | { readonly format: 'table'; readonly columns: readonly string[]; readonly rows: readonly (readonly string[])[] }
+  /** A line of a `diff` starts with `+`, `-`, a space, or `#` for a heading. */
+  | { readonly format: 'list' | 'diff'; readonly rows: readonly string[] }
+);
+
+const headlines: Readonly<Record<Plan['result'], string>> = {
+  NoChange: 'No changes.',
+  Change: 'The change causes no downtime.',
+  Disruptive: 'The change is disruptive.',
+  Held: 'The change would not complete.',
+};
+
+const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? '' : 's'}`;
+
+/** Returns a headline, and the most important facts as pairs of a label and a value. */
+export function summarizePlan(plan: Plan): { headline: string; facts: [string, string][] } {
+  const headline = headlines[plan.result];
+  if (plan.result === 'NoChange') return { headline, facts: [] };
+  const workloads = Array.from(
+    Map.groupBy(plan.workloads, ({ action }) => action),
+    ([action, { length }]) => `${length} to ${action}`,
+  );
+  const apis = new Set(plan.downtime.map(({ resource }) => resource.split('/')[0]));
+  const isFinal = plan.irreversible.length + plan.deletedData.length > 0;
+  const facts = {
+    Workloads: workloads.join(', ') || 'unchanged',
+    Jobs: `${plan.jobs.length} to run`,
+    'API downtime': [...apis].join(', ') || 'none',
+    'Instance traffic': plan.traffic.length > 0 ? 'affected' : 'not affected',
+    'Deleted data': plan.deletedData.length > 0 ? count(plan.deletedData.length, 'item') : 'none',
+    Reversible: isFinal ? 'no' : 'yes',
+    ...(plan.estimatedSeconds !== undefined && { Duration: `about ${formatDuration(plan.estimatedSeconds * 1000)}` }),
+  };
+  return { headline, facts: Object.entries(facts) };
+}
+
+/** Returns the sections that have content, with the risks first. */
+export function listPlanSections(plan: Plan): PlanSection[] {
+  const list = (title: string, rows: readonly string[]): PlanSection => ({ title, format: 'list', rows });
+  const findings = (title: string, items: readonly Finding[]) =>
+    list(
+      title,
+      items.map(({ object, message }) => `${object}: ${message}`),
+    );
+  const table = (title: string, columns: string[], rows: string[][]): PlanSection => ({
+    title,
+    format: 'table',
+    columns,
+    rows,
+  });
+  const jobs = (isCheck: boolean) =>
+    plan.jobs.filter((job) => job.isCheck === isCheck).map(({ object, message }) => [object, message]);
+  const sections: PlanSection[] = [
+    list('Warnings', plan.warnings),
+    list(
+      'Held or refused',
+      plan.holds.map(({ resource, reason, message }) => `${resource} (${reason}): ${message}`),
+    ),
+    findings('Deleted data', plan.deletedData),
+    findings('Cannot be undone', plan.irreversible),
+    findings('API downtime', plan.downtime),
+    findings('Instance traffic', plan.traffic),
+    { title: 'Manifest changes', format: 'diff', rows: plan.changes.flatMap(formatChange) },
+    {
+      title: 'Configuration files',
+      format: 'diff',
+      rows: plan.files.flatMap(({ object, file, diff }) => [`# ${file} in ${object}`].concat(diff)),
+    },
+    table('Checked at apply', ['Job', 'Reason'], jobs(true)),
+    table('Jobs', ['Job', 'Reason'], jobs(false)),
+    table(
+      'Workloads',
+      ['Action', 'Workload', 'Pods', 'Reason'],
+      plan.workloads.map(({ action, object, pods, message }) => [action, object, String(pods), message]),
+    ),
+    table(
+      'Other objects',
+      ['Action', 'Object'],
+      plan.otherObjects.map(({ action, object }) => [action, object]),
+    ),
+    table(
+      'States',
+      ['Resource', 'Workflow', 'States'],
+      [...Map.groupBy(plan.paths, ({ resource }) => resource).values()]
+        .flat()
+        .map(({ resource, workflow = 'Provisioning', states }) => [resource, workflow, states.join(' → ')]),
+    ),
+    list('Assumptions', plan.result === 'NoChange' ? [] : plan.assumptions),
+  ];
+  return sections.filter(({ rows }) => rows.length > 0);
+}
+
+function formatChange({ object, action, fields }: Plan['changes'][number]): string[] {
+  const line = (sign: string, path: string, value: unknown) =>
+    value === undefined ? [] : [`${sign} ${path}: ${JSON.stringify(value)}`];
+  return [
+    `${{ create: '+', update: '#', delete: '-' }[action]} ${object}`,
+    ...fields.flatMap(({ path, before, after }) => line('-', path, before).concat(line('+', path, after))),
+  ];
+}

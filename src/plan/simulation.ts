@@ -1,0 +1,246 @@
+import { pino } from 'pino';
+import { buildCrd } from '../codegen/crd.ts';
+import { loadX509 } from '../effects/certificate.ts';
+import { isApiError } from '../kube/errors.ts';
+import { memoizeByIdentity } from '../kube/memoize.ts';
+import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
+import { VirtualClock } from '../kube/virtual-clock.ts';
+import { KubernetesLabel } from '../machines/engine/annotations.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { getOperatorOf } from '../machines/engine/operator-definition.ts';
+import type { StoredResource } from '../machines/engine/status/stored-status.ts';
+import { createOperator, type Operator, type OperatorOptions } from '../runtime/operator.ts';
+import { startSimulatedCluster, type SimulatedCluster } from '../sandbox/cluster.ts';
+import { cloneJson, deepFreeze } from '../sandbox/json.ts';
+import { runsToCompletion, type PodBehavior } from '../sandbox/nodes/behavior.ts';
+import type { SimulationDelays } from '../sandbox/nodes/delays.ts';
+import type { StoreEvent } from '../sandbox/store/store.ts';
+import { seededRandom } from '../sandbox/test-fixtures.ts';
+import { Assumptions, assumeStorageResult, buildStubCrd } from './assumptions.ts';
+import { listManagedTypes, type ClusterCopy } from './cluster-copy.ts';
+import { PodDurations } from './durations.ts';
+import {
+  buildApplyPatch,
+  describeObject,
+  lastAppliedAnnotation,
+  withoutServerFields,
+  type Change,
+} from './manifests.ts';
+import { PlanError } from './schema.ts';
+
+/** The result of a `Change`. `before` is undefined for a new object, and `after` for a deleted one. */
+export interface AppliedChange {
+  readonly type: ResourceType;
+  /** The new object or the merge patch. */
+  readonly request: KubeObject;
+  readonly before: KubeObject | undefined;
+  readonly after: KubeObject | undefined;
+}
+
+const crdOf = memoizeByIdentity((kind: KindDefinition): KubeObject => deepFreeze(cloneJson(buildCrd(kind))));
+
+const none = [0, 0] as const;
+const delays: Partial<SimulationDelays> = {
+  ...Object.fromEntries(['controller', 'schedule', 'bind', 'kubelet', 'pull', 'init'].map((name) => [name, none])),
+  stop: [2000, 2000],
+};
+
+/** A run ends after this long without a change. The longer time exceeds every interval at which the operator polls. */
+const quietMs = { ready: 5000, blocked: 130_000 };
+const maxRunMs = 7 * 86_400_000;
+/** An object that changes more often than this in one run is in a loop. Each Pod raises the limit. */
+const maxWritesPerObject = 1000;
+
+/** The real controller in a simulated copy of a cluster, on virtual time. Call `stop` when you are done. */
+export class Simulation {
+  readonly kinds: readonly KindDefinition[];
+  readonly copy: ClusterCopy;
+  readonly world: SimulatedCluster;
+  readonly assumptions: Assumptions;
+  readonly durations: PodDurations;
+  readonly #clock: VirtualClock;
+  readonly #events: StoreEvent[] = [];
+  #operator: Operator | undefined;
+  #onTransition: OperatorOptions['onTransition'];
+  /** The virtual time of the last change, or the time at which the last Pod will have started. */
+  #busyUntil = 0;
+
+  constructor(kinds: readonly KindDefinition[], copy: ClusterCopy) {
+    [this.kinds, this.copy, this.#clock] = [kinds, copy, new VirtualClock(copy.time)];
+    this.durations = new PodDurations(copy.objects);
+    this.world = startSimulatedCluster({
+      clock: this.#clock,
+      // A test cluster must not have the same seed, or a rotation would generate the current password.
+      random: seededRandom(0x70_6c_61_6e),
+      nodes: [],
+      delays,
+      historyLength: 100,
+      isCopy: true,
+      behavior: (pod) => this.#behaviorOf(pod),
+    });
+    const { api } = this.world;
+    if (!copy.unknownKinds.includes('StorageClass')) api.delete(Builtin.StorageClass, { name: 'standard' });
+    api.store.remove(Builtin.Namespace, api.get(Builtin.Namespace, { name: 'default' }));
+    const installed = listManagedTypes(kinds).filter(
+      (type) => type.isOptional && !copy.missingKinds.includes(type.kind),
+    );
+    for (const crd of [...kinds.map(crdOf), ...installed.map(buildStubCrd)])
+      api.create(Builtin.CustomResourceDefinition, crd);
+    this.world.import(copy.objects);
+    const labels = copy.unknownKinds.includes('Namespace') ? { [KubernetesLabel.podSecurity]: 'privileged' } : {};
+    for (const name of [copy.namespace, copy.operatorNamespace])
+      if (api.find(Builtin.Namespace, { name }) === undefined)
+        api.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } });
+    this.assumptions = new Assumptions(api, copy);
+    this.assumptions.provideFor(copy.objects);
+    api.store.subscribe(undefined, (event) => event.resource !== Builtin.Event && this.#events.push(event));
+  }
+
+  /** Returns the objects in the namespace. */
+  listObjects(): KubeObject[] {
+    return this.world.api.store.listNamespace(this.copy.namespace).map(({ object }) => object);
+  }
+
+  /** Returns the custom resources that are not Ready. */
+  listUnready(): StoredResource[] {
+    return this.kinds
+      .flatMap(({ type }): StoredResource[] => this.world.api.store.list(type))
+      .filter(({ status }) => status?.conditions?.find(({ type }) => type === 'Ready')?.status !== 'True');
+  }
+
+  /** Returns true if `apply` supports the object. It supports the custom resources, Secrets and the Namespace. */
+  isSupported({ apiVersion, kind, metadata }: KubeObject): boolean {
+    const isOwnKind = this.kinds.some(({ type }) => type.kind === kind && apiVersion === type.version);
+    return (
+      isOwnKind ||
+      apiVersion.startsWith(getOperatorOf(this.kinds).group) ||
+      kind === 'Secret' ||
+      (kind === 'Namespace' && metadata.name === this.copy.namespace)
+    );
+  }
+
+  /**
+   * Writes the supported changes to the simulated API server.
+   *
+   * @throws PlanError with one line for each invalid field of each object.
+   */
+  apply(changes: readonly Change[]): AppliedChange[] {
+    const problems: string[] = [];
+    const applied = changes
+      .filter(({ object }) => this.isSupported(object))
+      .flatMap((change) => {
+        const report = (problem: string): void => void problems.push(`${describeObject(change.object)}: ${problem}`);
+        try {
+          return this.#write(change, report);
+        } catch (error) {
+          if (!isApiError(error)) throw error;
+          if (error.causes.length === 0) report(error.message);
+          for (const { field, message } of error.causes)
+            report(field === '<nil>' ? message.replace(/^Invalid value: \S+ /, '') : `${field}: ${message}`);
+          return [];
+        }
+      });
+    if (problems.length > 0) throw new PlanError(problems.join('\n'));
+    this.assumptions.provideFor(applied.flatMap(({ after }) => after ?? []));
+    return applied;
+  }
+
+  #write({ verb, object }: Change, report: (problem: string) => void): AppliedChange[] {
+    const { api } = this.world;
+    const type = api.registry.byKind(object.apiVersion, object.kind);
+    if (type === undefined) {
+      const known = this.kinds.map((kind) => kind.type);
+      report(
+        `apiVersion must be ${apiVersionOf(known[0]!)}, and kind must be one of ${known.map(({ kind }) => kind).join(', ')}`,
+      );
+      return [];
+    }
+    const ref = { name: object.metadata.name, ...(type.namespaced && { namespace: this.copy.namespace }) };
+    const manifest = withoutServerFields({ ...object, metadata: { ...object.metadata, ...ref } });
+    const before = api.find(type, ref);
+    if (verb === 'delete') {
+      api.delete(type, ref);
+      return [{ type, request: manifest, before, after: undefined }];
+    }
+    const options = { manager: 'kubectl', warn: (text: string) => text.startsWith('unknown field') && report(text) };
+    if (before === undefined) {
+      const annotations = { ...manifest.metadata.annotations, [lastAppliedAnnotation]: JSON.stringify(manifest) };
+      const after = api.create(type, { ...manifest, metadata: { ...manifest.metadata, annotations } }, options);
+      return [{ type, request: manifest, before, after }];
+    }
+    const request = verb === 'patch' ? manifest : buildApplyPatch(before, manifest, getOperatorOf(this.kinds).name);
+    return [{ type, request, before, after: api.mergePatch(type, ref, request, options) }];
+  }
+
+  /**
+   * Runs the controller until nothing changes any more. Resolves to the virtual milliseconds until the last change.
+   *
+   * @throws PlanError if the changes do not end.
+   */
+  async run(observer?: {
+    onEvent(event: StoreEvent): void;
+    onTransition: OperatorOptions['onTransition'];
+  }): Promise<number> {
+    const clock = this.#clock;
+    const start = (this.#busyUntil = clock.monotonic());
+    const writes = new Map<string, number>();
+    this.#onTransition = observer?.onTransition;
+    this.#operator ??= await this.#startOperator();
+    const remainingMs = (): number =>
+      this.#busyUntil + quietMs[this.listUnready().length === 0 ? 'ready' : 'blocked'] - clock.monotonic();
+    while (await clock.advanceUntil(() => this.#events.length > 0, remainingMs())) {
+      for (const event of this.#events.splice(0)) {
+        observer?.onEvent(event);
+        await this.assumptions.respond(event);
+        if (isProgress(event)) this.#busyUntil = Math.max(this.#busyUntil, clock.monotonic());
+        const name = describeObject(event.object);
+        writes.set(name, (writes.get(name) ?? 0) + 1);
+        if (writes.get(name)! > maxWritesPerObject + 10 * writes.size || clock.monotonic() - start > maxRunMs)
+          throw new PlanError(`The simulation does not end, because ${name} keeps changing. Report this bug.`);
+      }
+    }
+    return this.#busyUntil - start;
+  }
+
+  stop(): void {
+    this.#operator?.kill();
+    this.world.stop();
+  }
+
+  async #startOperator(): Promise<Operator> {
+    await loadX509();
+    const { kinds, copy, world } = this;
+    const operator = await createOperator({
+      // The lag merges the writes of the simulated controllers into one reconcile.
+      client: world.client({ manager: getOperatorOf(kinds).name, watchLagMs: 20 }),
+      clock: this.#clock,
+      random: world.api.random,
+      kinds,
+      settings: copy.settings,
+      identity: 'plan',
+      namespace: copy.namespace,
+      ownNamespace: copy.operatorNamespace,
+      log: pino({ level: 'silent' }),
+      onTransition: (...args) => this.#onTransition?.(...args),
+    });
+    void operator.runAsLeader();
+    return operator;
+  }
+
+  #behaviorOf(pod: KubeObject): PodBehavior {
+    const ms = this.durations.of(pod);
+    this.#busyUntil = Math.max(this.#busyUntil, this.#clock.monotonic() + ms);
+    return runsToCompletion(pod) ? { runMs: ms, ...assumeStorageResult(pod) } : { readyAfterMs: ms };
+  }
+}
+
+/** Returns false for an update that changes only a message or metadata, which a blocked resource can repeat forever. */
+function isProgress({ type, object, previous }: StoreEvent): boolean {
+  const [before, after]: (StoredResource | undefined)[] = [previous, object];
+  return (
+    type !== 'MODIFIED' ||
+    before?.spec !== after?.spec ||
+    before?.['data'] !== after?.['data'] ||
+    before?.status?.machine?.value !== after?.status?.machine?.value
+  );
+}

@@ -1,0 +1,27 @@
+/** The leader publishes its version and settings on its Lease, so that a plan can run the controller in the same way. */
+import type { Lease } from '../kube/object.ts';
+import type { OperatorConfig, OperatorDefinition } from '../machines/engine/operator-definition.ts';
+import { version } from '../version.ts';
+
+export interface LeaderInfo {
+  readonly identity: string;
+  readonly version: string;
+  readonly settings: OperatorConfig;
+}
+
+const keyOf = ({ group }: OperatorDefinition): string => `${group}/leader`;
+
+export function leaderInfoAnnotation(
+  operator: OperatorDefinition,
+  { identity, settings }: Omit<LeaderInfo, 'version'>,
+): Record<string, string> {
+  return { [keyOf(operator)]: JSON.stringify({ identity, version, settings }) };
+}
+
+/** Returns undefined if the holder of the Lease has published nothing, as in version 0.1.0. */
+export function readLeaderInfo(operator: OperatorDefinition, lease: Lease | undefined): LeaderInfo | undefined {
+  const text = lease?.metadata.annotations?.[keyOf(operator)];
+  const info = text === undefined ? undefined : (JSON.parse(text) as LeaderInfo);
+  const holder = lease?.spec?.holderIdentity;
+  return !holder || holder === info?.identity ? info : undefined;
+}
