@@ -17,6 +17,7 @@ import { graphCommand } from './commands/graph.ts';
 import { historyCommand } from './commands/history.ts';
 import { pauseCommand } from './commands/pause.ts';
 import { planCommand } from './commands/plan/plan.ts';
+import { preflightCommand } from './commands/preflight/preflight.ts';
 import { resumeCommand } from './commands/resume.ts';
 import { retainedCommand } from './commands/retained/retained.ts';
 import { retryCommand } from './commands/retry.ts';
@@ -42,7 +43,7 @@ const commandGroups: Readonly<Record<string, readonly CommandDefinition[]>> = {
     verifyCommand,
     supportBundleCommand,
   ],
-  'Check before you apply:': [planCommand],
+  'Check before you apply:': [preflightCommand, planCommand],
   'Operate:': [
     cloudsYamlCommand,
     rotateCommand,

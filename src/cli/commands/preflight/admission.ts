@@ -70,8 +70,7 @@ async function submitPod(client: KubeClient, workload: Workload) {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { name: podName, namespace, labels: metadata?.labels ?? {}, annotations: metadata?.annotations ?? {} },
-    // The ServiceAccount of the workload may not exist yet.
-    spec: { ...spec, serviceAccountName: 'default', volumes: [...(spec?.volumes ?? []), ...claimVolumes] },
+    spec: { ...spec, volumes: [...(spec?.volumes ?? []), ...claimVolumes] },
   };
   try {
     await client.create(Builtin.Pod, pod, { dryRun: true });
