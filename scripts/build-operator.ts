@@ -5,7 +5,7 @@ import { bundleOptions } from './bundle-options.ts';
 
 /**
  * Writes the operator to `outdir`: the bundle `bundle.js`, its V8 code cache `bundle.cache`, and the entry point
- * `operator.js`, which loads both. Returns the metafile of the bundle.
+ * `operator.js`, which loads both. `plan-main.js` computes the plans of the web UI. Returns the metafile of the bundle.
  */
 export async function buildOperator(outdir: string): Promise<Metafile> {
   const { metafile } = await build({
@@ -19,6 +19,13 @@ export async function buildOperator(outdir: string): Promise<Metafile> {
     sourcemap: 'external',
     sourcesContent: false,
     metafile: true,
+  });
+  await build({
+    ...bundleOptions,
+    entryPoints: ['src/plan-main.ts'],
+    outdir,
+    target: 'node24',
+    banner: { js: "var require = process.getBuiltinModule('node:module').createRequire(process.execPath);" },
   });
   await build({ entryPoints: { operator: 'scripts/launch-operator.ts' }, outdir });
   // `--version` runs the top-level code of all modules that the operator loads at startup, so the cache contains it.

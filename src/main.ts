@@ -2,6 +2,7 @@
  * The entry point of the operator. The sandbox uses a separate entry point, `sandbox-main.ts`, which keeps its code out
  * of the operator's bundle.
  */
+import { extname, join } from 'node:path';
 import { operatorConfigFromFlags, parseOperatorFlags, reportFatalError } from './flags.ts';
 import { kinds } from './machines/index.ts';
 import { runOperator, type WebUiOptions } from './runtime/main.ts';
@@ -15,10 +16,11 @@ void run()
 async function run(): Promise<number> {
   const flags = parseOperatorFlags(process.argv.slice(2));
   disableWasmOptimizer();
+  const planEntry = join(import.meta.dirname, `plan-main${extname(process.argv[1] ?? '')}`);
   const webUi: WebUiOptions = {
     address: { host: flags.webHost, port: flags.webPort },
     // The web UI is imported on demand, so that it uses no memory until its first request.
-    mount: async (...args) => (await import('./web/access/in-cluster.ts')).mountInClusterWebUi(...args),
+    mount: async (...args) => (await import('./web/access/in-cluster.ts')).mountInClusterWebUi(...args, planEntry),
   };
   return runOperator({
     kinds,

@@ -65,6 +65,7 @@ export default defineConfig({
         items: [
           page('Prerequisites and supported versions', '/installation/prerequisites'),
           page('Install with Helm or Kustomize', '/installation/install'),
+          page('Plan a change', '/operate/plan'),
           page('Upgrade or roll back the operator', '/installation/upgrade-operator'),
           page('Namespace-scoped installation', '/installation/namespace-scoped'),
           page('Air-gapped installation', '/installation/air-gapped'),

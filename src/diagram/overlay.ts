@@ -271,3 +271,18 @@ export function countResourcesByState(kind: KindDefinition, geometry: DiagramLay
   }
   return counts;
 }
+
+/** Builds an overlay that numbers the states of a plan. Each path lists the state IDs of one region in order. */
+export function buildPathOverlay(paths: readonly (readonly string[])[], isHeld: boolean): DiagramOverlay {
+  const { states, edges }: RegionOverlay = { states: {}, edges: {} };
+  for (const path of paths)
+    path.forEach((id, index) => {
+      const visits = path.flatMap((each, position) => (each === id ? position + 1 : []));
+      const isStop = isHeld && id === path.at(-1);
+      states[id] = isStop
+        ? { health: 'waiting', note: 'last state' }
+        : { health: 'active', note: `step ${visits.slice(0, 3).join(', ')}` };
+      edges[`${path[index - 1] ?? `${id.split('.')[0]}.Idle`}>${id}`] = { mark: 'taken' };
+    });
+  return { states, edges, title: 'Predicted path through the state machine' };
+}

@@ -42,7 +42,7 @@ export function listManagedTypes(kinds: readonly KindDefinition[]): ResourceType
  * @throws ApiError if the client may not list a type in the namespace.
  */
 export async function readClusterCopy(
-  client: KubeClient,
+  client: Pick<KubeClient, 'get' | 'list'>,
   kinds: readonly KindDefinition[],
   options: CopyOptions,
   maxBytes = Infinity,
@@ -65,7 +65,9 @@ export async function readClusterCopy(
       else throw error;
     }
     if (bytes > maxBytes)
-      throw new PlanError(`The cluster is too large to copy, because it exceeds ${maxBytes} bytes.`);
+      throw new PlanError(
+        `The cluster is too large to copy, because it exceeds ${maxBytes} bytes. Run the plan with the kubectl plugin.`,
+      );
   };
   await copy(Builtin.Namespace, { fieldSelector: `metadata.name=${namespace}` });
   for (const type of [Builtin.Node, Builtin.StorageClass]) await copy(type, {});

@@ -21,10 +21,10 @@ export function compareFields(before: unknown, after: unknown, path = ''): Field
   return Object.keys({ ...a, ...b }).flatMap((key) => compareFields(a[key], b[key], path ? `${path}.${key}` : key));
 }
 
-/** Lists the fields that a user changes. The values in a Secret, and credentials in `extraConfig`, are masked. */
+/** Lists the fields that a user changes. The values in a Secret and the passwords in URLs are masked. */
 export function compareObjects(before: KubeObject, after: KubeObject): FieldChange[] {
   return compareFields(withoutServerFields(before), withoutServerFields(after)).map(({ path, ...values }) => {
-    const isSensitive = after.kind === 'Secret' || (path.includes('Config.') && sensitiveName.test(path));
+    const isSensitive = after.kind === 'Secret';
     const show = (value: unknown): unknown =>
       isEmptyValue(value) ? value : isSensitive ? mask : JSON.parse(maskUrls(JSON.stringify(value)));
     return { path, before: show(values.before), after: show(values.after) };

@@ -13,19 +13,19 @@ export interface PlanRequest {
   readonly copy: ClusterCopy;
   readonly changes: readonly Change[];
   /** Manifests that are deployed to the copy first. The plan starts from the result. */
-  readonly baseline?: readonly KubeObject[] | undefined;
+  readonly baseline?: readonly KubeObject[];
+  /** Checks each valid change before the simulation, for example with a dry run. Resolves to warnings. */
+  readonly admit?: (change: AppliedChange) => Promise<readonly string[]>;
 }
 
 /**
  * Predicts the effect of changes by running the controller on a copy of the cluster.
  *
- * @param admit Called with each valid change before the simulation, for example to send a dry run. It returns warnings.
  * @throws PlanError if a manifest is invalid, or if the baseline does not become Ready.
  */
 export async function createPlan(
   kinds: readonly KindDefinition[],
-  { copy, changes, baseline }: PlanRequest,
-  admit?: (change: AppliedChange) => Promise<readonly string[]>,
+  { copy, changes, baseline, admit }: PlanRequest,
 ): Promise<Plan> {
   const simulation = new Simulation(kinds, copy);
   try {

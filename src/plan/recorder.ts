@@ -92,8 +92,8 @@ export class Recorder {
       otherObjects: [],
       files: [],
     };
-    for (const job of this.#jobs.values()) this.#addJob(effects, job);
     for (const name of this.#workloads.keys()) this.#addWorkload(effects, name, final.get(name));
+    for (const job of this.#jobs.values()) this.#addJob(effects, job);
     const secretValues = listSecretValues(this.#operator, [...this.#initial.values(), ...objects]);
     for (const [name, object] of new Map([...this.#initial, ...final])) {
       const [before, after, owner] = [this.#initial.get(name), final.get(name), this.#ownerOf(object)];
@@ -124,6 +124,7 @@ export class Recorder {
             : `Changed inputs: ${changed}`;
     effects.jobs.push({ ...names, message, isCheck: job.metadata.name.endsWith('-check') });
     if (undone !== undefined) effects.deletedData.push({ ...names, message });
+    if (changed?.split(', ').includes('password')) addPasswordChange(effects, names);
     this.#addImpact(effects, job);
   }
 
@@ -139,7 +140,10 @@ export class Recorder {
     if (stopped > 0) this.#addImpact(effects, workload);
     if (after === undefined) return add('delete', stopped - started, 'No longer needed');
     const message = this.#describeWorkloadChange(before, after);
-    if (started > 0 && stopped > 0) add('restart', Math.min(started, stopped), message);
+    // A replacement may have been created before the plan, in a rollout that is in progress.
+    const removed = Number(recordAt(before, 'spec')['replicas']) - Number(recordAt(after, 'spec')['replicas']);
+    const replaced = before.kind === 'Deployment' ? stopped - Math.max(0, removed) : Math.min(started, stopped);
+    if (replaced > 0) add('restart', replaced, message);
     else
       add(
         recordAt(before, 'spec')['replicas'] === recordAt(after, 'spec')['replicas'] ? 'update' : 'scale',
@@ -171,7 +175,7 @@ export class Recorder {
       effects.otherObjects.push({ ...names, action });
     if (action !== 'update' || declaration?.rotationRestarts === undefined) return;
     effects.irreversible.push(finding('The old password is discarded'));
-    effects.downtime.push(finding('Requests can fail until the Pods have restarted with the new password'));
+    addPasswordChange(effects, names);
   }
 
   #addImpact(effects: Effects, object: KubeObject): void {
@@ -192,6 +196,13 @@ export class Recorder {
       declarations.find((each) => each.instances && id.startsWith(each.id));
     return { kind, id, declaration, names: { resource: `${kind.type.kind}/${name}`, object: describeObject(object) } };
   }
+}
+
+/** A new password invalidates the one in the running Pods, although they stay ready. */
+function addPasswordChange({ downtime, workloads }: Effects, names: Omit<Finding, 'message'>): void {
+  const isSameResource = ({ resource }: Finding): boolean => resource === names.resource;
+  if (workloads.some(isSameResource) && !downtime.some(isSameResource))
+    downtime.push({ ...names, message: 'Requests can fail until the Pods have restarted with the new password' });
 }
 
 function indexByName(objects: readonly KubeObject[]): Map<string, KubeObject> {

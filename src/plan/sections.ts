@@ -96,10 +96,18 @@ export function listPlanSections(plan: Plan): PlanSection[] {
 }
 
 function formatChange({ object, action, fields }: Plan['changes'][number]): string[] {
-  const line = (sign: string, path: string, value: unknown) =>
-    value === undefined ? [] : [`${sign} ${path}: ${JSON.stringify(value)}`];
-  return [
-    `${{ create: '+', update: '#', delete: '-' }[action]} ${object}`,
-    ...fields.flatMap(({ path, before, after }) => line('-', path, before).concat(line('+', path, after))),
-  ];
+  const lines = fields.flatMap(({ path, before, after }) => {
+    const [removed = [], added = []] = [before, after].map((value) =>
+      [value ?? []].flat().map((item) => `${path}${Array.isArray(value) ? '[]' : ''}: ${JSON.stringify(item)}`),
+    );
+    // The unchanged items of a list are omitted, unless only their order changes.
+    const kept = removed.filter((line) => added.includes(line));
+    const isShown = (line: string): boolean =>
+      !kept.includes(line) || kept.length * 2 === removed.length + added.length;
+    return removed
+      .filter(isShown)
+      .map((line) => `- ${line}`)
+      .concat(added.filter(isShown).map((line) => `+ ${line}`));
+  });
+  return [`${{ create: '+', update: '#', delete: '-' }[action]} ${object}`, ...lines];
 }

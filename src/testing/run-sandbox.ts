@@ -6,6 +6,7 @@ import type { StoredResource } from '../machines/engine/status/stored-status.ts'
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import type { Clock } from '../kube/clock.ts';
 import { buildCrd } from '../codegen/crd.ts';
+import { leaderInfoAnnotation } from '../runtime/leader-info.ts';
 import { LeaderElector } from '../runtime/leader-election.ts';
 import { runOperator } from '../runtime/main.ts';
 import { systemClock, systemRandom } from '../runtime/system.ts';
@@ -13,6 +14,7 @@ import { startSandboxHttpServer } from '../sandbox/http/server.ts';
 import { DEMO_DELAYS } from '../sandbox/nodes/delays.ts';
 import { startSimulatedCluster, type SimulatedCluster } from '../sandbox/cluster.ts';
 import { createDryRunPatch, loopbackAuthenticator } from '../web/access/access.ts';
+import { createPlan } from '../plan/plan.ts';
 import { mountWebUiAndApi, type WebUiExtension } from '../web/web.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf, type OperatorConfig } from '../machines/engine/operator-definition.ts';
@@ -83,10 +85,12 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
       );
       const manifests = await prepareCluster(world, options, namespace);
       const shutdown = new AbortController();
-      const heartbeat = renewOperatorLease(world, operator.name, shutdown.signal);
+      const settings = options.settings ?? operator.settings;
+      const annotations = leaderInfoAnnotation(operator, { identity: 'sandbox', settings });
+      const heartbeat = renewOperatorLease(world, operator.name, annotations, shutdown.signal);
       const code = await runOperator({
         kinds,
-        settings: options.settings ?? operator.settings,
+        settings,
         ...(options.workers !== undefined && { workers: options.workers }),
         httpPort: options.httpPort ?? 0,
         kubeconfig,
@@ -105,6 +109,7 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
               view,
               clock,
               authenticate: loopbackAuthenticator,
+              planner: createPlan,
               dryRunFor: () => createDryRunPatch(client),
               epoch: createEpoch(clock),
               extension: options.createExtension?.(world),
@@ -159,7 +164,12 @@ function usageHint(commands: readonly string[]): string {
  * Renews the leader Lease so that the CLI can detect the running operator. Losing the Lease does not stop the sandbox
  * operator, because a developer's machine may sleep for hours.
  */
-async function renewOperatorLease(world: SimulatedCluster, name: string, signal: AbortSignal): Promise<void> {
+async function renewOperatorLease(
+  world: SimulatedCluster,
+  name: string,
+  annotations: Record<string, string>,
+  signal: AbortSignal,
+): Promise<void> {
   const noop = (): void => {};
   const elector = new LeaderElector({
     client: world.client({ manager: name }),
@@ -168,6 +178,7 @@ async function renewOperatorLease(world: SimulatedCluster, name: string, signal:
     namespace: name,
     name,
     identity: 'sandbox',
+    annotations,
     onStartedLeading: noop,
     onStoppedLeading: noop,
     onError: noop,

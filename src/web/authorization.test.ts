@@ -107,6 +107,26 @@ describe('a user with permission to list Keystones but not all of their owned ob
     expect((await previewWithSecret('other')).status).toBe(200);
   });
 
+  it('sees only the permitted parts of a plan, and its true result', async () => {
+    const plan = async (path: string, spec: object) => {
+      const init = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ spec }) };
+      return pages.request(`/api/v1${path}/whatif`, init);
+    };
+    const debug = { extraConfig: [{ file: 'keystone.conf', section: 'DEFAULT', key: 'debug', value: 'true' }] };
+    expect((await plan(keystone, debug)).body).toMatchObject({ files: [{ file: 'keystone.conf' }], warnings: [] });
+    authorizer = viewer('Deployment');
+    expect((await plan(keystone, debug)).body).toMatchObject({
+      files: [],
+      jobs: [],
+      workloads: [{ object: 'Deployment/keystone-api' }],
+      warnings: [expect.stringContaining('Secret')],
+    });
+    authorizer = { ...allowAllAuthorizer, canView: (kind) => kind === 'MariaDB' };
+    const { body, text } = await plan('/resources/MariaDB/default/mariadb', { podLabels: { team: 'a' } });
+    expect(body).toMatchObject({ result: 'Disruptive', downtime: [{ resource: 'Hidden' }] });
+    expect(text).not.toContain('keystone');
+  });
+
   it('cannot preview a change without permission to patch the resource', async () => {
     canPatch = false;
     const path = `${keystone}/whatif?spec=${encodeURIComponent('replicas: 2')}`;

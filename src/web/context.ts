@@ -15,6 +15,7 @@ import {
   type ResourceFilter,
   type ResourceSummary,
 } from '../diagnosis/summary.ts';
+import type { Planner } from './preview.ts';
 import type { ResourceChangeStream } from './stream.ts';
 
 /** Dependencies shared by all page and API handlers. */
@@ -23,6 +24,7 @@ export interface WebContext {
   readonly stream: ResourceChangeStream;
   readonly authenticate: RequestAuthenticator;
   readonly limiter: ConcurrencyLimiter;
+  readonly planner: Planner;
   readonly dryRunFor: (request: Request) => DryRunPatch;
 }
 

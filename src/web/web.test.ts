@@ -209,10 +209,11 @@ describe('the HTTP API', () => {
     };
     const { status, body } = await requestPath(`/api/v1${keystone}/whatif`, previewRequest);
     expect(status).toBe(200);
-    expect(body).toMatchObject({ from: 'Ready', to: 'Progressing' });
-    expect(body['requests']).toContainEqual(
-      expect.objectContaining({ verb: 'delete', object: 'Job/keystone-db-sync' }),
-    );
+    expect(body).toMatchObject({
+      result: 'Change',
+      jobs: [{ object: 'Job/keystone-db-sync' }],
+      workloads: [{ action: 'restart', object: 'Deployment/keystone-api' }],
+    });
     expect(cloud.world.api.store.version).toBe(before);
   });
 
@@ -249,10 +250,6 @@ describe('the HTTP API', () => {
   );
 
   it.each([
-    ['assumed step progress', { steps: { Deployed: 'failed' } }, 200, '"from":"Ready","to":"Degraded"'],
-    ['assumed step progress, which it reports back', { steps: { Deployed: 'failed' } }, 200, '"progress":"failed"'],
-    ['an unknown step', { steps: { Nothing: 'done' } }, 422, 'Nothing'],
-    ['an unknown progress value', { steps: { Deployed: 'perhaps' } }, 400, 'steps.Deployed'],
     ['an unknown field', { fact: {} }, 400, 'fact'],
     ['an invalid spec', { spec: { replicas: -1 } }, 422, 'spec.replicas'],
   ])('responds to a preview request with %s', async (_, previewRequest, status, expectedText) => {
@@ -264,7 +261,7 @@ describe('the HTTP API', () => {
     });
     expect(response.status).toBe(status);
     expect(response.text).toContain(expectedText);
-    if (status !== 200) expect(response.headers.get('content-type')).toContain('application/problem+json');
+    expect(response.headers.get('content-type')).toContain('application/problem+json');
   });
 
   it.each([
@@ -394,7 +391,7 @@ describe('the web UI', () => {
     expect(await previewPage('replicas: -1')).toContain('spec.replicas');
     expect(await previewPage(': : :')).toContain('failed');
     expect(pageMessageText(await previewPage('just words'), 'failed')).not.toBe('');
-    expect(await previewPage('imag: x')).toContain('spec: Unrecognized key');
+    expect(await previewPage('imag: x')).toContain('spec.imag');
   });
 
   it('keeps invalid input in the preview form and lists the spec fields and the current image', async () => {
@@ -406,15 +403,16 @@ describe('the web UI', () => {
   });
 
   it.each([
-    ['image: quay.io/openstack.kolla/keystone:new', 'Ready Progressing DBSynced Deployed Bootstrapped Ready'],
-    ['release: "2025.2"', 'Ready Progressing Deployed Bootstrapped Ready'],
-    ['deletionPolicy: Delete', 'Ready'],
-  ])('previews the sequence of states for %s', async (spec, states) => {
+    [
+      'image: quay.io/openstack.kolla/keystone:new',
+      ['Upgrade.MigratingSchema', 'Upgrade.UpgradingAPI', 'Ready', 'Progressing'],
+    ],
+    ['release: "2025.2"', ['Upgrade.RollingBackAPI', 'Ready', 'Progressing']],
+    ['deletionPolicy: Delete', []],
+  ])('draws the predicted states for %s', async (spec, states) => {
     await startReadyKeystone();
     const { text } = await requestPath(`${keystone}/whatif?spec=${encodeURIComponent(spec)}`);
-    expect(
-      pageMessageText(text, 'active').match(/\b(Ready|Progressing|DBCreated|DBSynced|Deployed|Bootstrapped)\b/g),
-    ).toEqual(states.split(' '));
+    expect(Array.from(text.matchAll(/class="state active" data-state="([^"]+)"/g), ([, id]) => id)).toEqual(states);
   });
 
   it('previews what still blocks a resource whose state would not change', async () => {
@@ -424,7 +422,7 @@ describe('the web UI', () => {
     const { text } = await requestPath(
       `${keystone}/whatif?spec=${encodeURIComponent('image: quay.io/openstack.kolla/keystone:new')}`,
     );
-    expect(pageMessageText(text, 'active')).toMatch(mentions('SecretsReady', 'MariaDB/mariadb'));
+    expect(text).toMatch(/<li>Keystone\/keystone \(\w+\): [^<]*MariaDB\/mariadb/);
   });
 
   it('shows download links named after the resource above the diagram, except for a past state', async () => {

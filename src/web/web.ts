@@ -19,6 +19,7 @@ import { renderResourceListPage } from './pages/list.ts';
 import { renderStateMachinePage, renderStateMachineListPage } from './pages/machine.ts';
 import { renderOverviewPage } from './pages/overview.ts';
 import { renderHtmlDocument, type NavLink, type PageQuery, type WebPage } from './pages/page.ts';
+import type { Planner } from './preview.ts';
 import { sendTextResponse } from './send.ts';
 import { ResourceChangeStream } from './stream.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
@@ -40,6 +41,7 @@ export interface WebUiOptions {
   readonly authenticate: RequestAuthenticator;
   /** Returns a dry-run function that uses the permissions of the requesting user. */
   readonly dryRunFor: (request: Request) => DryRunPatch;
+  readonly planner: Planner;
   /** Whether to mount the sign-in page and accept session cookies. */
   readonly requiresSignIn?: boolean;
   /** Unique ID of this process, used in event stream IDs and ETags. */
@@ -49,10 +51,10 @@ export interface WebUiOptions {
 
 /** Mounts the web UI and the HTTP API on an Express application. `close` closes all open event streams. */
 export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: () => void } {
-  const { view, clock, authenticate, dryRunFor, epoch, extension } = options;
+  const { view, clock, authenticate, dryRunFor, planner, epoch, extension } = options;
   const stream = new ResourceChangeStream({ view, clock, epoch });
   const limiter = new ConcurrencyLimiter();
-  const context: WebContext = { view, authenticate, limiter, dryRunFor, stream };
+  const context: WebContext = { view, authenticate, limiter, dryRunFor, planner, stream };
   const assets = mountAssets(app);
   const sendPage = (request: Request, response: Response, page: WebPage, namespaces: string[] = []): Promise<void> => {
     const document = renderHtmlDocument(page, {

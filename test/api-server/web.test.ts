@@ -8,6 +8,7 @@ import { startWebServer, type HttpServer } from '../../src/runtime/server/http.t
 import { systemClock, systemRandom } from '../../src/runtime/system.ts';
 import { createClusterAuthenticator } from '../../src/web/access/cluster-access.ts';
 import { dryRunAsRequestUser } from '../../src/web/access/in-cluster.ts';
+import { createPlan } from '../../src/plan/plan.ts';
 import { mountWebUiAndApi } from '../../src/web/web.ts';
 import { silentLogger } from '../support/test-cluster.ts';
 import { applyAll, kubectl } from './kubectl.ts';
@@ -89,6 +90,7 @@ beforeAll(async () => {
         view,
         clock: systemClock,
         authenticate: createClusterAuthenticator({ client, clock: systemClock, view }),
+        planner: createPlan,
         dryRunFor: dryRunAsRequestUser(client),
         requiresSignIn: true,
         epoch: 'e',

@@ -4,6 +4,7 @@ import { startHealthAndMetricsServer } from '../../src/runtime/server/http.ts';
 import type { OperatorView } from '../../src/runtime/server/operator-view.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 import { createDryRunPatch, type RequestAuthenticator } from '../../src/web/access/access.ts';
+import { createPlan } from '../../src/plan/plan.ts';
 import { mountWebUiAndApi, type WebUiExtension } from '../../src/web/web.ts';
 import type { TestCluster } from './test-cluster.ts';
 import { visibleText } from './messages.ts';
@@ -42,6 +43,7 @@ export async function startTestWebServer(
         view,
         clock: cluster.clock,
         authenticate: access,
+        planner: createPlan,
         dryRunFor: () => dryRun,
         epoch: 'e',
         extension,

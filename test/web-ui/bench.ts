@@ -12,6 +12,7 @@ import { loopbackAuthenticator } from '../../src/web/access/access.ts';
 import { getDiagram } from '../../src/diagram/layout.ts';
 import { renderSvg } from '../../src/diagram/svg.ts';
 import { loadWebAssets } from '../../src/web/assets.ts';
+import { createPlan } from '../../src/plan/plan.ts';
 import { mountWebUiAndApi } from '../../src/web/web.ts';
 import { fakeViewWithMemcacheds, openBrowser, openMonitoredPage, unavailableDryRun, waitUntilLive } from './harness.ts';
 
@@ -45,6 +46,7 @@ async function withServer<T>(
         view,
         clock: systemClock,
         authenticate: loopbackAuthenticator,
+        planner: createPlan,
         dryRunFor: () => unavailableDryRun,
         epoch: 'b',
       })),

@@ -19,6 +19,7 @@ import {
   type RequestAuthenticator,
   type DryRunPatch,
 } from '../../src/web/access/access.ts';
+import { createPlan } from '../../src/plan/plan.ts';
 import { mountWebUiAndApi, type WebUiExtension } from '../../src/web/web.ts';
 import { createPlayground } from '../../src/playground/playground.ts';
 import { silentLogger } from '../support/test-cluster.ts';
@@ -236,6 +237,7 @@ export async function serveWebUi(
         view,
         clock: systemClock,
         authenticate: access,
+        planner: createPlan,
         dryRunFor: () => dryRun,
         epoch,
         requiresSignIn,

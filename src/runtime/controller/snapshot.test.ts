@@ -3,7 +3,7 @@ import { createReadyCluster, minimalControlPlane } from '../../../test/support/t
 import { Builtin } from '../../kube/object.ts';
 import { memcached } from '../../machines/kinds/memcached.ts';
 import { ownerReconcileKey } from './keys.ts';
-import { parseCustomResource } from './snapshot.ts';
+import { parseCustomResource, reachableSecretNames } from './snapshot.ts';
 
 interface Pod {
   readonly spec: {
@@ -24,14 +24,10 @@ it('declares every Secret that a control plane Pod reads, so that its values can
     const [name, namespace = '', instance = ''] = key.split('/');
     const kind = view.kinds.find(({ declaration }) => declaration.kind === name)!;
     if (!declaredSecrets.has(key)) {
-      const inspection = await view.evaluate(
-        kind,
-        view.find(kind, { namespace, name: instance })!,
-        new AbortController().signal,
-      );
+      const cr = parseCustomResource(kind, view.find(kind, { namespace, name: instance })!);
       declaredSecrets.set(
         key,
-        new Set(typeof inspection === 'string' ? [] : inspection.dependencies.map((entry) => entry.name)),
+        new Set(typeof cr === 'string' ? [] : reachableSecretNames(operator.caches, view.kinds, kind, cr)),
       );
     }
     const { volumes = [], containers } = (pod as unknown as Pod).spec;

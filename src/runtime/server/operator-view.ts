@@ -19,11 +19,17 @@ import type { ReconcileContext } from '../controller/context.ts';
 import { listEventsForObject } from '../controller/list-events.ts';
 import { reconcileKey, ownerReconcileKey } from '../controller/keys.ts';
 import { getTerminationState } from '../controller/live-reads.ts';
-import { parseCustomResource, reachableSecretNames, buildClusterSnapshot } from '../controller/snapshot.ts';
+import { parseCustomResource, buildClusterSnapshot } from '../controller/snapshot.ts';
 
 /** A read-only view of the operator's state. A standby replica has the same view as the leader. */
 export interface OperatorView {
   readonly kinds: readonly KindDefinition[];
+  /** The read access and the settings that are needed to copy the cluster for a plan. */
+  readonly environment: {
+    readonly client: Pick<KubeClient, 'get' | 'list'>;
+    readonly settings: ReconcileContext['config'];
+    readonly operatorNamespace: string;
+  };
   now(): number;
   /** Returns false until the caches have loaded all objects. Until then, lists can be incomplete. */
   isSynced(): boolean;
@@ -60,13 +66,19 @@ export interface ResourceEvaluation {
   readonly skippedStates: readonly string[];
   /** The actions that the next reconcile would execute. */
   readonly actions: readonly Action[];
-  /** The custom resources and Secrets that the resource depends on. */
-  readonly dependencies: readonly { readonly kind: string; readonly name: string }[];
 }
 
 type ViewContext = Pick<
   ReconcileContext,
-  'caches' | 'clock' | 'config' | 'effectContext' | 'kinds' | 'redactor' | 'podEventDiagnoser' | 'terminatingNamespaces'
+  | 'caches'
+  | 'clock'
+  | 'config'
+  | 'effectContext'
+  | 'kinds'
+  | 'operatorNamespace'
+  | 'redactor'
+  | 'podEventDiagnoser'
+  | 'terminatingNamespaces'
 > & {
   readonly client: KubeClient;
   readonly isSynced: () => boolean;
@@ -92,6 +104,7 @@ export function createOperatorView(context: ViewContext): {
   types.set(qualifiedResourceName(Builtin.Pod), Builtin.Pod);
   const view: OperatorView = {
     kinds,
+    environment: { client, settings: context.config, operatorNamespace: context.operatorNamespace },
     now: () => clock.now(),
     isSynced: context.isSynced,
     all: (kind) => caches.all(kind.type),
@@ -123,20 +136,11 @@ export function createOperatorView(context: ViewContext): {
       const { machineInput, actions, skippedStates = [] } = observeCustomResource(kind, parsed, snapshot);
       const decision = nextState(kind, readStoredStatus(cr)?.machine, machineInput);
       const activeIds = new Set(decision.effects.map(effectKey));
-      const resourceRefs = Object.values(kind.plan.dependencies ?? {}).flatMap((dependency) => {
-        const name = dependency.ref(parsed.spec);
-        return name === undefined ? [] : [{ kind: dependency.kind, name }];
-      });
-      const secrets = reachableSecretNames(caches, kinds, kind, parsed).map((name) => ({
-        kind: Builtin.Secret.kind,
-        name,
-      }));
       return {
         machineInput,
         decision,
         skippedStates,
         actions: [...actions].flatMap(([id, actionsOfResource]) => (activeIds.has(id) ? actionsOfResource : [])),
-        dependencies: [...resourceRefs, ...secrets],
       };
     },
     subscribe: (listener) => {

@@ -3,6 +3,7 @@ import type { Express, Request } from 'express';
 import type { HttpKubeClient } from '../../runtime/client/client.ts';
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import { systemClock } from '../../runtime/system.ts';
+import { createProcessPlanner } from '../plan-process.ts';
 import { mountWebUiAndApi } from '../web.ts';
 import { createDryRunPatch, getBearerToken, type DryRunPatch } from './access.ts';
 import { createClusterAuthenticator } from './cluster-access.ts';
@@ -27,12 +28,18 @@ export function dryRunAsRequestUser(client: HttpKubeClient): (request: Request) 
  * Mounts the web UI for an operator in a cluster. The API server authenticates users, and RBAC determines which
  * resources they see.
  */
-export function mountInClusterWebUi(app: Express, view: OperatorView, client: HttpKubeClient): { close: () => void } {
+export function mountInClusterWebUi(
+  app: Express,
+  view: OperatorView,
+  client: HttpKubeClient,
+  planEntry: string,
+): { close: () => void } {
   return mountWebUiAndApi(app, {
     view,
     clock: systemClock,
     authenticate: createClusterAuthenticator({ client, clock: systemClock, view }),
     dryRunFor: dryRunAsRequestUser(client),
+    planner: createProcessPlanner(planEntry),
     requiresSignIn: true,
     epoch: randomBytes(6).toString('hex'),
   });

@@ -5,6 +5,7 @@ import { startWebServer, type HttpServer } from '../../runtime/server/http.ts';
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import { systemClock } from '../../runtime/system.ts';
 import { HttpProblemError } from '../api/problem.ts';
+import { createPlan } from '../../plan/plan.ts';
 import { mountWebUiAndApi } from '../web.ts';
 import { allowAllAuthorizer, getBearerToken } from './access.ts';
 
@@ -32,6 +33,7 @@ beforeEach(async () => {
         view,
         clock,
         epoch: 'e',
+        planner: createPlan,
         dryRunFor: () => () => Promise.reject(new Error('unexpected dry run')),
         requiresSignIn: true,
         authenticate: (request) =>

@@ -26,7 +26,8 @@ import {
 } from '../../diagram/overlay.ts';
 import { getTransitionHistory } from '../../diagnosis/history/replay.ts';
 import { sendTextResponse } from '../send.ts';
-import { InvalidPreviewError, previewChange, ChangePreview, PreviewRequest } from '../preview.ts';
+import { Plan, PlanError } from '../../plan/schema.ts';
+import { previewChange, PreviewRequest } from '../preview.ts';
 import { ResourceDiagnosis, createSummaryLookup, diagnoseResource } from '../diagnosis.ts';
 import { findRootCause } from '../../diagnosis/root-cause.ts';
 import { buildOpenApiDocument } from './openapi.ts';
@@ -203,18 +204,8 @@ export const apiRoutes: readonly ApiRoute[] = [
     },
   ),
   {
-    ...resourceRoute(
-      '/whatif',
-      'Preview the effect of a spec change or of assumed step results. The cluster is not modified.',
-      ChangePreview,
-      ({ kind, cr }, { context, authorizer, body, request }) =>
-        previewChange(
-          { view: context.view, authorizer, dryRun: context.dryRunFor(request) },
-          kind,
-          cr,
-          body,
-          abortSignalForRequest(request),
-        ),
+    ...resourceRoute('/whatif', 'Plan a spec change. The cluster is not modified.', Plan, ({ kind, cr }, input) =>
+      previewChange(input, kind, cr, input.body as PreviewRequest),
     ),
     method: 'post',
     body: PreviewRequest,
@@ -407,7 +398,7 @@ function validateInput(schema: z.ZodObject, value: unknown, inputName: string): 
 /** Converts any error to an HTTP problem. Unexpected errors become a generic 500 that reveals no internal details. */
 export function toHttpProblem(error: unknown): HttpProblemError {
   if (error instanceof HttpProblemError) return error;
-  if (error instanceof InvalidPreviewError) return new HttpProblemError(422, 'Preview failed', error.message);
+  if (error instanceof PlanError) return new HttpProblemError(422, 'Preview failed', error.message);
   const { status, message } = error as { status?: unknown; message?: unknown };
   if (typeof status === 'number' && status < 500) return new HttpProblemError(status, 'Bad request', String(message));
   return new HttpProblemError(

@@ -1,15 +1,25 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
+import type { Plan } from '../../../src/plan/schema.ts';
+import { expectPlanToComeTrue } from '../../support/plan-oracle.ts';
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
 import { isGate } from '../../support/tier.ts';
 import { openPage, submitPassword } from '../services/browser.ts';
 import { listStartedJobNames } from '../support/cluster.ts';
-import { patchControlPlaneSpec, showOvnNorthbound } from '../support/control-plane.ts';
+import { showOvnNorthbound } from '../support/control-plane.ts';
 import { expectRecoveryFrom, rotateSecretAndWait, waitForStableReady } from '../support/disruption.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { requestThroughGateway, type OpenStackResource } from '../support/gateway.ts';
-import { getObject, kubectl, kubectlTimeoutFlag, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
+import {
+  applyObject,
+  getObject,
+  kubectl,
+  kubectlTimeoutFlag,
+  listObjects,
+  readClusterInfo,
+  waitFor,
+} from '../support/kubectl.ts';
 import {
   controlPlaneName,
   controlPlaneNamespace as namespace,
@@ -26,7 +36,14 @@ import {
   referenceDomain,
   type ReferenceCloud,
 } from '../support/reference-cloud.ts';
-import { startTrafficGenerator, stopTrafficGenerator } from '../support/requests.ts';
+import { planControlPlaneChange } from '../support/plan.ts';
+import {
+  findApiOutages,
+  readApiCheckResults,
+  waitForApisResponding,
+  startTrafficGenerator,
+  stopTrafficGenerator,
+} from '../support/requests.ts';
 import { runTempest } from '../support/tempest.ts';
 import { expectOnlyDeclaredConnections } from './port-scan.ts';
 import { createImage, createServer, createWorkload, readSecret } from './workloads.ts';
@@ -208,20 +225,38 @@ describe('The reference cloud', () => {
     expect(passed.length).toBeGreaterThanOrEqual(85);
   });
 
+  it('has no pending change in the plan of its manifest', async () => {
+    expect((await planControlPlaneChange({})).plan).toMatchObject({ result: 'NoChange', warnings: [] });
+  });
+
+  it.skipIf(isGate).each([
+    [{ nodeSelector: { role: 'contrl' } }, { nodeSelector: null }],
+    [{ mariadb: { resources: { requests: { cpu: '500' } } } }, { mariadb: null }],
+    [{ availability: 'HA' }, { availability: null }],
+  ])('holds the mistake %j as planned, and fails no request', async (mistake, revert) => {
+    expect(await applyAsPlanned(mistake)).toMatchObject({ result: 'Held', workloads: [], downtime: [] });
+    expect(await applyAsPlanned(revert)).toMatchObject({ result: 'Change', workloads: [] });
+  });
+
+  it
+    .skipIf(isGate)
+    .each([
+      { nova: { extraConfig: [{ file: 'nova.conf', section: 'scheduler', key: 'max_attempts', value: '5' }] } },
+      { placement: { policyOverrides: { 'placement:traits:delete': '!' } } },
+      { memcached: { image: 'quay.io/openstack.kolla/memcached:2026.2-ubuntu-noble' }, mariadb: { release: '2026.2' } },
+      { podLabels: { team: 'a' } },
+    ])('applies %j as planned', async (spec) => {
+    expect((await applyAsPlanned(spec)).workloads).not.toEqual([]);
+  });
+
   it.skipIf(isGate)('upgrades to the next release while all APIs keep serving', async () => {
     const [next = ''] = allowedUpgradeTargets(defaultRelease);
     const expectIntactWorkload = await createWorkload(cloud);
-    // The traffic generator downloads an image of the admin project, in which its user is a member.
-    await createImage({ ...cloud, member: cloud.admin });
     await runScheduledBackup();
-    await startTrafficGenerator(namespace, `${controlPlaneName}-keystone`, { publicDomain: referenceDomain });
-    const getRelease = ['get', '-n', namespace, `nova/${controlPlaneName}-nova`, '-o=jsonpath={.spec.release}'];
+    await startTraffic();
     await expectRecoveryFrom({
       description: `upgrade from ${defaultRelease} to ${next}`,
-      change: async () => {
-        await patchControlPlaneSpec({ release: next });
-        await waitFor('the upgrade of Nova to start', 600, async () => (await kubectl(getRelease)) === next, 5000);
-      },
+      change: () => applyAsPlanned({ release: next }),
       reruns: [
         ...services.map((service) => `${service}-db-sync`),
         'cinder-db-clean-up',
@@ -276,6 +311,27 @@ describe('The reference cloud', () => {
     await kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(180)]);
   });
 });
+
+async function startTraffic(): Promise<void> {
+  // The traffic generator downloads an image of the admin project, in which its user is a member.
+  await createImage({ ...cloud, member: cloud.admin });
+  await startTrafficGenerator(namespace, `${controlPlaneName}-keystone`, { publicDomain: referenceDomain });
+}
+
+/** Plans and applies a change under continuous requests. Only an API whose downtime the plan names may fail. */
+async function applyAsPlanned(spec: object): Promise<Plan> {
+  if ((await getObject(namespace, 'pod', 'requests')) === undefined) await startTraffic();
+  const { manifest, plan } = await planControlPlaneChange(spec);
+  const start = Date.now();
+  await expectPlanToComeTrue(readClusterInfo().kubeconfig, plan, () => applyObject(manifest), 1500);
+  console.log(`${JSON.stringify(spec)}: ${(Date.now() - start) / 1000} s, estimated ${plan.estimatedSeconds} s`);
+  await waitForApisResponding(namespace, Date.now(), 180);
+  const failed = Array.from(findApiOutages(await readApiCheckResults(namespace, start)).keys(), (check) =>
+    check.replace('login', 'keystone').replace('image download', 'glance'),
+  );
+  expect(failed.filter((service) => !plan.downtime.some(({ resource }) => resource.endsWith(service)))).toEqual([]);
+  return plan;
+}
 
 /** The operator deletes a failed Job before it retries, so only the Events show every failed attempt. */
 async function expectNoPodFailures(): Promise<void> {

@@ -79,8 +79,12 @@ export const planCommand: CommandDefinition<Flags> = {
     const namespace = selectNamespace(manifests, context);
     const { warnings, ...operator } = await findOperator(context, namespace, flags.operatorFlags);
     const copy = await readClusterCopy(client, cli.kinds, { ...operator, namespace, time: cli.clock.now() });
-    const request = { copy, changes: toChanges(manifests, flags.delete) };
-    const plan = await (await loadPlanner()).createPlan(cli.kinds, request, (change) => dryRun(client, change));
+    const request = {
+      copy,
+      changes: toChanges(manifests, flags.delete),
+      admit: (change: AppliedChange) => dryRun(client, change),
+    };
+    const plan = await (await loadPlanner()).createPlan(cli.kinds, request);
     return report(cli, { ...plan, warnings: [...warnings, ...plan.warnings] }, flags);
   },
 };

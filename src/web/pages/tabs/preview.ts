@@ -1,9 +1,14 @@
 import { parse as parseYaml, stringify } from 'yaml';
 import type { WithPodTemplate } from '../../../kube/object.ts';
-import { abortSignalForRequest } from '../../context.ts';
-import { stepProgressLabel } from '../../../diagnosis/health.ts';
-import { html, type Html } from '../../../markup/html.ts';
-import { InvalidPreviewError, previewChange, type ChangePreview } from '../../preview.ts';
+import { layoutStateMachine } from '../../../diagram/layout.ts';
+import { buildPathOverlay } from '../../../diagram/overlay.ts';
+import { renderSvg } from '../../../diagram/svg.ts';
+import { selectVisibleNodes } from '../../../diagram/visible-nodes.ts';
+import { html, unescapedHtml, type Html } from '../../../markup/html.ts';
+import { PlanError, type Plan } from '../../../plan/schema.ts';
+import { listPlanSections, summarizePlan, type PlanSection } from '../../../plan/sections.ts';
+import { previewChange } from '../../preview.ts';
+import { hasNarrowScreen, renderCanvas, renderZoomControls } from '../canvas.ts';
 import { renderCard, renderHtmlTable } from '../components.ts';
 import type { ResourceTabContext } from './tab.ts';
 import { highlightYaml } from './yaml.ts';
@@ -13,14 +18,13 @@ export async function renderPreviewTab(tab: ResourceTabContext): Promise<Html> {
   const { kind, cr, summary, children, href } = tab;
   const text = tab.query['spec'];
   const result = text === undefined ? undefined : await previewFromYaml(tab, text);
+  const example = 'podLabels' in kind.declaration.spec.shape ? 'podLabels:\n  team: platform\n' : '';
   const images = imagesOf(children.shown);
-  const form = html`<p class="note">
-      The preview runs the state machine on a copy of the resource. The cluster is not modified.
-    </p>
+  const form = html`<p class="note">The preview runs the operator on a copy of the cluster, and changes nothing.</p>
     <form method="get" action="${href}">
       <label
-        >Spec fields to change (YAML)<textarea name="spec" rows="5" spellcheck="false">
-${text ?? 'replicas: 3\n'}</textarea>
+        >Spec fields to change (YAML, null removes a field)<textarea name="spec" rows="5" spellcheck="false">
+${text ?? example}</textarea>
       </label>
       <p><button class="button primary">Preview</button></p>
     </form>`;
@@ -28,17 +32,21 @@ ${text ?? 'replicas: 3\n'}</textarea>
     html`<span class="mono">${field}</span>`,
     description ?? '',
   ]);
-  return html`<div class="columns">
-      <div>
-        ${renderCard('Preview a change', form)}
-        ${typeof result === 'string' ? html`<p class="message failed">${result}</p>` : result && renderPreview(result, kind.stepNames)}
-      </div>
-      ${renderCard(
-        'Current spec',
-        html`<pre class="yaml" tabindex="0">${highlightYaml(stringify(cr['spec'] ?? {}, { lineWidth: 0 }))}</pre>
-          ${images.length > 0 && html`<p class="note">Images in use: ${images.map((image, index) => html`${index === 0 ? '' : ', '}<code>${image}</code>`)}.</p>`}`,
-      )}
-    </div>
+  const currentSpec = renderCard(
+    'Current spec',
+    html`<pre class="yaml" tabindex="0">${highlightYaml(stringify(cr['spec'] ?? {}, { lineWidth: 0 }))}</pre>
+      ${images.length > 0 && html`<p class="note">Images in use: ${images.map((image, index) => html`${index === 0 ? '' : ', '}<code>${image}</code>`)}.</p>`}`,
+  );
+  const input = html`${renderCard('Preview a change', form)}
+  ${typeof result === 'string' && html`<p class="message failed">${result}</p>`}`;
+  return html`${
+      typeof result === 'object'
+        ? [input, renderPlan(tab, result), currentSpec]
+        : html`<div class="columns">
+            <div>${input}</div>
+            ${currentSpec}
+          </div>`
+    }
     <details class="card" id="spec-fields">
       <summary>${summary.kind} spec fields</summary>
       ${renderHtmlTable(['Field', 'Description'], fields)}
@@ -46,23 +54,14 @@ ${text ?? 'replicas: 3\n'}</textarea>
 }
 
 /** Previews a spec change given as YAML. Returns an error message if the input is invalid. */
-async function previewFromYaml(
-  { context, authorizer, kind, cr, request }: ResourceTabContext,
-  text: string,
-): Promise<ChangePreview | string> {
+async function previewFromYaml(tab: ResourceTabContext, text: string): Promise<Plan | string> {
   try {
     const spec = parseSpecYaml(text);
     if (typeof spec !== 'object' || spec === null || Array.isArray(spec))
       return 'The input must be a YAML map of spec fields, such as `replicas: 3`.';
-    return await previewChange(
-      { view: context.view, authorizer, dryRun: context.dryRunFor(request) },
-      kind,
-      cr,
-      { spec: spec as Record<string, unknown> },
-      abortSignalForRequest(request),
-    );
+    return await previewChange(tab, tab.kind, tab.cr, { spec: spec as Record<string, unknown> });
   } catch (error) {
-    if (error instanceof InvalidPreviewError) return error.message;
+    if (error instanceof PlanError) return error.message;
     throw error;
   }
 }
@@ -76,15 +75,15 @@ const maxYamlLength = 2048;
 /** Parses user input as YAML. Aliases are rejected because they can be circular or expand exponentially. */
 function parseSpecYaml(text: string): unknown {
   if (text.length > maxYamlLength)
-    throw new InvalidPreviewError(
+    throw new PlanError(
       `The input must be at most ${maxYamlLength} characters. Enter only the fields to change, or send larger input as JSON to POST /api/v1/…/whatif.`,
     );
   try {
     return parseYaml(text, { maxAliasCount: 0, logLevel: 'error' });
   } catch (error) {
     if (error instanceof ReferenceError)
-      throw new InvalidPreviewError('YAML aliases (*name) are not supported. Specify each value in full.');
-    throw new InvalidPreviewError(error instanceof Error ? error.message : String(error));
+      throw new PlanError('YAML aliases (*name) are not supported. Specify each value in full.');
+    throw new PlanError(error instanceof Error ? error.message : String(error));
   }
 }
 
@@ -97,58 +96,59 @@ function imagesOf(children: readonly WithPodTemplate[]): string[] {
   return [...new Set(containers.flatMap(({ image }) => image ?? []))].sort();
 }
 
-/**
- * Renders the headline of a change preview. The headline names the state that the resource would enter, and the states
- * that would follow.
- */
-function renderPreviewHeadline({ from, to, steps, transitions }: ChangePreview, order: readonly string[]): Html {
-  const onward = transitions.filter(({ direction, workflow }) => direction === 'forward' && workflow === undefined);
-  if (from === to) {
-    const message = onward.find(({ satisfied }) => !satisfied)?.guard?.message ?? '';
-    return html`The resource would stay in state
-      <strong>${to}</strong>${message === '' ? '.' : `. The next step is not complete: ${message}`}`;
-  }
-  const stages = ['Pending', ...order, 'Ready'];
-  const [start, target] = [stages.indexOf(from), stages.indexOf(to)];
-  const direction = start < 0 || target < 0 ? '' : target < start ? 'back ' : 'forward ';
-  const blockedStep = steps.find(({ progress }) => progress === 'blocked');
-  const firstChanged = to === 'Progressing' ? stages.indexOf(steps.find(({ healthy }) => !healthy)?.name ?? '') : -1;
-  const next = target < 0 || onward.length === 0 ? firstChanged : target + 1;
-  const remainingStates = next < 0 ? [] : stages.slice(next);
-  const continuation =
-    blockedStep !== undefined
-      ? ` and then be blocked: ${blockedStep.message}`
-      : remainingStates.length > 0
-        ? `. It would then continue through ${remainingStates.join(' → ')} as each step completes.`
-        : '.';
-  return html`The resource would move from state <strong>${from}</strong> ${direction}to
-    <strong>${to}</strong>${continuation}`;
+const messageClasses = { NoChange: 'done', Change: 'active', Disruptive: 'waiting', Held: 'failed' };
+
+function renderPlan(tab: ResourceTabContext, plan: Plan): Html {
+  const { headline, facts } = summarizePlan(plan);
+  const summary = html`<p class="message ${messageClasses[plan.result]}">${headline}</p>
+    ${
+      facts.length > 0 &&
+      html`<dl class="facts">
+        ${facts.map(
+          ([label, value]) =>
+            html`<dt>${label}</dt>
+              <dd>${value}</dd>`,
+        )}
+      </dl>`
+    }`;
+  const sections = listPlanSections(plan);
+  const cards = sections.map((section) => renderCard(section.title, renderSection(section)));
+  // The diagram follows the lists of risks, and precedes the details.
+  const position = Math.max(
+    0,
+    sections.findIndex(({ format }) => format !== 'list'),
+  );
+  return html`<div id="preview">
+    ${renderCard('Plan', summary)} ${cards.slice(0, position)} ${renderPredictedPath(tab, plan)}
+    ${cards.slice(position)}
+  </div>`;
 }
 
-function renderPreview(preview: ChangePreview, order: readonly string[]): Html {
-  const { steps, requests } = preview;
-  return html`<div class="card" id="preview">
-    <p class="message active">${renderPreviewHeadline(preview, order)}</p>
-    ${
-      steps.length === 0
-        ? html`<p>No step would change.</p>`
-        : html`${renderHtmlTable(
-            ['Step', 'Current status', 'Predicted status', 'Message'],
-            steps.map((step) => [
-              step.name,
-              stepProgressLabel(step.before),
-              `${stepProgressLabel(step.progress)}${step.progress === 'done' && !step.healthy ? ', update pending' : ''}`,
-              step.message,
-            ]),
-          )}`
-    }
-    ${
-      requests.length === 0
-        ? html`<p>The operator would not modify any objects.</p>`
-        : html`<p>The operator would start with these actions:</p>
-            <ul>
-              ${requests.map(({ verb, object, why }) => html`<li>${verb} <strong>${object}</strong>${why === undefined ? '' : `: ${why}`}</li>`)}
-            </ul>`
-    }
-  </div>`;
+function renderSection(section: PlanSection): Html {
+  if (section.format === 'table') return renderHtmlTable(section.columns, section.rows);
+  if (section.format === 'list')
+    return html`<ul>
+      ${section.rows.map((row) => html`<li>${row}</li>`)}
+    </ul>`;
+  return html`<pre class="yaml" tabindex="0">${section.rows.join('\n')}</pre>`;
+}
+
+function renderPredictedPath({ geometry, summary, request }: ResourceTabContext, plan: Plan): Html | false {
+  const paths = plan.paths
+    .filter(({ resource }) => resource === `${summary.kind}/${summary.name}`)
+    .map(({ workflow, states }) => states.map((state) => (workflow ? `${workflow}.${state}` : state)));
+  if (paths.length === 0) return false;
+  const layout = layoutStateMachine(
+    geometry,
+    selectVisibleNodes(geometry, paths.flat(), '', []),
+    hasNarrowScreen(request),
+  );
+  const svg = renderSvg(layout, buildPathOverlay(paths, plan.result === 'Held'));
+  return html`<section class="card chart" aria-label="Predicted path">
+    <div class="chart-toolbar">
+      <h2>Predicted path</h2>
+      ${renderZoomControls()}
+    </div>
+    ${renderCanvas('diagram', unescapedHtml(svg))}
+  </section>`;
 }

@@ -1,0 +1,222 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { stringify } from 'yaml';
+import { createTestCli } from '../../../../test/support/cli.ts';
+import { createReadyCluster, isReady, keystoneStack, type TestCluster } from '../../../../test/support/test-cluster.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { defaultOperatorConfig } from '../../../machines/openstack/operator.ts';
+import { Plan } from '../../../plan/schema.ts';
+import { runCli } from '../../run.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'plan-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const manifest = (kind: string, spec: object = {}) => ({
+  apiVersion: 'openstack.k8s.io/v1alpha1',
+  kind,
+  metadata: { name: kind.toLowerCase() },
+  spec,
+});
+const secret = (password: string) => ({
+  apiVersion: 'v1',
+  kind: 'Secret',
+  metadata: { name: 'mine', namespace: 'default' },
+  stringData: { password },
+});
+const newImage = { image: 'quay.io/openstack.kolla/keystone:new' };
+
+function writeManifests(name: string, documents: readonly (object | string)[]): string {
+  writeFileSync(
+    join(folder, name),
+    documents.map((each) => (typeof each === 'string' ? each : stringify(each))).join('---\n'),
+  );
+  return join(folder, name);
+}
+
+/** Runs the command, and asserts that it writes nothing. Without a cluster, any connection fails. */
+async function run(cluster: TestCluster | undefined, documents: readonly (object | string)[], ...flags: string[]) {
+  let output = '';
+  const version = cluster?.world.api.store.version;
+  const cli = createTestCli(
+    { client: cluster?.admin, clock: cluster?.clock } as never,
+    (text) => (output += text),
+    cluster ? {} : { connect: () => Promise.reject(new Error('no kubeconfig')) },
+  );
+  const code = await runCli(['plan', '-f', writeManifests('new.yaml', documents), ...flags], cli);
+  expect(cluster?.world.api.store.version).toBe(version);
+  return { code, output };
+}
+
+async function plan(...args: Parameters<typeof run>) {
+  const { code, output } = await run(...args, '-o', 'json');
+  expect(output).toMatch(/^{/);
+  return { code, ...Plan.parse(JSON.parse(output)) };
+}
+
+describe('kubectl openstack plan', () => {
+  it.each([
+    ['Keystone', {}, { code: 0, jobs: [], workloads: [], paths: [] }],
+    ['Keystone', { replicas: 3 }, { code: 1, workloads: [{ action: 'scale', pods: 2 }] }],
+    [
+      'Keystone',
+      newImage,
+      { code: 1, jobs: [{ object: 'Job/keystone-db-sync' }], estimatedSeconds: expect.any(Number) },
+    ],
+    ['Keystone', { policyOverrides: { a: '!' } }, { code: 1, jobs: [{ isCheck: true }] }],
+    ['MariaDB', { podLabels: { a: 'b' } }, { code: 2, downtime: [{ resource: 'Keystone/keystone' }] }],
+    ['MariaDB', { storage: { size: '100Gi' } }, { code: 2, irreversible: [{ resource: 'MariaDB/mariadb' }] }],
+    ['Keystone', { image: 'example.org/a:1' }, { code: 4, workloads: [], holds: [{ resource: 'Keystone/keystone' }] }],
+  ])('plans %s with %j', async (kind, spec, expected) => {
+    expect(await plan(await createReadyCluster(keystoneStack), [manifest(kind, spec)])).toMatchObject(expected);
+  });
+
+  it('removes a field of the last apply, and keeps a field that a patch set', async () => {
+    const cluster = await createReadyCluster(keystoneStack);
+    await cluster.apply('Keystone', 'keystone', { podLabels: { a: 'b' } });
+    await cluster.admin.mergePatch(
+      cluster.typeOf('Keystone'),
+      { namespace: 'default', name: 'keystone' },
+      { spec: newImage },
+    );
+    expect((await plan(cluster, [manifest('Keystone')])).changes).toMatchObject([
+      { fields: [{ path: 'spec.podLabels.a', before: 'b' }] },
+    ]);
+  });
+
+  it('continues an upgrade without repeating its migration, and plans its rollback', async () => {
+    const cluster = await createReadyCluster(keystoneStack);
+    await cluster.start();
+    cluster.world.overridePodBehavior(
+      (pod) => JSON.stringify(pod['spec']).includes(':2026.2') && pod.metadata.name.includes('api'),
+      { pullMs: 60_000 },
+    );
+    await cluster.apply('Keystone', 'keystone', { release: '2026.2' });
+    await cluster.clock.advance(10_000);
+    expect(await plan(cluster, [manifest('Keystone', { release: '2026.2' })])).toMatchObject({
+      code: 1,
+      changes: [],
+      jobs: [],
+      workloads: [{ action: 'restart' }],
+    });
+    expect(await plan(cluster, [manifest('Keystone', { release: '2026.1' })])).toMatchObject({ code: 1, downtime: [] });
+  });
+
+  it('reports a crash that the change does not repair', async () => {
+    const cluster = await createReadyCluster(keystoneStack);
+    await cluster.start();
+    cluster.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('keystone-api'), { crash: true });
+    await cluster.clock.advance(60_000);
+    expect(await plan(cluster, [manifest('Keystone')])).toMatchObject({ code: 4 });
+    expect(await plan(cluster, [manifest('Keystone', newImage)])).toMatchObject({ holds: [] });
+    expect(await plan(cluster, [manifest('Memcached')])).toMatchObject({ code: 0 });
+  });
+
+  it.each(['Retain', 'Delete'])(
+    'lists the data that a deletion with the policy %s destroys',
+    async (deletionPolicy) => {
+      const cluster = await createReadyCluster(keystoneStack);
+      await cluster.apply('Keystone', 'keystone', { deletionPolicy });
+      const { code, deletedData } = await plan(cluster, [manifest('Keystone')], '--delete');
+      const expected = expect.arrayContaining(['Job/keystone-db-drop', 'Secret/keystone-credential-keys']);
+      expect([code, deletedData.map(({ object }) => object)]).toEqual([2, deletionPolicy === 'Delete' ? expected : []]);
+    },
+  );
+
+  it('masks the old, the current and the new password', async () => {
+    const cluster = await createReadyCluster(keystoneStack);
+    const operator = await cluster.start();
+    await cluster.admin.create(Builtin.Secret, secret('hunter$1'));
+    await cluster.apply('Keystone', 'keystone', { database: { secretName: 'mine' } });
+    await cluster.clock.advance(10_000);
+    expect(isReady(cluster.cr('Keystone', 'keystone'))).toBe(true);
+    operator.kill();
+    await cluster.admin.mergePatch(Builtin.Secret, secret('').metadata, secret("hunter'2"));
+    const { output, code } = await run(cluster, [secret('hunter@3')]);
+    expect(output).toMatch(/^ {2}- connection = mysql.*\(sensitive\)@/m);
+    expect(output).not.toMatch(/hunter|aHVudGVy/);
+    expect(code).toBe(2);
+  });
+
+  it('uses the settings of the operator, and warns about its version', async () => {
+    const cluster = await createReadyCluster(keystoneStack);
+    const leader = { version: '9.9.9', settings: { ...defaultOperatorConfig, allowedImages: ['example.org'] } };
+    const metadata = {
+      namespace: 'operator',
+      name: 'openstack-operator',
+      annotations: { 'openstack.k8s.io/leader': JSON.stringify(leader) },
+    };
+    await cluster.admin.create(Builtin.Lease, { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata });
+    expect(await plan(cluster, [manifest('Keystone', { image: 'example.org/a:1' })])).toMatchObject({
+      code: 1,
+      warnings: [expect.stringContaining('9.9.9')],
+    });
+  });
+
+  it.each([
+    [
+      [manifest('Keystone', { replicas: -1, imag: 'a' }), manifest('MariaDB', { replicas: 'two' })],
+      /spec\.imag[^]*Keystone\/keystone: spec\.replicas[^]*MariaDB\/mariadb: spec\.replicas/,
+    ],
+    [[manifest('Keyston')], /Keyston\/keyston: .*Keystone/],
+    [['a: 1\npassword: "hunter\n'], /^Error: \S+new\.yaml:\d(?![^]*hunter)/],
+    [['spec: {}\n'], /new\.yaml:1: .*metadata\.name/],
+  ])('reports all errors of the manifests %j', async (documents, expected) => {
+    expect(await run(await createReadyCluster(keystoneStack), documents)).toEqual({
+      code: 3,
+      output: expect.stringMatching(expected),
+    });
+  });
+});
+
+describe('kubectl openstack plan --from', () => {
+  const stack = (spec: object) => [
+    manifest('MariaDB', { nodeSelector: { role: 'db' }, storage: { storageClassName: 'fast' } }),
+    manifest('Memcached'),
+    manifest('Keystone', { database: { secretName: 'mine' }, ...spec }),
+  ];
+
+  it.each(['text', 'markdown'])('prints %s without a cluster', async (format) => {
+    const from = writeManifests('old.yaml', stack({ replicas: 2 }));
+    expect(
+      await run(
+        undefined,
+        stack({ extraConfig: [{ file: 'keystone.conf', section: 'DEFAULT', key: 'debug', value: 'true' }] }),
+        '--from',
+        from,
+        '-o',
+        format,
+      ),
+    ).toMatchSnapshot();
+  });
+
+  it('deletes an object that only the old manifests contain', async () => {
+    const from = writeManifests('old.yaml', stack({}));
+    expect(await plan(undefined, stack({}).slice(0, 2), '--from', from)).toMatchObject({
+      code: 2,
+      changes: [{ action: 'delete' }],
+    });
+  });
+
+  it('reports the restart of Open vSwitch in a cloud with cert-manager and a Gateway', async () => {
+    const cloud = (ovnNetwork: object) =>
+      [
+        manifest('OpenStackControlPlane', {
+          ovnNetwork,
+          tls: { enabled: true, issuerRef: { name: 'ca' } },
+          endpoints: { public: { domains: ['example.org'], gateway: { name: 'public' } } },
+        }),
+      ].map((each) => Object.assign(each, { metadata: { name: 'cloud' } }));
+    const { code, traffic } = await plan(
+      undefined,
+      cloud({ podLabels: { a: 'b' } }),
+      '--from',
+      writeManifests('old.yaml', cloud({})),
+    );
+    expect([code, traffic.map(({ object }) => object).toSorted()]).toEqual([
+      2,
+      ['DaemonSet/cloud-ovn-controller', 'DaemonSet/cloud-ovn-ovs'],
+    ]);
+  });
+});
