@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { backupSpec, startCloud, type Cloud } from '../../../../test/support/backup-cloud.ts';
 import { createTestCli } from '../../../../test/support/cli.ts';
-import { isReady } from '../../../../test/support/test-cluster.ts';
+import { isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { runCli } from '../../run.ts';
@@ -45,6 +45,13 @@ describe('kubectl openstack backup', () => {
     expect(cloud.names('OpenStackBackup')).toEqual([]);
   });
 
+  it('does not guess between two public keys', async () => {
+    await addSchedule();
+    await addSchedule('other', { publicKeySecretName: 'retired' });
+    expect(await run('backup')).toMatchObject({ code: 3, output: expect.stringContaining('--from') });
+    expect(await run('backup list', { captureKubectl: async () => '' })).toMatchObject({ code: 0 });
+  });
+
   it('lists the manifests in the log of its Job, and deletes that Job', async () => {
     await addSchedule();
     const own = {
@@ -84,6 +91,28 @@ describe('kubectl openstack restore', () => {
     expect([code, isReady(cloud.controlPlane())]).toEqual([0, true]);
     const undo = /run: kubectl openstack (restore .*)/.exec(output)?.[1];
     expect(await run(`${undo} --yes`)).toMatchObject({ code: 0 });
+  });
+
+  it('does not restore later after it has reported a failed undo backup', async () => {
+    const id = await backUp();
+    const repair = cloud.override('upload', { exitCode: 1 });
+    const result = await run(`restore --yes --private-key-secret keys ${id}`);
+    repair();
+    await cloud.clock.advance(5 * 60_000);
+    expect([cloud.names('OpenStackRestore'), cloud.job('c-glance-audit')]).toEqual([[], undefined]);
+    expect(result).toMatchObject({ code: 2, output: expect.stringContaining('--no-backup') });
+  });
+
+  it('does not report a stalled restore as ended', async () => {
+    const id = await backUp();
+    const { admin, world } = cloud;
+    const unsubscribe = world.api.store.subscribe(Builtin.Pod, ({ object: { metadata, status } }) => {
+      if (!metadata.name.includes('-import-') || status?.phase !== 'Running') return;
+      unsubscribe();
+      void admin.delete(Builtin.Secret, { namespace, name: 'keys' });
+    });
+    const result = await run(`restore --yes --private-key-secret keys ${id}`);
+    expect(result).toMatchObject({ code: 2, output: expect.stringMatching(/continues.*Secret\/keys/) });
   });
 
   it.each([

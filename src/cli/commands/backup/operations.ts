@@ -20,6 +20,7 @@ export const fromOption = new Option(
 interface BackupSettings {
   readonly controlPlaneRef: string;
   readonly storage: BackupStorage;
+  readonly publicKeySecretName: string;
   readonly schedule?: string;
   readonly keep?: number;
 }
@@ -28,22 +29,32 @@ const settingsKinds = ['OpenStackBackupSchedule', 'OpenStackBackup'];
 
 /**
  * Returns the spec of the resource in `--from`, or of the default one.
- * @throws UsageError if there is no such resource, or if the candidates use different clouds or storage.
+ * @throws UsageError if there is no such resource, or if the candidates use different clouds or storage. With
+ * `needsKey`, they must also use the same public key.
  */
-export function selectSettings({ cli }: CommandContext, all: readonly ResourceEntry[], from?: string): BackupSettings {
+export function selectSettings(
+  { cli }: CommandContext,
+  all: readonly ResourceEntry[],
+  from?: string,
+  { needsKey = false } = {},
+): BackupSettings {
   const candidates = from
     ? [selectResourceByArgs(cli.kinds, all, [from])].filter(({ cr }) => settingsKinds.includes(cr.kind))
     : (settingsKinds
         .map((kind) => all.filter(({ cr, summary }) => cr.kind === kind && summary.owner === undefined))
         .find((entries) => entries.length > 0) ?? []);
   const specs = candidates.map(({ cr }) => cr.spec as unknown as BackupSettings);
-  const locations = new Set(specs.map(({ controlPlaneRef, storage }) => JSON.stringify([controlPlaneRef, storage])));
+  const locations = new Set(
+    specs.map(({ controlPlaneRef, storage, publicKeySecretName }) =>
+      JSON.stringify([controlPlaneRef, storage, needsKey && publicKeySecretName]),
+    ),
+  );
   if (locations.size === 1 && specs[0] !== undefined) return specs[0];
   const names = candidates.map(({ cr }) => `${cr.kind.toLowerCase()}/${cr.metadata.name}`).join(', ');
   throw new UsageError(
     locations.size === 0
       ? 'The command reads the location of the backups from an OpenStackBackupSchedule or an OpenStackBackup. Create one, as docs/operate/backup.md describes.'
-      : `The backups are in several locations. Select one with --from: ${names}.`,
+      : `The backups use several locations or keys. Select one with --from: ${names}.`,
   );
 }
 

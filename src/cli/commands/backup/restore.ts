@@ -2,10 +2,11 @@ import { Argument, Option } from 'commander';
 import { refOf } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
-import { confirmationReason } from '../../../machines/openstack/backup/spec.ts';
+import { confirmationReason, undoUnavailableReason } from '../../../machines/openstack/backup/spec.ts';
 import { Annotation } from '../../../machines/openstack/operator.ts';
 import { auditConditionType } from '../../../machines/openstack/service/audit.ts';
 import {
+  CommandError,
   ExitCode,
   requireConfirmation,
   timeoutOption,
@@ -88,7 +89,9 @@ export const restoreCommand: CommandDefinition<Flags> = {
       metadata: { annotations: { [Annotation.confirmRestore]: created.metadata.uid } },
     });
     const restore = await followOperation<Status>(context, created, flags.timeout, isConfirmedAndStalled);
-    if (restore.status?.state !== 'Succeeded') throw operationError(restore);
+    // The confirmed restore would otherwise start unattended as soon as the undo backup succeeds.
+    if (restore.status?.cause?.reason === undoUnavailableReason) await cancel(undoError(restore));
+    if (restore.status?.state !== 'Succeeded') throw unfinishedError(restore);
     const { backupID, undoBackupID } = restore.status;
     const keyFlag =
       flags.privateKeySecret === defaultKeySecret ? '' : ` --private-key-secret ${flags.privateKeySecret}`;
@@ -104,6 +107,17 @@ export const restoreCommand: CommandDefinition<Flags> = {
     return ExitCode.success;
   },
 };
+
+function undoError({ status }: StoredResource): CommandError {
+  const advice = 'The restore is canceled. Fix the cause and repeat the command, or add --no-backup';
+  return new CommandError(`${advice}. Its last status was: ${status?.waitingFor}`, ExitCode.failing);
+}
+
+function unfinishedError(restore: StoredResource): CommandError {
+  if (restore.status?.state === 'Failed') return operationError(restore);
+  const message = `${kind}/${restore.metadata.name} is stalled, and continues when you fix the cause: ${restore.status?.waitingFor}`;
+  return new CommandError(message, ExitCode.failing);
+}
 
 function isConfirmedAndStalled({ status }: StoredResource): boolean {
   return status?.cause?.needs === 'UserAction' && status.cause.reason !== confirmationReason;

@@ -41,7 +41,7 @@ import {
   type RestoreScope as Scope,
   type RestoreSpec as Spec,
 } from './restore-spec.ts';
-import { confirmationReason, type CommonSpec } from '../../openstack/backup/spec.ts';
+import { confirmationReason, undoUnavailableReason, type CommonSpec } from '../../openstack/backup/spec.ts';
 
 /** The keys in `checkpoint.jobOutputs` for the UID of the matching control plane, and for the IDs of the two backups. */
 export const RestoreOutput = { controlPlane: 'control-plane', source: 'source', undo: 'undo' } as const;
@@ -183,12 +183,19 @@ function describeUndoBackup(scope: Scope, backup: Backup): BlockedResult {
   const { state, cause, waitingFor = 'It has not started' } = backup.status ?? {};
   const earlier = restoreOf(getMariaDB(scope));
   const isIncomplete = earlier !== undefined && describeRestore(scope, earlier).stalled === true;
+  // The backup would succeed after the other restore, and this one would then replace the repaired data again.
+  if (earlier !== undefined && !isIncomplete) {
+    const message = `OpenStackRestore/${earlier} started to replace the data before it was backed up, so this restore changed nothing`;
+    return { blocked: { ...waitFor(scope, backup, message, undoUnavailableReason).blocked, isFinal: true } };
+  }
   if (!isIncomplete && (cause === undefined || cause.needs === 'Wait'))
     return waitFor(scope, backup, `Waiting for ${describeObject(backup)}, which backs up the current data`);
   const problem = isIncomplete ? `OpenStackRestore/${earlier} was interrupted` : waitingFor;
-  const message = `The current data cannot be backed up, so nothing was restored. To continue without a way to undo the restore, recreate it with spec.backupCurrentState set to false. Cause: ${problem}`;
-  const { blocked } = waitFor(scope, backup, message, 'UndoBackupUnavailable');
-  return { blocked: { ...blocked, stalled: true, ...((isIncomplete || state === 'Failed') && { isFinal: true }) } };
+  const isFinal = isIncomplete || state === 'Failed';
+  const effect = isFinal ? 'nothing was restored' : 'the restore starts only when that backup succeeds';
+  const message = `The current data cannot be backed up, so ${effect}. To continue without a way to undo the restore, recreate it with spec.backupCurrentState set to false. Cause: ${problem}`;
+  const { blocked } = waitFor(scope, backup, message, undoUnavailableReason);
+  return { blocked: { ...blocked, stalled: true, ...(isFinal && { isFinal }) } };
 }
 
 function undoBackup({ type }: KindDefinition): ManagedResource<Spec> {

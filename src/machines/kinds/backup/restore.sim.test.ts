@@ -106,6 +106,33 @@ it('the services can be resumed if their restore is deleted before its import', 
   await until(() => isReady(cloud.controlPlane()));
 });
 
+it('a restore without its undo backup does not start after another restore has repaired the cloud', async () => {
+  const cloud = await startCloud();
+  const { admin, clock, cr, job, until } = cloud;
+  await backUp(cloud);
+  await admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-c-mariadb-0' });
+  await admin.delete(Builtin.Pod, { namespace, name: 'c-mariadb-0' });
+  await until(() => cr('MariaDB', 'c-mariadb')?.status?.cause?.reason === 'DataReplaced');
+  await cloud.restore('r', { backupRef: 'b' });
+  await until(() => cr(kind, 'r')?.status?.cause?.reason === 'UndoBackupUnavailable');
+  await restore(cloud, 'second', { backupRef: 'b', backupCurrentState: false });
+  await clock.advance(5 * minute);
+  expect([cr(kind, 'r')?.status?.state, job('r-import')]).toEqual(['Failed', undefined]);
+});
+
+it('an interrupted restore that a GitOps tool recreates does not block the next restore', async () => {
+  const cloud = await startCloud();
+  const { admin, apply, cr, job, typeOf, until } = cloud;
+  cloud.override('check', checkOutput());
+  await cloud.restore('r');
+  await until(() => job('r-import') !== undefined);
+  await admin.delete(typeOf(kind), { namespace, name: 'r' });
+  await until(() => cr(kind, 'r') === undefined);
+  await apply(kind, 'r', restoreSpec);
+  await restore(cloud, 'second', { backupCurrentState: false });
+  expect(cr(kind, 'r')?.status?.cause?.reason).toBe('ConfirmationRequired');
+});
+
 describe('the keys of a restored cloud', () => {
   it('are retained when they are replaced, and return with the undo backup', async () => {
     const cloud = await startCloud();

@@ -104,3 +104,6 @@ export const minimalCommonSpec = { controlPlaneRef: 'cloud', storage: { claimNam
 
 /** The condition reason of a restore that has checked its backup and waits for the user. */
 export const confirmationReason = 'ConfirmationRequired';
+
+/** The condition reason of a confirmed restore that cannot back up the current data. */
+export const undoUnavailableReason = 'UndoBackupUnavailable';

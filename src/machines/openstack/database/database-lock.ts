@@ -107,13 +107,17 @@ function restartsPods(action: Action, pods: readonly CachedPod[]): boolean {
 
 /**
  * Returns the restore that has stopped the services. It keeps the lock even if it loses its status or is deleted,
- * because the databases may be incomplete. Another restore takes over from a deleted or failed one.
+ * because the databases may be incomplete. Another restore takes over from a deleted or failed one, and from an
+ * unconfirmed one that has reused the name.
  */
 function findUnfinishedRestore(scope: Scope, mariadb: string): LockHolder | undefined {
   const name = scope.getCustomResource(databaseLock.kind, mariadb)?.metadata.annotations?.[Annotation.restore];
   if (name === undefined) return undefined;
   const restore = scope.getCustomResource(restoreKind, name);
-  const isTakenOver = scope.kind === restoreKind && (restore === undefined || restore.status?.state === 'Failed');
+  const { state, startTime, conditions = [] } = restore?.status ?? {};
+  const isUnconfirmed =
+    startTime === undefined && conditions.some(({ type, status }) => type === 'Confirmed' && status !== 'True');
+  const isTakenOver = scope.kind === restoreKind && (restore === undefined || state === 'Failed' || isUnconfirmed);
   // Without a claim or a running import, the restore must not block a repair of the MariaDB.
   const isImport = (pod: CachedPod) => isPodOf(restoreKind, 'import', pod) && isMigrating(pod);
   return isTakenOver ? undefined : { kind: restoreKind, name, hasFailed: !findPod(scope, mariadb, isImport) };
