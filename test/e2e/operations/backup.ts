@@ -83,7 +83,7 @@ describe('Backup and restore', () => {
     await waitForCondition(namespace, controlPlane, 'BackedUp', 60);
     expect(listStoredBackups()).toEqual([await waitForBackup('manual')]);
 
-    await runSection('backup', 'List the stored backups');
+    expect(await runSection('backup', 'List the stored backups')).toMatch(/^manual-.* this installation/m);
 
     prepareFiles(await waitForBackup('manual'));
     const metadata = { name: 'other-key', namespace };

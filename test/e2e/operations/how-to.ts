@@ -37,17 +37,20 @@ export function variantOf(file: string, name: string, spec: object = {}): KubeOb
   return { ...manifest, metadata: { name, namespace }, spec: { ...(manifest['spec'] as object), ...spec } };
 }
 
-/** Runs the commands of one section that match `filter`. Rejects if one of them fails. */
-export async function runSection(page: 'backup' | 'restore', heading: string, filter = /./): Promise<void> {
+/** Runs the commands of one section that match `filter`, and resolves to their output. Rejects if one of them fails. */
+export async function runSection(page: 'backup' | 'restore', heading: string, filter = /./): Promise<string> {
   const { bin, kubeconfig } = readClusterInfo();
   const env = {
     ...process.env,
     KUBECONFIG: kubeconfig,
     PATH: [resolve('bin'), bin, process.env['PATH']].join(delimiter),
   };
+  let output = '';
   for (const text of commandsUnderHeadings(pathOf(page), heading).filter((command) => filter.test(command))) {
     const command = text.replaceAll('-n openstack', `-n ${namespace}`);
     const { stdout } = await promisify(execFile)('bash', ['--norc', '-c', command], { cwd: directory, env });
     console.log(`$ ${command}\n${stdout}`);
+    output += stdout;
   }
+  return output;
 }
