@@ -57,6 +57,8 @@ it('backs up and restores the cloud, and lists both on the Backups page instead 
   const read = async (path: string) => (await pages.request(path)).text;
   expect(await read('/backups')).toMatch(/OpenStackRestore\/default\/restore-.*-undo-.*244\.1 KiB/s);
   expect(await read('/')).toContain('default/cloud is');
+  const [restore] = cloud.world.api.store.list(cloud.typeOf('OpenStackRestore'));
+  expect((await pages.request(`/resources/OpenStackRestore/default/${restore?.metadata.name}`)).status).toBe(200);
 });
 
 /** Starts a change, and checks that it runs the workflow to its end. */

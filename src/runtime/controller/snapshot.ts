@@ -7,6 +7,7 @@ import {
   readCheckpoint,
   sanitizeUnsignedCheckpoint,
   type Checkpoint,
+  emptyCheckpoint,
 } from '../../machines/engine/checkpoint.ts';
 import { getControllerRef, isAdoptionAuthorized } from '../../machines/engine/ownership.ts';
 import { isRecordedInStatus, ownershipSignature, checkpointSignature } from '../../machines/engine/signature.ts';
@@ -262,7 +263,12 @@ export function declaredSecretNames(
   verb?: 'generate' | 'require',
 ): string[] {
   const lookup = { listLabeled: () => [] } as Partial<CacheReader>;
-  const scope = { name: cr.metadata.name, cr, lookup } as unknown as RenderContext<unknown>;
+  const scope = {
+    name: cr.metadata.name,
+    cr,
+    lookup,
+    checkpoint: emptyCheckpoint,
+  } as unknown as RenderContext<unknown>;
   const secrets = kind.managedResources.filter(
     (managed) => managed.type === Builtin.Secret && managed.verb === (verb ?? managed.verb),
   );

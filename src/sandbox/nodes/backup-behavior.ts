@@ -68,8 +68,9 @@ const commands: Readonly<Record<string, (call: Call) => PodBehavior>> = {
         call.backups.delete(backup.manifest.id);
     return {};
   },
+  // The sandbox serves the termination message as the log.
   list: (call) => ({
-    log: listVerified(call)
+    terminationMessage: listVerified(call)
       .map(({ manifest }) => `${JSON.stringify(manifest)}\n`)
       .join(''),
   }),

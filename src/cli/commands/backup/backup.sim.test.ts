@@ -3,6 +3,7 @@ import { backupSpec, startCloud, type Cloud } from '../../../../test/support/bac
 import { createTestCli } from '../../../../test/support/cli.ts';
 import { isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
+import { simulatedContainerLog } from '../../../sandbox/http/logs.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { runCli } from '../../run.ts';
 
@@ -50,6 +51,15 @@ describe('kubectl openstack backup', () => {
     await addSchedule('other', { publicKeySecretName: 'retired' });
     expect(await run('backup')).toMatchObject({ code: 3, output: expect.stringContaining('--from') });
     expect(await run('backup list', { captureKubectl: async () => '' })).toMatchObject({ code: 0 });
+  });
+
+  it('lists the backups of the sandbox', async () => {
+    const id = await backUp();
+    const captureKubectl = async () => {
+      const pod = cloud.world.api.store.list(Builtin.Pod).find(({ metadata }) => metadata.name.includes('-list-'));
+      return simulatedContainerLog(pod!, new URLSearchParams());
+    };
+    expect((await run('backup list', { captureKubectl })).output).toContain(id);
   });
 
   it('lists the manifests in the log of its Job, and deletes that Job', async () => {
@@ -106,8 +116,9 @@ describe('kubectl openstack restore', () => {
   it('does not report a stalled restore as ended', async () => {
     const id = await backUp();
     const { admin, world } = cloud;
-    const unsubscribe = world.api.store.subscribe(Builtin.Pod, ({ object: { metadata, status } }) => {
-      if (!metadata.name.includes('-import-') || status?.phase !== 'Running') return;
+    const unsubscribe = world.api.store.subscribe(Builtin.Pod, ({ object: { metadata } }) => {
+      if (!metadata.name.includes('-import-') || cloud.get(Builtin.Pod, metadata.name)?.status?.phase !== 'Running')
+        return;
       unsubscribe();
       void admin.delete(Builtin.Secret, { namespace, name: 'keys' });
     });
@@ -133,6 +144,9 @@ describe('kubectl openstack audit', () => {
     { log: JSON.stringify({ ...difference, dangerous: false }), code: 0, text: '1 difference.' },
     { log: JSON.stringify({ ...difference, dangerous: true }), code: 2, text: 'MISSING image i-1' },
     { log: 'Error from server (Forbidden): no access', code: 1, text: 'unreadable' },
+    { log: 'Unable to connect to the server: EOF', code: 1, text: 'unreadable: Unable to connect' },
+    { log: 'unable to retrieve container logs for containerd://1', code: 1, text: 'unreadable: unable to retrieve' },
+    { log: 'Command failed: kubectl logs', code: 1, text: 'unreadable: Command failed' },
   ])('exits with $code and prints "$text"', async ({ log, code, text }) => {
     const result = await run('audit', { captureKubectl: async () => log });
     expect(result).toMatchObject({ code, output: expect.stringContaining(text) });

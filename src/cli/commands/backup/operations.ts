@@ -25,6 +25,10 @@ interface BackupSettings {
   readonly keep?: number;
 }
 
+/** Matches the errors of kubectl, of the kubelet's log endpoint, and of a kubectl process that timed out or is missing. */
+const kubectlError =
+  /^(error|Error from server|[Uu]nable to (connect|retrieve)|The connection to|Command failed|spawn kubectl)\b/;
+
 const settingsKinds = ['OpenStackBackupSchedule', 'OpenStackBackup'];
 
 /**
@@ -122,7 +126,7 @@ export async function readJobResults<Item>(
       const log = await cli.captureKubectl([...kubectlFlags, 'logs', '-n', namespace, '--tail=-1', `job/${name}`]);
       const lines = log.trim().split('\n');
       // kubectl reports its own errors in the same output. An empty result must not hide one.
-      const isUnreadable = lines.some((line) => /^(error|Error from server)\b/.test(line));
+      const isUnreadable = lines.some((line) => kubectlError.test(line));
       if (succeeded > 0 && !isUnreadable)
         return lines.flatMap((line) => (line.startsWith('{"') ? [JSON.parse(line) as Item] : []));
       const problem = isUnreadable ? `The log of Job/${name} is unreadable` : `Job/${name} has failed`;
