@@ -1,8 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { backupSpec, startCloud, type Cloud } from '../../../../test/support/backup-cloud.ts';
 import { createTestCli } from '../../../../test/support/cli.ts';
-import { isReady } from '../../../../test/support/test-cluster.ts';
+import { isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
+import { simulatedContainerLog } from '../../../sandbox/http/logs.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { runCli } from '../../run.ts';
 
@@ -43,6 +44,22 @@ describe('kubectl openstack backup', () => {
     await addSchedule('other', { storage: { claimName: 'other' } });
     expect(await run('backup list')).toMatchObject({ code: 3, output: expect.stringContaining('--from') });
     expect(cloud.names('OpenStackBackup')).toEqual([]);
+  });
+
+  it('does not guess between two public keys', async () => {
+    await addSchedule();
+    await addSchedule('other', { publicKeySecretName: 'retired' });
+    expect(await run('backup')).toMatchObject({ code: 3, output: expect.stringContaining('--from') });
+    expect(await run('backup list', { captureKubectl: async () => '' })).toMatchObject({ code: 0 });
+  });
+
+  it('lists the backups of the sandbox', async () => {
+    const id = await backUp();
+    const captureKubectl = async () => {
+      const pod = cloud.world.api.store.list(Builtin.Pod).find(({ metadata }) => metadata.name.includes('-list-'));
+      return simulatedContainerLog(pod!, new URLSearchParams());
+    };
+    expect((await run('backup list', { captureKubectl })).output).toContain(id);
   });
 
   it('lists the manifests in the log of its Job, and deletes that Job', async () => {
@@ -86,6 +103,29 @@ describe('kubectl openstack restore', () => {
     expect(await run(`${undo} --yes`)).toMatchObject({ code: 0 });
   });
 
+  it('does not restore later after it has reported a failed undo backup', async () => {
+    const id = await backUp();
+    const repair = cloud.override('upload', { exitCode: 1 });
+    const result = await run(`restore --yes --private-key-secret keys ${id}`);
+    repair();
+    await cloud.clock.advance(5 * 60_000);
+    expect([cloud.names('OpenStackRestore'), cloud.job('c-glance-audit')]).toEqual([[], undefined]);
+    expect(result).toMatchObject({ code: 2, output: expect.stringContaining('--no-backup') });
+  });
+
+  it('does not report a stalled restore as ended', async () => {
+    const id = await backUp();
+    const { admin, world } = cloud;
+    const unsubscribe = world.api.store.subscribe(Builtin.Pod, ({ object: { metadata } }) => {
+      if (!metadata.name.includes('-import-') || cloud.get(Builtin.Pod, metadata.name)?.status?.phase !== 'Running')
+        return;
+      unsubscribe();
+      void admin.delete(Builtin.Secret, { namespace, name: 'keys' });
+    });
+    const result = await run(`restore --yes --private-key-secret keys ${id}`);
+    expect(result).toMatchObject({ code: 2, output: expect.stringMatching(/continues.*Secret\/keys/) });
+  });
+
   it.each([
     { args: 'typo --private-key-secret keys', error: 'no verified backup typo' },
     { args: 'typo', error: 'Secret/backup-private-key' },
@@ -104,6 +144,9 @@ describe('kubectl openstack audit', () => {
     { log: JSON.stringify({ ...difference, dangerous: false }), code: 0, text: '1 difference.' },
     { log: JSON.stringify({ ...difference, dangerous: true }), code: 2, text: 'MISSING image i-1' },
     { log: 'Error from server (Forbidden): no access', code: 1, text: 'unreadable' },
+    { log: 'Unable to connect to the server: EOF', code: 1, text: 'unreadable: Unable to connect' },
+    { log: 'unable to retrieve container logs for containerd://1', code: 1, text: 'unreadable: unable to retrieve' },
+    { log: 'Command failed: kubectl logs', code: 1, text: 'unreadable: Command failed' },
   ])('exits with $code and prints "$text"', async ({ log, code, text }) => {
     const result = await run('audit', { captureKubectl: async () => log });
     expect(result).toMatchObject({ code, output: expect.stringContaining(text) });
