@@ -66,6 +66,7 @@ export default defineConfig({
           page('Prerequisites and supported versions', '/installation/prerequisites'),
           page('Run preflight checks', '/installation/preflight'),
           page('Install with Helm or Kustomize', '/installation/install'),
+          page('Plan a change', '/operate/plan'),
           page('Upgrade or roll back the operator', '/installation/upgrade-operator'),
           page('Namespace-scoped installation', '/installation/namespace-scoped'),
           page('Air-gapped installation', '/installation/air-gapped'),
