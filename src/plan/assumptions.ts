@@ -62,6 +62,9 @@ export class Assumptions {
     if (previous !== undefined && previous['spec'] === object['spec']) return;
     if (object.kind === 'DaemonSet' && this.#copy.unknownKinds.includes('Node'))
       this.#ensureNodes(recordAt(object, 'spec', 'template', 'spec', 'nodeSelector'), 1);
+    if (this.#copy.unknownKinds.includes('Secret'))
+      for (const { secretName } of ofType(Builtin.Ingress, object)?.spec?.tls ?? [])
+        if (secretName !== undefined) await this.#createUserSecret(secretName);
     const status = await this.#getStatus(object);
     if (status !== undefined) this.#api.mergePatch(resource, object.metadata, { status }, { subresource: 'status' });
   }

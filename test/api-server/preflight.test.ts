@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import type { NodeFacts } from '../../src/cli/commands/preflight/node-checks.ts';
 import type { CheckResult } from '../../src/cli/commands/preflight/result.ts';
 import { spawnKubectlPlugin } from '../support/plugin.ts';
@@ -141,8 +141,9 @@ it('inspects only the labeled node with the settings of its group, and deletes t
   // No kubelet manages this node. The test reports the status of the node and of its Pod.
   const labels = { 'openstack.k8s.io/network': 'new.cloud-ovn', 'example.com/role': 'gateway' };
   apply({ apiVersion: 'v1', kind: 'Node', metadata: { name: 'edge', labels } });
+  onTestFinished(() => void kubectl('delete node/edge'));
   const problems = [
-    'warning Pod Security.*privileged',
+    'warning Pod Security.*Namespace/new',
     'failed Tunnel interface.*eth2',
     'failed Uplinks.*eth1',
     'failed Conflicts.*6081',
@@ -172,7 +173,6 @@ it('inspects only the labeled node with the settings of its group, and deletes t
   };
   await Promise.all([reportFacts(), expectPreflight('-n new -f samples/controlplane-nodes.yaml --nodes', 2, problems)]);
   expect(kubectl('get namespaces --field-selector=status.phase=Active -o name')).not.toContain('preflight');
-  kubectl('delete node/edge');
 });
 
 it('admits the node agents in a privileged namespace, and reports a node whose Pod returns no result', async () => {
