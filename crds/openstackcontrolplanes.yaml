@@ -118,7 +118,7 @@ spec:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: the name of an OpenStackBackupSchedule must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 availability:
-                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
+                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat and Horizon run 2 replicas each. Memcached keeps 1 replica, and so does an API that stores data on a PersistentVolumeClaim. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot return to Single after status.availability has become HA. Defaults to Single.
                   type: string
                   enum:
                     - Single
@@ -5625,8 +5625,6 @@ spec:
                   message: availability must be HA to run more than one replica of MariaDB, RabbitMQ or an OVN database
                 - rule: (!has(self.mariadb.replicas) || self.mariadb.replicas in [0, 1, 3, 5]) && (!has(self.rabbitmq.replicas) || self.rabbitmq.replicas in [0, 1, 3, 5])
                   message: mariadb.replicas and rabbitmq.replicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
-                - rule: (has(self.availability) && self.availability == 'HA') || !(has(oldSelf.availability) && oldSelf.availability == 'HA')
-                  message: availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas
                 - rule: (has(self.availability) && self.availability == 'HA') || self.mariadb.galeraEnabled || !has(self.mariadb.extraConfig) || !self.mariadb.extraConfig.exists(o, o.key in ['gcache.size', 'gcs.fc_limit', 'wsrep_slave_threads', 'wsrep_retry_autocommit'])
                   message: availability must be HA to set Galera options in mariadb.extraConfig, such as gcache.size or wsrep_slave_threads
                 - rule: "!has(self.ovnNetwork) || !has(self.ovnNetwork.electionTimerSeconds) || self.ovnNetwork.enableRaftClustering || (has(self.availability) && self.availability == 'HA')"
@@ -5883,6 +5881,12 @@ spec:
                     - Identity
                     - CoreServices
                     - Ready
+                availability:
+                  description: Value of spec.availability that the operator has accepted. While it is Single, you can revert a change to HA.
+                  type: string
+                  enum:
+                    - Single
+                    - HA
                 publicEndpoint:
                   description: URL of the Keystone API for clients outside the cluster.
                   type: string
@@ -6145,3 +6149,6 @@ spec:
             - rule: self.metadata.name.size() <= 20 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 20 characters
               fieldPath: .metadata.name
+            - rule: (has(self.spec.availability) && self.spec.availability == 'HA') || !(has(oldSelf.spec.availability) && oldSelf.spec.availability == 'HA') || (has(oldSelf.status) && has(oldSelf.status.availability) && oldSelf.status.availability == 'Single')
+              message: availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas
+              fieldPath: .spec

@@ -23,6 +23,12 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description:
       '[Pauses reconciliation](../operate/pause.md). The operator keeps updating the status. Pausing does not block the deletion of the resource.',
   },
+  skipChecks: {
+    on: anyResource,
+    value: '`scheduling`, `image` or `scheduling,image`',
+    description:
+      'Applies changes that these checks would [hold](../concepts/held-changes.md). On a control plane, it covers all components.',
+  },
   reconcileAt: { on: anyResource, value: newValue, description: 'Triggers an immediate reconcile.' },
   retry: {
     on: 'Custom resources that run Jobs',

@@ -139,6 +139,17 @@ rules:
       - watch
       - delete
   - apiGroups:
+      - batch
+    resources:
+      - jobs
+    verbs:
+      - get
+      - list
+      - watch
+      - create
+      - patch
+      - delete
+  - apiGroups:
       - ""
     resources:
       - persistentvolumeclaims
@@ -186,17 +197,6 @@ rules:
       - cert-manager.io
     resources:
       - certificates
-    verbs:
-      - get
-      - list
-      - watch
-      - create
-      - patch
-      - delete
-  - apiGroups:
-      - batch
-    resources:
-      - jobs
     verbs:
       - get
       - list

@@ -138,6 +138,17 @@ rules:
       - watch
       - delete
   - apiGroups:
+      - batch
+    resources:
+      - jobs
+    verbs:
+      - get
+      - list
+      - watch
+      - create
+      - patch
+      - delete
+  - apiGroups:
       - ""
     resources:
       - persistentvolumeclaims
@@ -185,17 +196,6 @@ rules:
       - cert-manager.io
     resources:
       - certificates
-    verbs:
-      - get
-      - list
-      - watch
-      - create
-      - patch
-      - delete
-  - apiGroups:
-      - batch
-    resources:
-      - jobs
     verbs:
       - get
       - list

@@ -151,6 +151,7 @@ export default defineConfig({
           page('State machines and reconciliation', '/concepts/state-machines'),
           page('Status and conditions', '/concepts/status'),
           page('Failure modes', '/concepts/failure-modes'),
+          page('Held changes', '/concepts/held-changes'),
           page('Deletion and data retention', '/concepts/deletion'),
           page('Security model and RBAC', '/concepts/security'),
         ],

@@ -41,7 +41,7 @@ function schemaOf(kind: KindDefinition, field: 'spec' | 'status'): Schema {
 }
 
 function section(kind: KindDefinition, sharedStatus: ReadonlySet<string>): string[] {
-  const { kind: name, description, plural, rules = [] } = kind.declaration;
+  const { kind: name, description, plural, rules = [], objectRules = [] } = kind.declaration;
   const status = Object.entries(schemaOf(kind, 'status').properties ?? {}).filter(
     ([field]) => !sharedStatus.has(field),
   );
@@ -61,7 +61,7 @@ function section(kind: KindDefinition, sharedStatus: ReadonlySet<string>): strin
     '',
     'The API server also enforces the following rules:',
     '',
-    ...rules.map(({ message }) => `- ${message}.`),
+    ...[...rules, ...objectRules].map(({ message }) => `- ${message}.`),
     '',
     `### ${name} status`,
     '',

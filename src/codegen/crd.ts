@@ -81,6 +81,7 @@ export function buildCrd(kind: KindDefinition): KubeObject {
               ...(declaration.minimalSpec === undefined ? {} : { required: ['spec'] }),
               'x-kubernetes-validations': [
                 { ...metadataNameRule(declaration.maxNameLength), fieldPath: '.metadata.name' },
+                ...(declaration.objectRules ?? []).map((rule) => ({ ...rule, fieldPath: '.spec' })),
               ],
             },
           },

@@ -83,11 +83,11 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
     if (deletable.includes(qualifiedResourceName(managed.type))) grant(managed.type, 'delete');
     if (managed.type === Builtin.StatefulSet) grant(Builtin.Pod, 'delete');
     if (managed.verb === 'claim') grant(Builtin.StorageClass, 'list', 'watch');
-    if (managed.type === Builtin.DaemonSet)
-      for (const type of [Builtin.Namespace, Builtin.Node]) grant(type, 'list', 'watch');
+    if (managed.type === Builtin.DaemonSet) grant(Builtin.Namespace, 'list', 'watch');
   }
   grant(Builtin.Pod, 'list', 'watch');
   grant(Builtin.Namespace, 'get');
+  grant(Builtin.Node, 'list', 'watch');
   // The operator writes Events for `kubectl describe` and reads them for the web UI.
   grant(Builtin.Event, 'list', 'create', 'patch');
   const plurals = kinds.map((kind) => kind.type.plural).sort();

@@ -23,7 +23,8 @@ export interface Misfit {
 const hostnameLabel = 'kubernetes.io/hostname';
 
 /** Matches the taints of a node that is cordoned, unhealthy, starting or being replaced. */
-const temporaryTaint = /^(node\.(cloudprovider\.)?kubernetes\.io\/|node\.cilium\.io\/|karpenter\.sh\/|ToBeDeletedBy)/;
+const temporaryTaint =
+  /^(node\.(cloudprovider\.)?kubernetes\.io\/|node\.cilium\.io\/|karpenter\.sh\/|medik8s\.io\/|ToBeDeletedBy)/;
 
 /**
  * Returns why `replicas` copies of a Pod cannot be scheduled, or undefined if nothing rules it out. Only lasting causes

@@ -69,7 +69,7 @@ const fieldsWithRules = new Map(
 
 /** Returns the CEL rules of a field. `field` is a path as it appears in API errors, such as `spec.tolerations[0]`. */
 export function getCelRulesForField(kind: string, field: string): readonly CelRule[] {
-  return fieldsWithRules.get(kind)?.find(({ path }) => matchesSchemaPath(field, path))?.rules ?? [];
+  return fieldsWithRules.get(kind)?.flatMap(({ path, rules }) => (matchesSchemaPath(field, path) ? rules : [])) ?? [];
 }
 
 /** Returns a matcher for the expected cause in the API server's validation error. */

@@ -10,6 +10,8 @@ export const annotationKeys = <Additional>(group: string, additional: Additional
     retry: `${group}/retry`,
     rotate: `${group}/rotate`,
     acceptData: `${group}/accept-data`,
+    /** On a custom resource or its parent: the checks that do not hold a change, such as `scheduling,image`. */
+    skipChecks: `${group}/skip-checks`,
     ...additional,
     /**
      * On a custom resource: the objects to adopt, even without a valid ownership signature. Example:

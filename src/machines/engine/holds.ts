@@ -3,11 +3,19 @@
 import { checkLock, claimLock, type LockUse } from './lock.ts';
 import { effectKey } from './machine/machine.ts';
 import type { Action, Hold, HoldReport, ManagedResource, Observation, PendingAction } from './managed-resource.ts';
+import { isFault } from './status/faults.ts';
 import type { Workflow, WorkflowState } from './workflow.ts';
 
 /** Returns the observation without its action, and with the fields of `report`. */
 export function withhold({ action: _, ...observation }: Observation, report?: HoldReport): Observation {
   return { ...observation, ...report };
+}
+
+/** Reports `changeHold` and withholds the change. Replacing a Pod stays possible, because it uses the live template. */
+export function applyChangeHold(observation: Observation): Observation {
+  const { changeHold, action, health } = observation;
+  if (changeHold === undefined || (health === 'blocked' && action === undefined)) return observation;
+  return action?.type.kind === 'Pod' ? { ...observation, ...changeHold } : withhold(observation, changeHold);
 }
 
 /** The managed resource that a hold examines. */
@@ -91,9 +99,9 @@ export interface ObservedResource {
  * true for any of the resource's objects.
  */
 interface ActionGate {
-  readonly isTriggeredBy: (resource: ObservedResource) => boolean;
+  readonly isTriggeredBy: (resource: ObservedResource, all: readonly ObservedResource[]) => boolean;
   /** Returns true if the gate holds back `action`. `kind` is the kind of the object that the action changes. */
-  readonly withholds: (kind: string, action: Action) => boolean;
+  readonly withholds: (kind: string, action: Action, observation: Observation) => boolean;
 }
 
 const isWorkload = (kind: string): boolean => ['Deployment', 'StatefulSet', 'DaemonSet'].includes(kind);
@@ -103,7 +111,23 @@ const startsPods = (kind: string, action: Action): boolean =>
   isRollout(kind, action) || (kind === 'Job' && action.verb === 'create');
 const rewritesConfig = (kind: string, { verb }: Action): boolean => kind === 'Secret' && verb === 'apply';
 
+/** Returns true if the action carries out a requested change. Repairs of drift and of deleted objects do not. */
+function isRequestedChange(kind: string, action: Action): boolean {
+  if (action.verb === 'apply') return action.cause === 'desiredState';
+  if (action.verb === 'create') return startsPods(kind, action) && action.isRecreation !== true;
+  return action.verb === 'rotate';
+}
+
+const needsRepair = ({ observation }: ObservedResource): boolean =>
+  observation.available === false && observation.changeHold === undefined && isFault(observation);
+
 const actionGates: Readonly<Record<string, ActionGate>> = {
+  // While a workload keeps its old Pods, keep the configuration and the schema that they need. The exception is an
+  // outage of another workload, which the change may repair.
+  heldChange: {
+    isTriggeredBy: ({ observation }, all) => observation.changeHold !== undefined && !all.some(needsRepair),
+    withholds: (kind, action, { nonBlocking }) => nonBlocking !== true && isRequestedChange(kind, action),
+  },
   // Start no Pods while a Secret has a pending change. A Pod could otherwise start with the old password but be
   // recorded as having the new one.
   pendingSecret: {
@@ -144,11 +168,13 @@ export function collectActions(
   resources: readonly ObservedResource[],
   hasMissingDependency: boolean,
 ): Map<string, readonly Action[]> {
-  const gates = Object.values(actionGates).filter((gate) => resources.some(gate.isTriggeredBy));
+  const gates = Object.values(actionGates).filter((gate) =>
+    resources.some((each) => gate.isTriggeredBy(each, resources)),
+  );
   const actions = new Map<string, readonly Action[]>();
   for (const { declarationId, managed, observation } of resources) {
     const { action } = observation;
-    if (action === undefined || gates.some((gate) => gate.withholds(managed.type.kind, action))) continue;
+    if (action === undefined || gates.some((gate) => gate.withholds(managed.type.kind, action, observation))) continue;
     // While a dependency is missing, skip updates to the desired state. That state was rendered without the dependency
     // and may be wrong.
     if (hasMissingDependency && action.verb === 'apply' && action.cause === 'desiredState') continue;

@@ -26,6 +26,8 @@ export interface CrdDefinition<S extends z.ZodObject, Status extends z.ZodObject
   /** The status fields that only summarize other resources for display. The operator never bases a decision on them. */
   readonly aggregatedStatusFields?: readonly string[];
   readonly rules?: readonly CelValidationRule[];
+  /** Rules in which `self` is the whole object, so that they can read the status. Errors are reported for `spec`. */
+  readonly objectRules?: readonly CelValidationRule[];
   readonly columns?: readonly PrinterColumn[];
   /** The smallest valid spec. Set it if an empty spec is invalid. */
   readonly minimalSpec?: z.input<S>;

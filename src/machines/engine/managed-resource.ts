@@ -202,6 +202,13 @@ export interface Observation {
    */
   readonly isUnneeded?: boolean;
   readonly action?: Action;
+  /**
+   * Set if the requested change of this workload must not start. The engine reports this status, and also withholds the
+   * related changes of the custom resource, such as its new configuration.
+   */
+  readonly changeHold?: HoldReport | undefined;
+  /** Objects to watch for this observation, in addition to `ManagedResource.watches`. */
+  readonly watches?: readonly ExternalWatch[];
   /** The workflow whose current state runs `action`. Only the engine sets this field. */
   readonly workflow?: string;
   /** The time at which to reconcile again even if no object changes, in milliseconds since the epoch. */

@@ -45,6 +45,7 @@ import { createFaultClassifier } from './status/fault-classifier.ts';
 import { computeAvailability } from './status/availability.ts';
 import type { ClusterSnapshot, RenderInputs } from './cluster-snapshot.ts';
 import {
+  applyChangeHold,
   applyHold,
   applyWorkflows,
   collectActions,
@@ -163,7 +164,10 @@ export function observeCustomResource(
     ],
     requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
     pendingDiagnoses: observations.flatMap((observation) => observation.pendingDiagnosis ?? []),
-    watches: observedResources.flatMap(({ managed }) => managed.watches?.(scope) ?? []),
+    watches: observedResources.flatMap(({ managed, observation }) => [
+      ...(managed.watches?.(scope) ?? []),
+      ...(observation.watches ?? []),
+    ]),
     kindStatus: { ...kind.plan.status?.({ ...scope, checkpoint: nextCheckpoint }), ...scaleStatus(kind, scope) },
     availability: computeAvailability(kind, scope, observations),
     conditions,
@@ -282,6 +286,7 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
         observation = reportPasswordRotation(kind.passwordRotation, scope, managed, observation);
         observation = applyWorkflows(kind.plan.workflows ?? [], target, observation);
         if (lock !== undefined) observation = applyHold(holdUntilClaimed(lock), target, observation);
+        observation = applyChangeHold(observation);
         observation = classifyFault(managed, locks.guard(managed, suppressCreation(observation, isCreationBlocked)));
         return { declarationId: declared.id, managed, observation };
       }),

@@ -113,6 +113,8 @@ export interface CacheReader {
    * resource must return the same query from `watches`, which starts the watch.
    */
   query(query: { readonly type: ResourceType }): readonly KubeObject[] | undefined;
+  /** Returns true while the operator is listing the objects of a query. It is false if permission was denied. */
+  isLoading?(query: { readonly type: ResourceType }): boolean;
   /** Returns true if the API server serves this optional resource type. */
   isServed(type: ResourceType): boolean;
   /**

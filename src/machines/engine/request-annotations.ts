@@ -20,6 +20,11 @@ const listAnnotationFormats = ({
     /^[^=:]{1,64}=(restored|empty)(:\S{1,32})?$/,
     `Set ${annotations.acceptData} to "<volume ID>=restored" if you restored the data of the replaced volume. To continue without that data, use "<volume ID>=empty". Copy the volume ID from the status condition whose reason is DataReplaced or VolumeReplaced`,
   ],
+  [
+    annotations.skipChecks,
+    /^(scheduling|image)(,(scheduling|image))?$/,
+    `Set ${annotations.skipChecks} to "scheduling", "image" or "scheduling,image"`,
+  ],
   ...additional,
   [
     annotations.adopt,

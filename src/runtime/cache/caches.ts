@@ -119,6 +119,10 @@ export class Caches {
     return this.#external.query(query);
   }
 
+  isLoading(query: ObjectQuery): boolean {
+    return this.#external.isLoading(query);
+  }
+
   /** Returns true if the API server serves this type. A type is not served while its CRD is missing. */
   isServed(type: ResourceType): boolean {
     return this.#reflectors.some(

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from '../../kube/client.ts';
+import { isApiError } from '../../kube/errors.ts';
 import { qualifiedResourceName, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
 import { sleep, type Clock, type Random } from '../../kube/clock.ts';
 import type { ExternalWatch, ObjectQuery } from '../../machines/engine/managed-resource.ts';
@@ -43,6 +44,12 @@ export class ExternalObjectCache {
   query(query: ObjectQuery): readonly KubeObject[] | undefined {
     const tracked = this.#tracked.get(trackingKey(query));
     return tracked?.reflector.isSynced === true ? tracked.store.list() : undefined;
+  }
+
+  /** Returns true until the first list of a tracked query has succeeded or was forbidden. */
+  isLoading(query: ObjectQuery): boolean {
+    const tracked = this.#tracked.get(trackingKey(query));
+    return tracked !== undefined && !tracked.reflector.isSynced && tracked.isForbidden !== true;
   }
 
   /** Returns true if the object was read successfully and does not exist. */
@@ -144,7 +151,10 @@ export class ExternalObjectCache {
       random,
       store,
       type,
-      onError,
+      onError: (error) => {
+        tracked.isForbidden = isApiError(error, 'Forbidden');
+        onError(error);
+      },
       onVersionRegression,
       ...(namespace === undefined ? {} : { namespace }),
       ...(fieldSelector === undefined ? {} : { fieldSelector }),
@@ -209,6 +219,7 @@ interface TrackedObject {
   /** False if the object is polled instead of watched. */
   readonly isWatched: boolean;
   readonly stopped: Promise<void>;
+  isForbidden?: boolean;
 }
 
 function hasContentChanged({ old, new: updated }: StoreChange): boolean {

@@ -53,9 +53,13 @@ export function cacheTransform(
 }
 
 function trimNode(operator: OperatorDefinition, node: KubeObject): KubeObject {
-  const { conditions = [] } = ofType(Builtin.Node, node)?.status ?? {};
+  const { conditions = [], allocatable } = ofType(Builtin.Node, node)?.status ?? {};
   const ready = conditions.flatMap(({ type, status }) => (type === 'Ready' ? [{ type, status }] : []));
-  return limitObjectSize({ ...trimMetadata(operator, node), status: { conditions: ready } });
+  const trimmed = trimMetadata(operator, node);
+  // A node selector can name any label.
+  const metadata = { ...trimmed.metadata, ...omitUndefined({ labels: node.metadata.labels }) };
+  const cached = limitObjectSize({ ...trimmed, metadata, status: omitUndefined({ conditions: ready, allocatable }) });
+  return 'unreadBytes' in cached ? { ...cached, metadata: trimmed.metadata } : cached;
 }
 
 function trimJob(operator: OperatorDefinition, job: KubeObject): KubeObject {

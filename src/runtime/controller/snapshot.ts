@@ -150,6 +150,7 @@ export async function buildClusterSnapshot(
     get: (type, ref) => caches.get(type, ref),
     isExistenceUnknown: (type, ref) => caches.isUnsynced(type, ref),
     query: (query) => caches.query(query),
+    isLoading: (query) => caches.isLoading(query),
     isServed: (type) => caches.isServed(type),
     diagnosis: (uid) => context.podEventDiagnoser.messageFor(uid),
     listLabeled: (type, owner = { kind: kind.declaration.kind, name: cr.metadata.name }) =>

@@ -315,7 +315,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
             spec: { availability: 'HA' },
             patch: { availability: 'Single' },
             field: 'spec',
-            expectedError: celRuleMatching('oldSelf.availability'),
+            expectedError: celRuleMatching('oldSelf.spec.availability'),
           },
         ],
       },

@@ -85,6 +85,11 @@ function describeProblem(runbook: Runbook, { state, cause }: DependencyStatus, m
   return requiresUserAction || quotedCauseKinds.has(cause?.kind ?? '') ? `Degraded: ${message}` : 'Degraded';
 }
 
+/** A held change leaves a dependency as it was, so it must not block the repairs of the resources that use it. */
+function isServingWithHeldChange(dependency: ResolvedDependency): boolean {
+  return dependency.object?.status?.cause?.reason === 'ChangeHeld' && dependencyUnavailable(dependency) === undefined;
+}
+
 /**
  * Checks the dependencies in `names`, and returns the status of the first one that has a fault. If none has a fault,
  * returns the status of the first one that is not Ready. Returns undefined if all are Ready.
@@ -96,6 +101,7 @@ export function findUnreadyDependency(
 ): StepStatus | undefined {
   const unready = names
     .filter(scope.hasDependency)
+    .filter((name) => !isServingWithHeldChange(scope.dependency(name)))
     .flatMap(
       (name) => dependencyNotReady(scope.operator, scope.dependency(name), declared?.[name]?.critical !== true) ?? [],
     );

@@ -58,6 +58,13 @@ export const podRunbook: Readonly<Record<string, RunbookEntry>> = {
       'The Pod was evicted because its node ran out of memory or disk space. Free up resources on the node, or raise the resource requests of the Pod to match its usage.',
     commands: [describeObjectCommand, 'kubectl describe nodes'],
   },
+  ChangeHeld: {
+    requiresUserAction: true,
+    description:
+      'The operator has not applied a change, because the new Pods could not be scheduled or could not pull their image. Correct or revert the field that the message names, or add the missing nodes.',
+    commands: [editSpecCommand],
+    docsPage: 'concepts/held-changes.md',
+  },
   Unschedulable: {
     description:
       'The Pod cannot be scheduled, because no node has enough free resources or matches its scheduling constraints. Add a node, lower the resource requests, or relax the constraints.',

@@ -1,10 +1,15 @@
+import type { PodPlacement } from '../../../kube/node-fit.ts';
 import type { KubeObject } from '../../../kube/object.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { clusterEnabledFields, specFields } from '../../openstack/service/availability.ts';
 import type { ServerOptionsSpec } from '../../openstack/config/server-options.ts';
 import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
+import { containerResourcesFor, podAntiAffinityFor, type PodScheduling } from '../../resources/pods/pod-spec.ts';
+import { checkScheduling } from '../../resources/workloads/change-checks.ts';
 import { galeraOptionKeys } from '../mariadb/tuning.ts';
 
 interface AvailabilitySpec {
@@ -119,9 +124,40 @@ export const haRolloutOrder = (services: readonly OpenStackServiceKind[]): HaRol
   },
 });
 
+/** The components that cannot be converted back, with their sections in the control plane spec. */
+const clusterSections = { MariaDB: 'mariadb', RabbitMQ: 'rabbitmq', OVNNetwork: 'ovnNetwork' } as const;
+
+type ClusterSpec = ComponentSpec & PodScheduling & { readonly spread?: 'Required' | 'Preferred' };
+
+/** Checks that the nodes can run all members of the clusters. */
+function checkClusterScheduling(scope: Scope, order: HaRolloutOrder) {
+  const cloud = scope.cr.spec as ClusterSpec & Readonly<Record<string, ClusterSpec | undefined>>;
+  return checkScheduling(scope, (misfitOf) => {
+    for (const [kind, section] of Object.entries(clusterSections)) {
+      const configured = cloud[section];
+      if (configured === undefined || order[kind] === undefined) continue;
+      const { nodeSelector, tolerations = [] } = cloud;
+      const spec: ClusterSpec = { nodeSelector, tolerations, ...configured, ...order[kind].haOverrides(configured) };
+      const pod = {
+        ...(spec as PodPlacement),
+        ...podAntiAffinityFor({ ...scope, cr: { ...scope.cr, spec } }, section, spec.spread),
+        containers: [containerResourcesFor({ scheduling: spec })],
+      };
+      const { replicas = 0, northboundDBReplicas = 0, southboundDBReplicas = 0 } = spec;
+      const misfit = misfitOf(pod, Math.max(replicas, northboundDBReplicas, southboundDBReplicas));
+      if (misfit) return { field: 'availability', message: `${misfit.message}, so ${kind} could not run as a cluster` };
+    }
+    return undefined;
+  });
+}
+
 /** The conversion of a control plane to high availability. */
 export interface HaRollout {
   readonly workflow: Workflow<AvailabilitySpec>;
+  /** Returns `status.availability`. */
+  readonly acceptedAvailability: (scope: Scope) => 'Single' | 'HA';
+  /** Makes a resource of the first step report why the conversion has not started. Its actions are not affected. */
+  readonly withStartCheck: <Spec extends AvailabilitySpec>(resource: ManagedResource<Spec>) => ManagedResource<Spec>;
   /** Returns the fields that a highly available control plane adds to the spec of one component. */
   readonly specOverrides: (scope: Scope, kind: string, configured: object) => object;
 }
@@ -151,8 +187,19 @@ export function defineHaRollout(
       order[kind]?.isApplied(specFields(live), assumeClusteredDatabase || isDatabaseClustered) === false
     );
   };
+  // The CRD allows a revert while the stored `status.availability` is Single, so no component may switch until the
+  // status has changed. Without a stored value, the database shows whether the conversion has started.
+  const checkStart = cachedPerContext((scope: Scope) => {
+    const { status }: StoredResource<unknown, { availability: string }> = scope.cr;
+    const pending = Object.entries(order).filter(([kind]) => kind in clusterSections && isPending(scope, kind));
+    const isRevertible = status?.availability === 'Single' && pending.length > 0;
+    const isUnchecked = isRevertible || (status?.availability === undefined && isPending(scope, 'MariaDB'));
+    if (scope.cr.spec.availability !== 'HA' || !isUnchecked) return undefined;
+    const check = checkClusterScheduling(scope, Object.fromEntries(pending));
+    return { ...check, mustWait: isRevertible || check.changeHold !== undefined };
+  });
   const ifHa = (guard: (scope: Scope) => boolean) => (scope: Scope) =>
-    scope.cr.spec.availability === 'HA' && guard(scope);
+    scope.cr.spec.availability === 'HA' && checkStart(scope)?.mustWait !== true && guard(scope);
   const hasSwitched = (kind: string) =>
     ifHa((scope) => {
       const live = getLiveComponent(scope, kind);
@@ -190,9 +237,26 @@ export function defineHaRollout(
   });
   return {
     workflow,
+    acceptedAvailability: (scope) =>
+      scope.cr.spec.availability === 'HA' && checkStart(scope)?.changeHold === undefined ? 'HA' : 'Single',
+    withStartCheck: (resource) => ({
+      ...resource,
+      observe: (scope) => {
+        const { mustWait = false, changeHold, watches = [] } = checkStart(scope) ?? {};
+        const observation = { ...resource.observe(scope), watches };
+        if (!mustWait || observation.health !== 'ready') return observation;
+        const message = 'The conversion to high availability is starting';
+        const starting = { health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + 100 } as const;
+        return { ...observation, ...(changeHold ?? starting), involvedObject: { kind: scope.kind, name: scope.name } };
+      },
+    }),
     specOverrides: (scope, kind, configured) => {
       if (scope.cr.spec.availability !== 'HA') return {};
-      const mustWait = isPending(scope, kind) && scope.workflowState(workflow) !== switchingState(kind);
+      if (checkStart(scope)?.mustWait === true && !(kind in clusterSections)) return {};
+      const mustWait =
+        getLiveComponent(scope, kind) === undefined
+          ? checkStart(scope)?.mustWait === true
+          : isPending(scope, kind) && scope.workflowState(workflow) !== switchingState(kind);
       return order[kind]?.[mustWait ? 'pendingOverrides' : 'haOverrides'](configured) ?? {};
     },
   };

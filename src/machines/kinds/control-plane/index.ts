@@ -36,7 +36,7 @@ import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec
 import { publicEndpointResources } from './public-endpoints.ts';
 import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './spec.ts';
 import { controlPlaneCASecret } from './service-tls.ts';
-import { cephValidationRules, controlPlaneValidationRules } from './validation-rules.ts';
+import { cephValidationRules, controlPlaneValidationRules, remainHighlyAvailableRule } from './validation-rules.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
 
 type Spec = ControlPlaneSpec;
@@ -47,6 +47,12 @@ const statusSchema = z.object({
     .optional()
     .describe(
       'Progress of the initial deployment. The phases, in order, are Infrastructure (databases and messaging), Identity (Keystone), CoreServices (the other services) and Ready. The phase stays Ready even if a component fails later. To check current health, use the Ready condition.',
+    ),
+  availability: z
+    .enum(['Single', 'HA'])
+    .optional()
+    .describe(
+      'Value of spec.availability that the operator has accepted. While it is Single, you can revert a change to HA.',
     ),
   publicEndpoint: z.string().max(300).optional().describe('URL of the Keystone API for clients outside the cluster.'),
   release: z
@@ -151,6 +157,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         { name: 'Services', jsonPath: '.status.progress' },
         { name: 'Compute-Nodes', jsonPath: '.status.computes' },
       ],
+      objectRules: [remainHighlyAvailableRule],
       rules: [
         immutableRegionRule,
         ...controlPlaneValidationRules,
@@ -166,7 +173,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           'infrastructure deployed',
           'MariaDB, RabbitMQ, Memcached and OVN have each become Ready at least once.',
           inPhase('Infrastructure'),
-          controlPlaneCASecret,
+          haRollout.withStartCheck<Spec>(controlPlaneCASecret),
         ),
         IdentityReady: phaseStep('Keystone deployed', 'Keystone has become Ready at least once.', inPhase('Identity')),
         CoreServicesReady: phaseStep(
@@ -207,6 +214,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           components.filter((component) => component.isEnabled(scope.cr.spec)),
         ),
         ...upgrade.status(scope),
+        availability: haRollout.acceptedAvailability(scope),
       }),
     },
   );

@@ -89,7 +89,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
     .enum(['Single', 'HA'])
     .optional()
     .describe(
-      `Whether the control plane is highly available. The value Single runs 1 replica of each component. ${describeHaReplicas(services)} To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.`,
+      `Whether the control plane is highly available. The value Single runs 1 replica of each component. ${describeHaReplicas(services)} To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot return to Single after status.availability has become HA. Defaults to Single.`,
     ),
   networkBackend: z
     .enum(['ovn'])

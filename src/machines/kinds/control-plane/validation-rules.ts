@@ -9,6 +9,13 @@ const isHighlyAvailable = (root: string): string => `(has(${root}.availability) 
 const clusterReplicaFields = ['mariadb', 'rabbitmq'].map((name) => `self.${name}.replicas`);
 const ovnReplicaFields = ['north', 'south'].map((name) => `self.ovnNetwork.${name}boundDBReplicas`);
 
+/** Allows a return to Single only until the operator has started the conversion to high availability. */
+export const remainHighlyAvailableRule: CelValidationRule = {
+  rule: `${isHighlyAvailable('self.spec')} || !${isHighlyAvailable('oldSelf.spec')} || (has(oldSelf.status) && has(oldSelf.status.availability) && oldSelf.status.availability == 'Single')`,
+  message:
+    'availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas',
+};
+
 /** The validation rules that span several sections of a control plane. */
 export const controlPlaneValidationRules: readonly CelValidationRule[] = [
   {
@@ -21,11 +28,6 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
     rule: clusterReplicaFields.map((name) => absentOr(name, 'in [0, 1, 3, 5]')).join(' && '),
     message:
       'mariadb.replicas and rabbitmq.replicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance',
-  },
-  {
-    rule: `${isHighlyAvailable('self')} || !${isHighlyAvailable('oldSelf')}`,
-    message:
-      'availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas',
   },
   {
     rule: `${isHighlyAvailable('self')} || self.mariadb.galeraEnabled || ${hasNoGaleraOptions('self.mariadb')}`,

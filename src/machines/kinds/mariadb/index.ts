@@ -43,6 +43,7 @@ import {
   type ServerContainer,
 } from '../../openstack/clustering/clusterable-server.ts';
 import { iniTemplate } from '../../openstack/config/secret-encodings.ts';
+import { withImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
 
 const checkVersionScript = asset(import.meta.url, 'scripts/check_version.sh');
@@ -161,7 +162,7 @@ export const mariadb = defineKind(
             // proxy on a failed node until its Pod is deleted.
             publishesOnlyReady: (scope) => selectMariadbServiceTarget(scope) === 'proxy',
           }),
-          preventDowngrade(lockRestart(server.workload), { image }),
+          ...withImageCheck(preventDowngrade(lockRestart(server.workload), { image })),
           singleOrClusteredResource(
             singleReplicaVolume<Spec>({ ...server.volumes, definesDataID: true }),
             replicatedVolumes<Spec>(server.volumes),

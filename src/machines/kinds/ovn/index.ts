@@ -35,6 +35,7 @@ import { ovnCertificateMount, ovnTlsArgs } from '../../openstack/nodes/ovn-clien
 import { asset, shellCommand } from '../../engine/asset.ts';
 import { clusterableServer, type ServerContainer } from '../../openstack/clustering/clusterable-server.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
+import { withImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
 import { nodesStatusField } from '../../openstack/nodes/nodes-status-field.ts';
 
@@ -285,7 +286,7 @@ function databaseResources(database: OvnDatabaseServer, statefulSet: QuorumClust
   return [
     serviceResource<Spec>({ id: `${id}-service`, suffix: id, workloadId: id, ports: { ovsdb: port }, headless: true }),
     memberServices(database),
-    workload,
+    ...withImageCheck(workload, `${id}-image-check`),
     singleOrClusteredResource(
       singleReplicaVolume<Spec>(volumes),
       replicatedVolumes<Spec>({ ...volumes, isRebuildable: true }),

@@ -44,6 +44,7 @@ import {
   clusteringField,
   type ServerContainer,
 } from '../../openstack/clustering/clusterable-server.ts';
+import { withImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
 
 const readinessProbeScript = asset(import.meta.url, 'scripts/readiness_probe.sh');
@@ -140,7 +141,7 @@ export const rabbitmq = defineKind(
             ports: { amqp: amqpPort, amqps: amqpsPort, prometheus: 15692 },
             headless: true,
           }),
-          preventDowngrade(server.workload, { image }),
+          ...withImageCheck(preventDowngrade(server.workload, { image })),
           singleOrClusteredResource(
             singleReplicaVolume<Spec>(server.volumes),
             clusterMemberVolumes<Spec>(server.volumes),

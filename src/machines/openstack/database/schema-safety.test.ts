@@ -79,7 +79,10 @@ describe('A Galera rollout', () => {
   it('does not wait for a migration Pod that cannot start', async () => {
     await start({ galeraEnabled: true, replicas: 3 });
     const before = members();
-    await patch('Keystone', 'keystone', { spec: { release: '2025.2', nodeSelector: { missing: 'label' } } });
+    await patch('Keystone', 'keystone', {
+      metadata: { annotations: { 'openstack.k8s.io/skip-checks': 'scheduling' } },
+      spec: { release: '2025.2', nodeSelector: { missing: 'label' } },
+    });
     await waitFor(() => conditionOf(keystone(), 'DBSynced')?.reason === 'Unschedulable');
     await changeResources();
     await waitFor(() => members().every((uid) => !before.includes(uid)));

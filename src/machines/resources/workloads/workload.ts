@@ -35,6 +35,7 @@ import {
   isPodReady,
   isPodTerminating,
 } from '../pods/pods.ts';
+import { checkWorkloadChange } from './change-checks.ts';
 import {
   deploymentRolloutStatus,
   workloadImage,
@@ -119,7 +120,7 @@ type RolloutStatusReader<Spec, T extends Workload> = (
  * selector and the Pod template.
  */
 export function workloadResource<Spec, T extends Workload>(
-  options: WorkloadOptions<Spec>,
+  options: WorkloadOptions<Spec> & Partial<ReplicatedWorkloadOptions<Spec>>,
   type: ResourceType<T>,
   getRolloutStatus: RolloutStatusReader<Spec, T>,
   spec: (scope: RenderContext<Spec>) => object,
@@ -130,8 +131,14 @@ export function workloadResource<Spec, T extends Workload>(
     type,
     desired: (scope, self) =>
       options.blockedBy?.(scope) ?? { object: buildWorkloadManifest(scope, self, options, spec(scope)) },
-    assessHealth: (scope, live, desired) =>
-      assessWorkloadHealth(scope, options, type, live, getRolloutStatus, isLastApplied(scope.operator, live, desired)),
+    assessHealth: (scope, live, desired) => {
+      const isUnchanged = isLastApplied(scope.operator, live, desired);
+      return {
+        ...assessWorkloadHealth(scope, options, type, live, getRolloutStatus, isUnchanged),
+        ...(!isUnchanged &&
+          checkWorkloadChange(scope, live as Workload, desired.object, options.replicas?.(scope.cr.spec))),
+      };
+    },
   });
   const resource = { ...applied, desiredImage: options.image };
   if (options.isAuxiliary === true || type === Builtin.DaemonSet) return resource;

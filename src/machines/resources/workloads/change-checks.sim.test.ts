@@ -1,0 +1,169 @@
+import { expect, it } from 'vitest';
+import {
+  conditionOf,
+  createReadyCluster,
+  isReady,
+  minimalControlPlane,
+  namespace,
+  withClientOverrides,
+} from '../../../../test/support/test-cluster.ts';
+import { ApiError } from '../../../kube/errors.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { Annotation, MANAGED_BY } from '../../openstack/operator.ts';
+
+const [kind, name] = minimalControlPlane;
+const hugeDatabase = { mariadb: { resources: { requests: { cpu: '500' } } } };
+const missingImage = { mariadb: { image: 'quay.io/openstack.kolla/mariadb-server:missing' } };
+const newImage = 'quay.io/openstack.kolla/mariadb-server:2026.1-new';
+
+/** Starts a Ready control plane on one node. `getNodeError` makes the operator's lists of Nodes fail. */
+async function startCloud(getNodeError?: () => ApiError | undefined) {
+  const cluster = await createReadyCluster([minimalControlPlane], { nodes: [{ name: 'a' }] });
+  const { world, clock, admin } = cluster;
+  world.overridePodBehavior((pod) => JSON.stringify(pod['spec']).includes(':missing'), { imageMissing: true });
+  const client = world.client({ manager: MANAGED_BY });
+  const list: typeof client.list = (type, options) => {
+    const error = type.kind === 'Node' ? getNodeError?.() : undefined;
+    return error ? Promise.reject(error) : client.list(type, options);
+  };
+  await cluster.start({ client: withClientOverrides(client, { list }) });
+  const stopped: string[] = [];
+  world.api.store.subscribe(Builtin.Pod, ({ type, object: { metadata } }) => {
+    if (type === 'DELETED' && metadata.ownerReferences?.[0]?.kind !== 'Job') stopped.push(metadata.name);
+  });
+  const cloud = () => cluster.cr(kind, name);
+  const message = () => conditionOf(cloud(), 'Ready')?.message ?? '';
+  const until = async (condition: () => boolean) =>
+    expect(await clock.advanceUntil(condition, 900_000), message()).toBe(true);
+  const patch = (spec: object, metadata = {}) =>
+    admin.mergePatch(cluster.typeOf(kind), { namespace, name }, { metadata, spec });
+  return {
+    ...cluster,
+    stopped,
+    cloud,
+    message,
+    until,
+    patch,
+    hold: async (spec: object) => {
+      await patch(spec);
+      await until(() => message().includes(Annotation.skipChecks));
+      // Give the operator time to do harm.
+      await clock.advance(120_000);
+    },
+    untilReady: () =>
+      until(() => isReady(cloud()) && cloud()?.status?.observedGeneration === cloud()?.metadata.generation),
+    untilDatabaseStops: () => until(() => stopped.includes('cloud-mariadb-0')),
+    deleteDatabasePod: () => admin.delete(Builtin.Pod, { namespace, name: 'cloud-mariadb-0' }),
+  };
+}
+
+it.each([
+  ['nodeSelector', { nodeSelector: { role: 'contrl' } }, { nodeSelector: null }],
+  ['resources', hugeDatabase, { mariadb: { resources: null } }],
+  ['availability', { availability: 'HA' }, { availability: null }],
+  ['image', missingImage, { mariadb: { image: null } }],
+  ['image', { rabbitmq: { image: 'quay.io/openstack.kolla/rabbitmq:missing' } }, { rabbitmq: { image: null } }],
+  [
+    'image',
+    { ovnNetwork: { image: 'quay.io/openstack.kolla/ovn-nb-db-server:missing' } },
+    { ovnNetwork: { image: null } },
+  ],
+])('names spec.%s and stops no Pod when %j is applied and reverted', async (field, change, revert) => {
+  const { hold, message, cloud, patch, untilReady, stopped } = await startCloud();
+  await hold(change);
+  expect(message()).toContain(`spec.${field}`);
+  expect(['Stalled', 'Available'].map((type) => conditionOf(cloud(), type)?.status)).toEqual(['True', 'True']);
+  await patch(revert);
+  await untilReady();
+  expect(stopped).toEqual([]);
+});
+
+it.each([
+  ['scheduling', hugeDatabase],
+  ['scheduling', { availability: 'HA' }],
+  ['image', missingImage],
+])('skips the %s check of %j if the control plane is annotated', async (check, change) => {
+  const { hold, patch, untilDatabaseStops } = await startCloud();
+  await hold(change);
+  await patch({}, { annotations: { [Annotation.skipChecks]: check } });
+  await untilDatabaseStops();
+});
+
+it('converts to HA when nodes are added, and rejects a revert before the database switches', async () => {
+  const { hold, admin, patch, untilReady, world, typeOf, cloud } = await startCloud();
+  await hold({ availability: 'HA' });
+  const accepted = new Set<unknown>();
+  world.api.store.subscribe(typeOf('MariaDB'), ({ object }) => {
+    if (JSON.stringify(object['spec']).includes('"galeraEnabled":true'))
+      accepted.add(Reflect.get(cloud()?.status ?? {}, 'availability'));
+  });
+  for (const node of ['b', 'c'])
+    await admin.create(Builtin.Node, {
+      apiVersion: 'v1',
+      kind: 'Node',
+      metadata: { name: node, labels: { 'kubernetes.io/hostname': node } },
+    });
+  await untilReady();
+  expect([...accepted]).toEqual(['HA']);
+  await expect(patch({ availability: 'Single' })).rejects.toMatchObject({ reason: 'Invalid' });
+});
+
+it('keeps the configuration and the StatefulSet of a held workload', async () => {
+  const { hold, get } = await startCloud();
+  const read = () => [get(Builtin.Secret, 'cloud-mariadb-config'), get(Builtin.StatefulSet, 'cloud-mariadb')];
+  const before = read();
+  await hold({ mariadb: { ...hugeDatabase.mariadb, galeraEnabled: true } });
+  expect(read()).toEqual(before);
+});
+
+it.each([hugeDatabase, missingImage])('recovers from deletions while %j is held', async (change) => {
+  const { hold, admin, get, until, clock, cloud, deleteDatabasePod } = await startCloud();
+  await hold(change);
+  await deleteDatabasePod();
+  await admin.delete(Builtin.Service, { namespace, name: 'cloud-mariadb' });
+  await admin.delete(Builtin.Deployment, { namespace, name: 'cloud-keystone-api' });
+  await clock.advance(60_000);
+  await until(() => conditionOf(cloud(), 'Available')?.status === 'True');
+  expect(get(Builtin.Service, 'cloud-mariadb')).toBeDefined();
+  expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
+});
+
+it('repairs an outage with a new image without checking the image', async () => {
+  const { world, patch, until, untilReady, cloud, deleteDatabasePod } = await startCloud();
+  world.overridePodBehavior(
+    (pod) => pod.metadata.name === 'cloud-mariadb-0' && !JSON.stringify(pod['spec']).includes(newImage),
+    { crash: true },
+  );
+  world.overridePodBehavior(({ metadata }) => metadata.name.includes('image-check'), { imageMissing: true });
+  await deleteDatabasePod();
+  await until(() => conditionOf(cloud(), 'Available')?.status === 'False');
+  await patch({ mariadb: { image: newImage } });
+  await untilReady();
+});
+
+it('does not hold a change because of a cordon, and deletes the Job that checked the image', async () => {
+  const { admin, patch, untilDatabaseStops, until, get } = await startCloud();
+  await admin.mergePatch(Builtin.Node, { name: 'a' }, { spec: { unschedulable: true } });
+  await patch({ mariadb: { image: newImage } });
+  await untilDatabaseStops();
+  await until(() => get(Builtin.Job, 'cloud-mariadb-image-check') === undefined);
+});
+
+it('holds a restart after the only node was tainted, until the taint is tolerated', async () => {
+  const { admin, hold, patch, message, untilReady } = await startCloud();
+  await admin.mergePatch(Builtin.Node, { name: 'a' }, { spec: { taints: [{ key: 'gpu', effect: 'NoSchedule' }] } });
+  await hold({ mariadb: { podLabels: { team: 'a' } } });
+  expect(message()).toContain('spec.tolerations');
+  await patch({ mariadb: { tolerations: [{ key: 'gpu', operator: 'Exists' }] } });
+  await untilReady();
+});
+
+it('waits while the list of Nodes fails, but not if it is forbidden', async () => {
+  let error = new ApiError('Network', 'reset');
+  const { patch, clock, stopped, untilDatabaseStops } = await startCloud(() => error);
+  await patch(hugeDatabase);
+  await clock.advance(20_000);
+  expect(stopped).toEqual([]);
+  error = new ApiError('Forbidden', 'nodes is forbidden');
+  await untilDatabaseStops();
+});

@@ -1,0 +1,84 @@
+/** Checks that a change to a running workload can succeed, before any Pod stops (ADR 61). */
+
+import { findFirstDifference } from '../../../kube/difference.ts';
+import { findMisfit, type Misfit, type PodPlacement } from '../../../kube/node-fit.ts';
+import { Builtin, ofType, type WithPodTemplate, type Workload } from '../../../kube/object.ts';
+import { isProvisioned } from '../../engine/checkpoint.ts';
+import type { HoldReport, ObjectQuery, Observation } from '../../engine/managed-resource.ts';
+import { getControllerRef } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { specReplicas } from './rollout.ts';
+
+type Scope = RenderContext<unknown>;
+type Check = 'scheduling' | 'image';
+
+const allNodes: ObjectQuery = { type: Builtin.Node };
+
+/** Returns true if the `skip-checks` annotation of the custom resource or of its parent lists the check. */
+export function isCheckSkipped(scope: Scope, check: Check): boolean {
+  const parent = getControllerRef(scope.cr);
+  return [scope.cr, parent && scope.getCustomResource(parent.kind, parent.name)].some((cr) =>
+    cr?.metadata.annotations?.[scope.operator.annotations.skipChecks]?.split(',').includes(check),
+  );
+}
+
+/** Returns the status of a change to `spec.<field>` that has failed a check. */
+export function reportHeldChange(scope: Scope, check: Check, field: string, cause: string): HoldReport {
+  const parent = getControllerRef(scope.cr);
+  const { kind, name } = parent ?? scope;
+  return {
+    health: 'blocked',
+    stalled: true,
+    reason: 'ChangeHeld',
+    message:
+      `A change is held because of spec.${field}: ${cause}. Correct or revert the change in ${kind}/${name}. ` +
+      `To apply it anyway, set the annotation ${scope.operator.annotations.skipChecks}=${check}`,
+    // An annotation on the parent does not trigger a reconcile.
+    ...(parent && { requeueAt: scope.now + 15_000 }),
+  };
+}
+
+/**
+ * Watches the Nodes, and holds the change if `findProblem` returns one. The change also waits until the Nodes are
+ * listed, but passes if the operator may not list them.
+ */
+export function checkScheduling(
+  scope: Scope,
+  findProblem: (
+    misfitOf: (pod: PodPlacement, replicas: number) => Misfit | undefined,
+  ) => { readonly field: string; readonly message: string } | undefined,
+): Pick<Observation, 'changeHold' | 'watches'> {
+  if (isCheckSkipped(scope, 'scheduling')) return {};
+  const watches = [allNodes];
+  if (scope.lookup.isLoading?.(allNodes) === true) {
+    const message = 'The operator is listing the Nodes to check that the changed Pods can be scheduled';
+    return { watches, changeHold: { health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + 1000 } };
+  }
+  const nodes = scope.lookup.query(allNodes)?.flatMap((node) => ofType(Builtin.Node, node) ?? []) ?? [];
+  const problem = nodes.length === 0 ? undefined : findProblem((pod, replicas) => findMisfit(pod, nodes, replicas));
+  return { watches, changeHold: problem && reportHeldChange(scope, 'scheduling', problem.field, problem.message) };
+}
+
+/** Checks that the Pods of a changed workload can be scheduled. `replicas` is the number of Pods after the change. */
+export function checkWorkloadChange(scope: Scope, live: Workload, desired: WithPodTemplate, replicas = 1) {
+  const [current, ready] =
+    live.kind === 'DaemonSet'
+      ? [Math.min(1, live.status?.numberReady ?? 0), 1]
+      : [specReplicas(live), live.status?.readyReplicas ?? 0];
+  if (current === 0 || replicas === 0 || !isProvisioned(scope.checkpoint, scope.cr)) return {};
+  const [before, after] = [live.spec?.template, desired.spec?.template];
+  const isHealthy = ready >= current;
+  return checkScheduling(scope, (misfitOf) => {
+    // A change that lets some Pods run may repair an unhealthy workload. One that fits no node repairs nothing.
+    const misfit = misfitOf(after?.spec ?? {}, isHealthy ? replicas : 1);
+    // Labels and taints are how users remove a DaemonSet from nodes.
+    if (misfit === undefined || (live.kind === 'DaemonSet' && misfit.field !== 'resources')) return undefined;
+    const isCausedByChange = misfitOf(before?.spec ?? {}, isHealthy ? current : 1) === undefined;
+    const stopsReadyPods = isHealthy && findFirstDifference(after, before) !== undefined;
+    if (!isCausedByChange && !stopsReadyPods) return undefined;
+    return {
+      field: live.kind === 'DaemonSet' ? 'resources or spec.nodeGroups' : misfit.field,
+      message: `${misfit.message}, so ${live.kind}/${live.metadata.name} could not run`,
+    };
+  });
+}
