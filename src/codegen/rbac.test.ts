@@ -162,7 +162,7 @@ describe('the RBAC rules are sufficient', () => {
       onlyNamespace: namespace,
       options: { namespace, ownNamespace: namespace },
       // The requests that this installation is expected to deny. The operator must keep working without them.
-      denied: ['get customresourcedefinitions', 'get namespaces', 'list storageclasses'],
+      denied: ['get customresourcedefinitions', 'get namespaces', 'list nodes', 'list storageclasses'],
     },
   ])(
     'for deployment, drift correction, rotation, resizing, PVC relabeling and deletion with $with',

@@ -3,7 +3,7 @@ import { mentioning } from '../../../test/support/messages.ts';
 import { buildLiveObject } from '../../../test/support/render-context.ts';
 import { Builtin } from '../../kube/object.ts';
 import { keystone } from '../kinds/keystone/index.ts';
-import { mariadb } from '../kinds/mariadb/index.ts';
+import { memcached } from '../kinds/memcached.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
 import { Annotation } from '../openstack/operator.ts';
 
@@ -23,7 +23,7 @@ it.each([
 it('warns about a retry annotation on a kind that has no Jobs', () => {
   const annotated = buildLiveObject(Builtin.Secret, 'a', { metadata: { annotations: { [Annotation.retry]: 'now' } } });
   expect(invalidAnnotationEvents(keystone, annotated)).toEqual([]);
-  expect(invalidAnnotationEvents(mariadb, annotated)).toEqual([
-    { type: 'Warning', reason: 'InvalidAnnotation', message: mentioning(Annotation.retry, 'MariaDB') },
+  expect(invalidAnnotationEvents(memcached, annotated)).toEqual([
+    { type: 'Warning', reason: 'InvalidAnnotation', message: mentioning(Annotation.retry, 'Memcached') },
   ]);
 });

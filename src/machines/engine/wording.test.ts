@@ -10,7 +10,7 @@ import {
 import { deploymentFixture, workloadRenderContext, buildLiveWorkload } from '../../../test/support/workload-fixture.ts';
 import { Builtin } from '../../kube/object.ts';
 import { keystone } from '../kinds/keystone/index.ts';
-import { mariadb } from '../kinds/mariadb/index.ts';
+import { memcached } from '../kinds/memcached.ts';
 import { jobResource } from '../resources/jobs/job.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
 import type { ManagedResource } from './managed-resource.ts';
@@ -40,7 +40,7 @@ describe('invalid annotation', () => {
     paused: () => warning(keystone, 'paused', 'yes'),
     'accept-data': () => warning(keystone, 'acceptData', 'true'),
     adopt: () => warning(keystone, 'adopt', 'a-config'),
-    'retry on a kind without Jobs': () => warning(mariadb, 'retry', 'now'),
+    'retry on a kind without Jobs': () => warning(memcached, 'retry', 'now'),
   });
 });
 

@@ -216,6 +216,8 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
     // A restore suspends retention.
     if (id === 'prune') return getPath(cr, 'spec', 'keep') !== undefined && !hasRestore(cr);
     if (id === 'policy-check') return Object.keys(getPath(cr, 'spec', 'policyOverrides') ?? {}).length > 0;
+    // An image is checked only when it changes.
+    if (id.endsWith('image-check')) return false;
     return !conditionalJobIds.includes(id);
   }
 

@@ -10,7 +10,7 @@ export const haRolloutScenarios: readonly WorkflowScenario[] = [
     title: 'conversion to high availability',
     specs: { [kind]: { barbican: {}, cinder: {}, heat: {}, horizon: {}, ceph: testCeph } },
     start: (cluster) => cluster.patch(kind, { spec: { availability: 'HA' } }),
-    // The CRD rejects a return to Single, so the workflow cannot be canceled.
+    // After the start, the CRD rejects a return to Single, so the workflow cannot be canceled.
     actions: {
       'the database fails': (cluster) => cluster.failPods(/-mariadb-0$/, { neverReady: true }),
       'a user resets the availability of a service': (cluster) =>
