@@ -270,6 +270,12 @@ export function registerControlPlaneScenarios(
       // Makes all API Pods unready, including Keystone's. Placement and Glance are deployed after Keystone, but the
       // control plane must update their specs anyway.
       await harness.fault(ctx.namespace, 'api', { neverReady: true });
+      await ctx.waitFor('the control plane has observed the outage', async () => {
+        const services = valueAtPath(await ctx.get('OpenStackControlPlane', 'cloud'), 'status.services');
+        const placement = (services as { kind: string; state: string }[]).find(({ kind }) => kind === 'Placement');
+        const available = conditionOf(await ctx.get('Placement', 'cloud-placement'), 'Available');
+        return placement?.state === 'Degraded' && available?.status === 'False';
+      });
       const jobs = await ctx.jobUids();
       await ctx.patch('OpenStackControlPlane', 'cloud', {
         spec: {

@@ -143,7 +143,7 @@ function withSpecDefaults(
  * Returns true if the component has finished its first deployment. It reads the checkpoint (the record of completed
  * work) instead of `status.state`, because a component can be `Upgrading` before its first deployment has finished.
  */
-function hasBeenDeployed(component: KubeObject): boolean {
+export function hasBeenDeployed(component: KubeObject): boolean {
   const checkpoint = readStatusCheckpoint(component);
   return checkpoint !== undefined && isProvisioned(checkpoint, component);
 }

@@ -19,6 +19,7 @@ export function clearEmptiedMaps(kind: KindDefinition, live: KubeObject, desired
     type: kind.type,
     ref: refOf(live),
     patch: { metadata: { uid, resourceVersion }, spec },
+    cause: 'desiredState',
     why: 'removing the settings that were removed from the OpenStackControlPlane spec',
   };
 }

@@ -18,12 +18,7 @@ import { mariadb } from '../mariadb/index.ts';
 import { nova } from '../nova/index.ts';
 import { ovnNetwork } from '../ovn/index.ts';
 import { backendTlsResources } from './backend-tls.ts';
-import {
-  componentResource,
-  componentStatusSchema,
-  getComponentStatus,
-  type ControlPlaneComponent,
-} from './component-resource.ts';
+import { componentStatusSchema, getComponentStatus, type ControlPlaneComponent } from './component-resource.ts';
 import {
   defineComponents,
   getComponent,
@@ -32,6 +27,7 @@ import {
   tlsWorkflowsFor,
   upgradeFor,
 } from './components.ts';
+import { orderedComponentResources } from './ordered-rollout.ts';
 import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec.ts';
 import { publicEndpointResources } from './public-endpoints.ts';
 import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './spec.ts';
@@ -85,14 +81,14 @@ const statusSchema = z.object({
 function phaseStep(
   completeWhen: string,
   description: string,
-  components: readonly ControlPlaneComponent<Spec>[],
+  components: readonly ManagedResource<Spec>[],
   ...extraResources: readonly ManagedResource<Spec>[]
 ): ReconcileStep<Spec, never> {
   return {
     description,
     completeWhen,
     order: 'sticky',
-    resources: [...extraResources, ...components.map((component) => componentResource<Spec>(component))],
+    resources: [...extraResources, ...components],
   };
 }
 
@@ -128,10 +124,12 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
   const upgrade = upgradeFor(services);
   const tls = tlsWorkflowsFor(services, apis);
   const components = defineComponents(services, apis, haRollout, tls, upgrade);
-  const inPhase = (phase: ReturnType<typeof phaseOf>) => components.filter((component) => phaseOf(component) === phase);
+  const resources = orderedComponentResources(components);
+  const inPhase = (phase: ReturnType<typeof phaseOf>) =>
+    resources.filter(({ id }) => components.some((component) => component.id === id && phaseOf(component) === phase));
   const optionalNames = services.flatMap(({ service }) => (service.controlPlane.isRequired ? [] : [service.name]));
-  const requiredCoreKinds = inPhase('CoreServices').flatMap(({ id, kind }) =>
-    optionalNames.includes(id) ? [] : [kind.type.kind],
+  const requiredCoreKinds = inPhase('CoreServices').flatMap(({ id, type }) =>
+    optionalNames.includes(id) ? [] : [type.kind],
   );
   return defineKind(
     {
