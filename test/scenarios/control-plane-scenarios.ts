@@ -251,7 +251,7 @@ export function registerControlPlaneScenarios(
       expect(retriedJobs.map(formatKindAndName)).toEqual([]);
     });
 
-    it('propagates a spec change to the services in every phase without running a Job', async () => {
+    it('propagates a spec change to the services in every phase without rerunning a Job', async () => {
       const ctx = await createControlPlane();
       await harness.fault(ctx.namespace, 'bootstrap', { hang: true });
       await ctx.waitFor('Keystone is being brought up', async () => {
@@ -270,6 +270,12 @@ export function registerControlPlaneScenarios(
       // Makes all API Pods unready, including Keystone's. Placement and Glance are deployed after Keystone, but the
       // control plane must update their specs anyway.
       await harness.fault(ctx.namespace, 'api', { neverReady: true });
+      await ctx.waitFor('the control plane has observed the outage', async () => {
+        const services = valueAtPath(await ctx.get('OpenStackControlPlane', 'cloud'), 'status.services');
+        const placement = (services as { kind: string; state: string }[]).find(({ kind }) => kind === 'Placement');
+        const available = conditionOf(await ctx.get('Placement', 'cloud-placement'), 'Available');
+        return placement?.state === 'Degraded' && available?.status === 'False';
+      });
       const jobs = await ctx.jobUids();
       await ctx.patch('OpenStackControlPlane', 'cloud', {
         spec: {
@@ -288,7 +294,7 @@ export function registerControlPlaneScenarios(
       });
       await harness.fault(ctx.namespace, 'api', undefined);
       await waitForControlPlaneReady(ctx);
-      expect(await ctx.jobUids()).toEqual(jobs);
+      expect(await ctx.jobUids()).toEqual({ ...jobs, 'cloud-glance-config-check': expect.any(String) as string });
     });
 
     it('reports the blocking service, object and redacted cause, and recovers automatically', async () => {

@@ -10,6 +10,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { isPrivilegeMissing } from '../../engine/status/nodes.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { auditConditionType } from '../../openstack/service/audit.ts';
+import { extraConfigConditionType } from '../../openstack/service/config-check.ts';
 import { housekeepingConditionType } from '../../openstack/service/housekeeping.ts';
 import { identityCatalogType } from '../../openstack/service/identity.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
@@ -18,12 +19,7 @@ import { mariadb } from '../mariadb/index.ts';
 import { nova } from '../nova/index.ts';
 import { ovnNetwork } from '../ovn/index.ts';
 import { backendTlsResources } from './backend-tls.ts';
-import {
-  componentResource,
-  componentStatusSchema,
-  getComponentStatus,
-  type ControlPlaneComponent,
-} from './component-resource.ts';
+import { componentStatusSchema, getComponentStatus, type ControlPlaneComponent } from './component-resource.ts';
 import {
   defineComponents,
   getComponent,
@@ -32,6 +28,7 @@ import {
   tlsWorkflowsFor,
   upgradeFor,
 } from './components.ts';
+import { orderedComponentResources } from './ordered-rollout.ts';
 import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec.ts';
 import { publicEndpointResources } from './public-endpoints.ts';
 import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './spec.ts';
@@ -91,14 +88,14 @@ const statusSchema = z.object({
 function phaseStep(
   completeWhen: string,
   description: string,
-  components: readonly ControlPlaneComponent<Spec>[],
+  components: readonly ManagedResource<Spec>[],
   ...extraResources: readonly ManagedResource<Spec>[]
 ): ReconcileStep<Spec, never> {
   return {
     description,
     completeWhen,
     order: 'sticky',
-    resources: [...extraResources, ...components.map((component) => componentResource<Spec>(component))],
+    resources: [...extraResources, ...components],
   };
 }
 
@@ -134,10 +131,12 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
   const upgrade = upgradeFor(services);
   const tls = tlsWorkflowsFor(services, apis);
   const components = defineComponents(services, apis, haRollout, tls, upgrade);
-  const inPhase = (phase: ReturnType<typeof phaseOf>) => components.filter((component) => phaseOf(component) === phase);
+  const resources = orderedComponentResources(components);
+  const inPhase = (phase: ReturnType<typeof phaseOf>) =>
+    resources.filter(({ id }) => components.some((component) => component.id === id && phaseOf(component) === phase));
   const optionalNames = services.flatMap(({ service }) => (service.controlPlane.isRequired ? [] : [service.name]));
-  const requiredCoreKinds = inPhase('CoreServices').flatMap(({ id, kind }) =>
-    optionalNames.includes(id) ? [] : [kind.type.kind],
+  const requiredCoreKinds = inPhase('CoreServices').flatMap(({ id, type }) =>
+    optionalNames.includes(id) ? [] : [type.kind],
   );
   return defineKind(
     {
@@ -204,7 +203,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ...components
           .flatMap((component) => copyCondition(getComponent(scope, component.kind, component.id), 'SchemaConsistent'))
           .slice(0, 1),
-        ...[housekeepingConditionType, auditConditionType].flatMap((type) =>
+        ...[housekeepingConditionType, auditConditionType, extraConfigConditionType].flatMap((type) =>
           worstCondition(components.flatMap(({ kind, id }) => copyCondition(getComponent(scope, kind, id), type))),
         ),
       ],
