@@ -10,6 +10,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { isPrivilegeMissing } from '../../engine/status/nodes.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { auditConditionType } from '../../openstack/service/audit.ts';
+import { extraConfigConditionType } from '../../openstack/service/config-check.ts';
 import { housekeepingConditionType } from '../../openstack/service/housekeeping.ts';
 import { identityCatalogType } from '../../openstack/service/identity.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
@@ -18,12 +19,7 @@ import { mariadb } from '../mariadb/index.ts';
 import { nova } from '../nova/index.ts';
 import { ovnNetwork } from '../ovn/index.ts';
 import { backendTlsResources } from './backend-tls.ts';
-import {
-  componentResource,
-  componentStatusSchema,
-  getComponentStatus,
-  type ControlPlaneComponent,
-} from './component-resource.ts';
+import { componentStatusSchema, getComponentStatus, type ControlPlaneComponent } from './component-resource.ts';
 import {
   defineComponents,
   getComponent,
@@ -32,11 +28,12 @@ import {
   tlsWorkflowsFor,
   upgradeFor,
 } from './components.ts';
+import { orderedComponentResources } from './ordered-rollout.ts';
 import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec.ts';
 import { publicEndpointResources } from './public-endpoints.ts';
 import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './spec.ts';
 import { controlPlaneCASecret } from './service-tls.ts';
-import { cephValidationRules, controlPlaneValidationRules } from './validation-rules.ts';
+import { cephValidationRules, controlPlaneValidationRules, remainHighlyAvailableRule } from './validation-rules.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
 
 type Spec = ControlPlaneSpec;
@@ -47,6 +44,12 @@ const statusSchema = z.object({
     .optional()
     .describe(
       'Progress of the initial deployment. The phases, in order, are Infrastructure (databases and messaging), Identity (Keystone), CoreServices (the other services) and Ready. The phase stays Ready even if a component fails later. To check current health, use the Ready condition.',
+    ),
+  availability: z
+    .enum(['Single', 'HA'])
+    .optional()
+    .describe(
+      'Value of spec.availability that the operator has accepted. While it is Single, you can revert a change to HA.',
     ),
   publicEndpoint: z.string().max(300).optional().describe('URL of the Keystone API for clients outside the cluster.'),
   release: z
@@ -85,14 +88,14 @@ const statusSchema = z.object({
 function phaseStep(
   completeWhen: string,
   description: string,
-  components: readonly ControlPlaneComponent<Spec>[],
+  components: readonly ManagedResource<Spec>[],
   ...extraResources: readonly ManagedResource<Spec>[]
 ): ReconcileStep<Spec, never> {
   return {
     description,
     completeWhen,
     order: 'sticky',
-    resources: [...extraResources, ...components.map((component) => componentResource<Spec>(component))],
+    resources: [...extraResources, ...components],
   };
 }
 
@@ -128,10 +131,12 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
   const upgrade = upgradeFor(services);
   const tls = tlsWorkflowsFor(services, apis);
   const components = defineComponents(services, apis, haRollout, tls, upgrade);
-  const inPhase = (phase: ReturnType<typeof phaseOf>) => components.filter((component) => phaseOf(component) === phase);
+  const resources = orderedComponentResources(components);
+  const inPhase = (phase: ReturnType<typeof phaseOf>) =>
+    resources.filter(({ id }) => components.some((component) => component.id === id && phaseOf(component) === phase));
   const optionalNames = services.flatMap(({ service }) => (service.controlPlane.isRequired ? [] : [service.name]));
-  const requiredCoreKinds = inPhase('CoreServices').flatMap(({ id, kind }) =>
-    optionalNames.includes(id) ? [] : [kind.type.kind],
+  const requiredCoreKinds = inPhase('CoreServices').flatMap(({ id, type }) =>
+    optionalNames.includes(id) ? [] : [type.kind],
   );
   return defineKind(
     {
@@ -151,6 +156,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         { name: 'Services', jsonPath: '.status.progress' },
         { name: 'Compute-Nodes', jsonPath: '.status.computes' },
       ],
+      objectRules: [remainHighlyAvailableRule],
       rules: [
         immutableRegionRule,
         ...controlPlaneValidationRules,
@@ -166,7 +172,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           'infrastructure deployed',
           'MariaDB, RabbitMQ, Memcached and OVN have each become Ready at least once.',
           inPhase('Infrastructure'),
-          controlPlaneCASecret,
+          haRollout.withStartCheck<Spec>(controlPlaneCASecret),
         ),
         IdentityReady: phaseStep('Keystone deployed', 'Keystone has become Ready at least once.', inPhase('Identity')),
         CoreServicesReady: phaseStep(
@@ -197,7 +203,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ...components
           .flatMap((component) => copyCondition(getComponent(scope, component.kind, component.id), 'SchemaConsistent'))
           .slice(0, 1),
-        ...[housekeepingConditionType, auditConditionType].flatMap((type) =>
+        ...[housekeepingConditionType, auditConditionType, extraConfigConditionType].flatMap((type) =>
           worstCondition(components.flatMap(({ kind, id }) => copyCondition(getComponent(scope, kind, id), type))),
         ),
       ],
@@ -207,6 +213,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           components.filter((component) => component.isEnabled(scope.cr.spec)),
         ),
         ...upgrade.status(scope),
+        availability: haRollout.acceptedAvailability(scope),
       }),
     },
   );
