@@ -248,6 +248,12 @@ rules:
       - patch
       - delete
   - apiGroups:
+      - apps
+    resources:
+      - replicasets
+    verbs:
+      - list
+  - apiGroups:
       - events.k8s.io
     resources:
       - events
