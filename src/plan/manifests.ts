@@ -1,7 +1,8 @@
 /** Reads manifests, and converts them to the writes that `kubectl apply` would send. */
-import { LineCounter, parseAllDocuments } from 'yaml';
+import { LineCounter, parseAllDocuments, visit } from 'yaml';
 import { isObject } from '../kube/difference.ts';
 import type { KubeObject } from '../kube/object.ts';
+import { recordAt } from '../sandbox/json.ts';
 import { PlanError } from './schema.ts';
 
 /** One write by a user. For `patch`, the object is a JSON merge patch. */
@@ -29,8 +30,20 @@ export function parseManifests(text: string, file: string): KubeObject[] {
   const at = (offset: number): string => `${file}:${lineCounter.linePos(offset).line}`;
   const problems: string[] = [];
   const objects = documents.flatMap((document) => {
-    problems.push(...document.errors.map(({ pos, message }) => `${at(pos[0])}: ${message}`));
-    const value: unknown = document.errors.length > 0 ? null : document.toJS();
+    const earlier = problems.length;
+    problems.push(
+      ...document.errors.map(
+        ({ pos, code }) =>
+          `${at(pos[0])}: invalid YAML (${code}). Check the indentation, and quote values with special characters`,
+      ),
+    );
+    visit(document, {
+      Alias(_, alias) {
+        if (alias.resolve(document) === undefined)
+          problems.push(`${at(alias.range?.[0] ?? 0)}: unknown YAML alias. Quote a value that starts with *`);
+      },
+    });
+    const value: unknown = problems.length > earlier ? null : document.toJS();
     const items = [(isObject(value) && value['kind'] === 'List' ? value['items'] : value) ?? []].flat();
     if (!items.every(isManifest))
       problems.push(`${at(document.range[0])}: each object must have apiVersion, kind and metadata.name`);
@@ -44,6 +57,25 @@ function isManifest(value: unknown): value is KubeObject {
   if (!isObject(value) || !isObject(value['metadata'])) return false;
   return [value['apiVersion'], value['kind'], value['metadata']['name']].every((field) => typeof field === 'string');
 }
+
+/** Returns the fields that an API server would reject. The simulated one does not check them. */
+export function validateSecret(secret: KubeObject): string[] {
+  return ['data', 'stringData'].flatMap((field) => {
+    const entries = secret[field] ?? {};
+    if (!isObject(entries)) return `${field}: must be a map`;
+    return Object.entries(entries).flatMap(([key, value]) => {
+      if (value === null) return [];
+      if (typeof value !== 'string') return `${field}.${key}: must be a string. Quote the value`;
+      const text = value.replaceAll(/[\r\n]/g, '');
+      const isBase64 = text.length % 4 === 0 && /^[a-z\d+/]*={0,2}$/i.test(text);
+      return field === 'data' && !isBase64 ? `data.${key}: must be base64. For plain text, use stringData` : [];
+    });
+  });
+}
+
+/** Matches the labels and annotations that Flux, Argo CD and Helm add to a manifest when they apply it. */
+const trackingKey =
+  /^(\w+\.toolkit\.fluxcd\.io\/name(space)?|argocd\.argoproj\.io\/tracking-id|meta\.helm\.sh\/.*|app\.kubernetes\.io\/managed-by)$/;
 
 export const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
@@ -62,12 +94,24 @@ export function buildApplyPatch(live: KubeObject, manifest: KubeObject, operator
   const { annotations = {}, managedFields = [] } = live.metadata;
   const lastApplied = annotations[lastAppliedAnnotation];
   const serverSide = managedFields
-    .filter(({ operation, subresource, manager }) => operation === 'Apply' && !subresource && manager !== operatorName)
+    // Helm 3 also removes omitted fields, but sends a patch.
+    .filter(({ operation, manager }) =>
+      operation === 'Apply' ? manager !== operatorName : /^helm(-controller)?$/.test(manager ?? ''),
+    )
+    // A tool that applies only metadata does not replace the last client-side apply.
+    .filter(
+      ({ subresource, fieldsV1 }) =>
+        !subresource &&
+        (lastApplied === undefined || Object.keys(recordAt(fieldsV1)).some((key) => key !== 'f:metadata')),
+    )
     .map(({ fieldsV1 }) => fieldsV1)
     .toSorted((a, b) => JSON.stringify(b).length - JSON.stringify(a).length)[0];
   const previous = serverSide === undefined ? (JSON.parse(lastApplied ?? '{}') as object) : toFieldTree(serverSide);
   const applied = withoutServerFields({ metadata: {}, ...previous } as KubeObject);
-  return withRemovals(applied, manifest) as KubeObject;
+  const [labels, untracked] = [applied.metadata.labels, applied.metadata.annotations].map((map) =>
+    Object.fromEntries(Object.entries(map ?? {}).filter(([key]) => !trackingKey.test(key))),
+  );
+  return withRemovals({ ...applied, metadata: { labels, annotations: untracked } }, manifest) as KubeObject;
 }
 
 /** Converts the `fieldsV1` of a field manager to an object that has the same fields. */

@@ -1,7 +1,9 @@
 import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
+import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
-import type { StoredResource } from '../machines/engine/status/stored-status.ts';
+import { readStatusCheckpoint, type StoredResource } from '../machines/engine/status/stored-status.ts';
+import { recordAt } from '../sandbox/json.ts';
 import type { ClusterCopy } from './cluster-copy.ts';
 import { compareObjects } from './differences.ts';
 import { describeObject, withRemovals, type Change } from './manifests.ts';
@@ -32,6 +34,7 @@ export async function createPlan(
     if (baseline !== undefined) await deployBaseline(simulation, baseline);
     const recorder = new Recorder(kinds, simulation.listObjects());
     const earlierHolds = listHolds(simulation);
+    const earlierReleases = listReleases(simulation);
     const applied = simulation.apply(changes);
     const warnings = listWarnings(simulation, changes, applied);
     for (const change of applied) warnings.push(...((await admit?.(change)) ?? []));
@@ -52,9 +55,12 @@ export async function createPlan(
       holds: holds.map(({ resource, object, reason, message }) => ({ resource, object, reason, message })),
       ...effects,
       assumptions: [...simulation.assumptions.used],
-      warnings,
+      warnings: [...warnings, ...simulation.warnings],
     };
-    plan.irreversible.push(...(await tryRevert(simulation, applied, [...earlierHolds, ...allHolds])));
+    for (const { object, action } of plan.changes)
+      if (action === 'delete' && holds.some(({ owners }) => owners.includes(object)))
+        plan.irreversible.push({ resource: object, object, message: 'A pending deletion cannot be canceled' });
+    plan.irreversible.push(...(await tryRevert(simulation, applied, [...earlierHolds, ...allHolds], earlierReleases)));
     return { result: classify(plan), ...plan };
   } finally {
     simulation.stop();
@@ -67,7 +73,21 @@ async function deployBaseline(simulation: Simulation, baseline: readonly KubeObj
   } catch (error) {
     throw error instanceof PlanError ? new PlanError(`The old manifests are invalid:\n${error.message}`) : error;
   }
+  // A paused resource was deployed before it was paused.
+  const { paused } = getOperatorOf(simulation.kinds).annotations;
+  const setPaused = (value: string) =>
+    simulation.apply(
+      baseline
+        .filter(({ metadata }) => metadata.annotations?.[paused] === 'true')
+        .map(({ apiVersion, kind, metadata: { name } }) => ({
+          verb: 'patch',
+          object: { apiVersion, kind, metadata: { name, annotations: { [paused]: value } } },
+        })),
+    );
+  setPaused('false');
   await simulation.run();
+  if (setPaused('true').length > 0) await simulation.run();
+  simulation.warnings.clear();
   const problems = listHolds(simulation)
     .filter(({ isOperation }) => !isOperation)
     .map(({ resource, message }) => `\n${resource}: ${message}`);
@@ -127,20 +147,35 @@ function listHolds(simulation: Simulation) {
   );
 }
 
+/** During an upgrade, the status of a control plane names the old release first. */
+function getRelease(cr: StoredResource): string | undefined {
+  const release = cr.status?.['release'] ?? readStatusCheckpoint(cr)?.release ?? recordAt(cr, 'spec')['release'];
+  return /^[\d.]+/.exec(String(release))?.[0];
+}
+
+function listReleases(simulation: Simulation): Map<string, string | undefined> {
+  return new Map(simulation.listObjects().map((object) => [describeObject(object), getRelease(object)]));
+}
+
 /** Sets the changed specs back, as `git revert` would, and returns the reasons why that does not work. */
 async function tryRevert(
   simulation: Simulation,
   applied: readonly AppliedChange[],
   known: readonly Hold[],
+  earlierReleases: ReturnType<typeof listReleases>,
 ): Promise<Finding[]> {
   const findings: Finding[] = [];
+  const upgraded = [...listReleases(simulation)].filter(
+    ([name, release]) => (earlierReleases.get(name) ?? release) !== release,
+  );
   const updates = applied.filter(({ before, after }) => before && after && before['spec'] !== after['spec']);
   for (const { request, before, after } of updates) {
     const object = describeObject(request);
+    // Without the field, a resource keeps its new release, so a rollback must name the old one.
+    const release = 'release' in recordAt(after, 'spec') && earlierReleases.get(object);
+    const spec = { ...(release && { release }), ...recordAt(before, 'spec') };
     try {
-      simulation.apply([
-        { verb: 'patch', object: { ...request, spec: withRemovals(after?.['spec'], before?.['spec']) } },
-      ]);
+      simulation.apply([{ verb: 'patch', object: { ...request, spec: withRemovals(after?.['spec'], spec) } }]);
     } catch (error) {
       if (!(error instanceof PlanError)) throw error;
       findings.push({
@@ -153,6 +188,15 @@ async function tryRevert(
   if (findings.length === updates.length) return findings;
   await simulation.run();
   const holds = listHolds(simulation).filter((hold) => !isAmong(known, hold));
+  const releases = listReleases(simulation);
+  if (findings.length + holds.length === 0)
+    return upgraded
+      .filter(([name, release]) => releases.get(name) === release)
+      .map(([object, release]) => ({
+        resource: object,
+        object,
+        message: `A revert would keep the release ${release}`,
+      }));
   return [
     ...findings,
     ...holds.map(({ resource, message }) => ({

@@ -173,9 +173,12 @@ export class Recorder {
       effects.deletedData.push(finding('The generated passwords or keys are deleted'));
     else if (action !== 'update' || !object.apiVersion.startsWith(this.#operator.group))
       effects.otherObjects.push({ ...names, action });
-    if (action !== 'update' || declaration?.rotationRestarts === undefined) return;
-    effects.irreversible.push(finding('The old password is discarded'));
-    addPasswordChange(effects, names);
+    if (action !== 'update') return;
+    const restarts = declaration?.rotationRestarts !== undefined;
+    const { password } = recordAt(this.#initial.get(names.object), 'data');
+    if (restarts || (password !== undefined && password !== recordAt(object, 'data')['password']))
+      effects.irreversible.push(finding('The old password is discarded'));
+    if (restarts) addPasswordChange(effects, names);
   }
 
   #addImpact(effects: Effects, object: KubeObject): void {
@@ -202,7 +205,11 @@ export class Recorder {
 function addPasswordChange({ downtime, workloads }: Effects, names: Omit<Finding, 'message'>): void {
   const isSameResource = ({ resource }: Finding): boolean => resource === names.resource;
   if (workloads.some(isSameResource) && !downtime.some(isSameResource))
-    downtime.push({ ...names, message: 'Requests can fail until the Pods have restarted with the new password' });
+    downtime.push({
+      ...names,
+      object: names.resource,
+      message: 'Requests can fail until the Pods have restarted with the new password',
+    });
 }
 
 function indexByName(objects: readonly KubeObject[]): Map<string, KubeObject> {

@@ -11,7 +11,7 @@ import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import type { StoredResource } from '../machines/engine/status/stored-status.ts';
 import { createOperator, type Operator, type OperatorOptions } from '../runtime/operator.ts';
 import { startSimulatedCluster, type SimulatedCluster } from '../sandbox/cluster.ts';
-import { cloneJson, deepFreeze } from '../sandbox/json.ts';
+import { cloneJson, deepFreeze, recordAt } from '../sandbox/json.ts';
 import { runsToCompletion, type PodBehavior } from '../sandbox/nodes/behavior.ts';
 import type { SimulationDelays } from '../sandbox/nodes/delays.ts';
 import type { StoreEvent } from '../sandbox/store/store.ts';
@@ -23,6 +23,7 @@ import {
   buildApplyPatch,
   describeObject,
   lastAppliedAnnotation,
+  validateSecret,
   withoutServerFields,
   type Change,
 } from './manifests.ts';
@@ -51,6 +52,9 @@ const maxRunMs = 7 * 86_400_000;
 /** An object that changes more often than this in one run is in a loop. Each Pod raises the limit. */
 const maxWritesPerObject = 1000;
 
+/** The Events that report an ignored request or a side effect, although the resource becomes Ready. */
+const reportedReasons = new Set(['UnknownRotation', 'InvalidAnnotation', 'CleanUpSkipped', 'SecretRegenerated']);
+
 /** The real controller in a simulated copy of a cluster, on virtual time. Call `stop` when you are done. */
 export class Simulation {
   readonly kinds: readonly KindDefinition[];
@@ -58,6 +62,7 @@ export class Simulation {
   readonly world: SimulatedCluster;
   readonly assumptions: Assumptions;
   readonly durations: PodDurations;
+  readonly warnings = new Set<string>();
   readonly #clock: VirtualClock;
   readonly #events: StoreEvent[] = [];
   #operator: Operator | undefined;
@@ -93,7 +98,13 @@ export class Simulation {
         api.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } });
     this.assumptions = new Assumptions(api, copy);
     this.assumptions.provideFor(copy.objects);
-    api.store.subscribe(undefined, (event) => event.resource !== Builtin.Event && this.#events.push(event));
+    api.store.subscribe(undefined, (event) => {
+      if (event.resource !== Builtin.Event) this.#events.push(event);
+      else if (reportedReasons.has(String(event.object['reason']))) {
+        const { kind, name } = recordAt(event.object, 'regarding');
+        this.warnings.add(`${kind}/${name}: ${event.object['note']}`);
+      }
+    });
   }
 
   /** Returns the objects in the namespace. */
@@ -110,7 +121,11 @@ export class Simulation {
 
   /** Returns true if `apply` supports the object. It supports the custom resources, Secrets and the Namespace. */
   isSupported({ apiVersion, kind, metadata }: KubeObject): boolean {
-    const isOwnKind = this.kinds.some(({ type }) => type.kind === kind && apiVersion === type.version);
+    // A missing or misspelled group is an error. The MariaDB of another operator is not.
+    const isOwnKind = this.kinds.some(
+      ({ type }) =>
+        type.kind === kind && (apiVersion === type.version || apiVersion.split(/[./]/)[0] === type.group.split('.')[0]),
+    );
     return (
       isOwnKind ||
       apiVersion.startsWith(getOperatorOf(this.kinds).group) ||
@@ -126,10 +141,14 @@ export class Simulation {
    */
   apply(changes: readonly Change[]): AppliedChange[] {
     const problems: string[] = [];
+    const seen = new Set<string>();
     const applied = changes
       .filter(({ object }) => this.isSupported(object))
       .flatMap((change) => {
         const report = (problem: string): void => void problems.push(`${describeObject(change.object)}: ${problem}`);
+        if (seen.has(describeObject(change.object)))
+          report('the manifests define this object twice. Remove one definition');
+        seen.add(describeObject(change.object));
         try {
           return this.#write(change, report);
         } catch (error) {
@@ -162,6 +181,7 @@ export class Simulation {
       api.delete(type, ref);
       return [{ type, request: manifest, before, after: undefined }];
     }
+    if (object.kind === 'Secret') validateSecret(object).forEach(report);
     const options = { manager: 'kubectl', warn: (text: string) => text.startsWith('unknown field') && report(text) };
     if (before === undefined) {
       const annotations = { ...manifest.metadata.annotations, [lastAppliedAnnotation]: JSON.stringify(manifest) };

@@ -47,7 +47,7 @@ it('lists the valid kinds in the error response for an unknown kind', async () =
 
 it.each([
   ['a new image', previewPath('image: quay.io/openstack.kolla/keystone:new')],
-  ['a change without effect', previewPath('deletionPolicy: Delete')],
+  ['a change without effect', previewPath('replicas: 1')],
   ['a blocked resource', previewPath('replicas: 2', '/resources/Keystone/default/blocked')],
   ['an immutable field', previewPath('mariadbRef: another')],
   ['text that is not a map', previewPath('just words')],

@@ -48,6 +48,8 @@ export function selectNamespace(
     ({ apiVersion, kind }) => apiVersion.startsWith(openStackOperator.group) || kind === 'Secret',
   );
   const names = new Set(relevant.map(({ metadata }) => metadata.namespace ?? namespace));
+  if (relevant.length === 0)
+    for (const { kind, metadata } of manifests) if (kind === 'Namespace') names.add(metadata.name);
   if (hasNamespaceFlag) names.add(namespace);
   if (names.size > 1)
     throw new UsageError(

@@ -4,7 +4,13 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { createTestCli } from '../../../../test/support/cli.ts';
-import { createReadyCluster, isReady, keystoneStack, type TestCluster } from '../../../../test/support/test-cluster.ts';
+import {
+  createReadyCluster,
+  isReady,
+  keystoneStack,
+  minimalControlPlane,
+  type TestCluster,
+} from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { defaultOperatorConfig } from '../../../machines/openstack/operator.ts';
 import { Plan } from '../../../plan/schema.ts';
@@ -24,6 +30,10 @@ const secret = (password: string) => ({
   kind: 'Secret',
   metadata: { name: 'mine', namespace: 'default' },
   stringData: { password },
+});
+const annotated = (key: string, value: string) => ({
+  ...manifest('Keystone'),
+  metadata: { name: 'keystone', annotations: { [`openstack.k8s.io/${key}`]: value } },
 });
 const newImage = { image: 'quay.io/openstack.kolla/keystone:new' };
 
@@ -103,6 +113,42 @@ describe('kubectl openstack plan', () => {
     expect(await plan(cluster, [manifest('Keystone', { release: '2026.1' })])).toMatchObject({ code: 1, downtime: [] });
   });
 
+  it.each([
+    [{ release: '2026.2' }, /would be held/],
+    [{ memcached: { release: '2026.2' } }, /would keep the release 2026.2/],
+  ])('reports that the removal of %j does not undo it', async (spec, message) => {
+    const [kind, name, base] = minimalControlPlane;
+    const cloud = { ...manifest(kind, { ...base, ...spec }), metadata: { name } };
+    expect((await plan(await createReadyCluster([minimalControlPlane]), [cloud])).irreversible[0]?.message).toMatch(
+      message,
+    );
+  });
+
+  it.each([
+    ['admin-password=1', { code: 2, irreversible: [{ object: 'Secret/keystone-admin-password' }] }],
+    ['db-password=1', { downtime: [{ object: 'Keystone/keystone' }] }],
+    ['admin=1', { warnings: expect.arrayContaining([expect.stringContaining('admin-password')]) }],
+  ])('plans the rotation %s', async (value, expected) => {
+    expect(await plan(await createReadyCluster(keystoneStack), [annotated('rotate', value)])).toMatchObject(expected);
+  });
+
+  it('plans the deletion of a Namespace other than the current one', async () => {
+    const cluster = await createReadyCluster(keystoneStack, { namespace: 'cloud' });
+    const { deletedData } = await plan(
+      cluster,
+      [{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'cloud' } }],
+      '--delete',
+    );
+    expect(deletedData.map(({ object }) => object)).toContain('PersistentVolumeClaim/data-mariadb-0');
+  });
+
+  it('reports that a blocked deletion cannot be undone', async () => {
+    expect(await plan(await createReadyCluster(keystoneStack), [manifest('MariaDB')], '--delete')).toMatchObject({
+      code: 4,
+      irreversible: [{ object: 'MariaDB/mariadb' }],
+    });
+  });
+
   it('reports a crash that the change does not repair', async () => {
     const cluster = await createReadyCluster(keystoneStack);
     await cluster.start();
@@ -161,6 +207,13 @@ describe('kubectl openstack plan', () => {
     ],
     [[manifest('Keyston')], /Keyston\/keyston: .*Keystone/],
     [['a: 1\npassword: "hunter\n'], /^Error: \S+new\.yaml:\d(?![^]*hunter)/],
+    [['a: *hunter\n', 'a: |hunter\n'], /^(?![^]*hunter).*new\.yaml:1: .*\n.*new\.yaml:3/],
+    [[{ ...manifest('Keystone'), apiVersion: 'openstack.org/v1alpha1' }], /apiVersion must be/],
+    [[manifest('Keystone'), manifest('Keystone')], /twice/],
+    [
+      [{ ...secret(''), data: { a: 'hunter$', b: 'YQ==' }, stringData: { c: 1 } }],
+      /^(?![^]*hunter).*data\.a: .*\n.*stringData\.c/,
+    ],
     [['spec: {}\n'], /new\.yaml:1: .*metadata\.name/],
   ])('reports all errors of the manifests %j', async (documents, expected) => {
     expect(await run(await createReadyCluster(keystoneStack), documents)).toEqual({
@@ -189,6 +242,15 @@ describe('kubectl openstack plan --from', () => {
         format,
       ),
     ).toMatchSnapshot();
+  });
+
+  it('resumes a resource that the old manifests pause', async () => {
+    const servers = [manifest('MariaDB'), manifest('Memcached')];
+    const from = writeManifests('old.yaml', [...servers, annotated('paused', 'true')]);
+    expect(await plan(undefined, [...servers, manifest('Keystone', newImage)], '--from', from)).toMatchObject({
+      code: 1,
+      workloads: [{ action: 'restart' }],
+    });
   });
 
   it('deletes an object that only the old manifests contain', async () => {

@@ -41,7 +41,7 @@ ${text ?? example}</textarea>
   ${typeof result === 'string' && html`<p class="message failed">${result}</p>`}`;
   return html`${
       typeof result === 'object'
-        ? [input, renderPlan(tab, result), currentSpec]
+        ? [renderPlan(tab, result, input), currentSpec]
         : html`<div class="columns">
             <div>${input}</div>
             ${currentSpec}
@@ -98,7 +98,7 @@ function imagesOf(children: readonly WithPodTemplate[]): string[] {
 
 const messageClasses = { NoChange: 'done', Change: 'active', Disruptive: 'waiting', Held: 'failed' };
 
-function renderPlan(tab: ResourceTabContext, plan: Plan): Html {
+function renderPlan(tab: ResourceTabContext, plan: Plan, input: Html): Html {
   const { headline, facts } = summarizePlan(plan);
   const summary = html`<p class="message ${messageClasses[plan.result]}">${headline}</p>
     ${
@@ -119,10 +119,12 @@ function renderPlan(tab: ResourceTabContext, plan: Plan): Html {
     sections.findIndex(({ format }) => format !== 'list'),
   );
   return html`<div id="preview">
-    ${renderCard('Plan', summary)} ${cards.slice(0, position)} ${renderPredictedPath(tab, plan)}
-    ${cards.slice(position)}
+    <div class="columns">${input} ${renderCard('Plan', summary)}</div>
+    ${cards.slice(0, position)} ${renderPredictedPath(tab, plan)} ${cards.slice(position)}
   </div>`;
 }
+
+const diffClasses: Readonly<Record<string, string>> = { '+': 'added', '-': 'removed', '#': 'key' };
 
 function renderSection(section: PlanSection): Html {
   if (section.format === 'table') return renderHtmlTable(section.columns, section.rows);
@@ -130,7 +132,8 @@ function renderSection(section: PlanSection): Html {
     return html`<ul>
       ${section.rows.map((row) => html`<li>${row}</li>`)}
     </ul>`;
-  return html`<pre class="yaml" tabindex="0">${section.rows.join('\n')}</pre>`;
+  const lines = section.rows.map((row) => html`<span class="${diffClasses[row.charAt(0)] ?? ''}">${`${row}\n`}</span>`);
+  return html`<pre class="yaml" tabindex="0">${lines}</pre>`;
 }
 
 function renderPredictedPath({ geometry, summary, request }: ResourceTabContext, plan: Plan): Html | false {
