@@ -9,7 +9,7 @@ import {
   type StoredResource,
   type TransitionRecord,
 } from '../machines/engine/status/stored-status.ts';
-import { isJsonEqual, recordAt } from '../sandbox/json.ts';
+import { isJsonEqual, recordAt, recordsAt } from '../sandbox/json.ts';
 import type { StoreEvent } from '../sandbox/store/store.ts';
 import { compareFiles, isRendered, listSecretValues } from './differences.ts';
 import { describeObject } from './manifests.ts';
@@ -94,6 +94,10 @@ export class Recorder {
     };
     for (const name of this.#workloads.keys()) this.#addWorkload(effects, name, final.get(name));
     for (const job of this.#jobs.values()) this.#addJob(effects, job);
+    for (const [name, object] of this.#initial) {
+      const isRunning = object.kind === 'Job' && recordsAt(object, 'status', 'conditions').length === 0;
+      if (isRunning && !this.#jobs.has(name) && this.#ownerOf(object)) this.#addImpact(effects, object);
+    }
     const secretValues = listSecretValues(this.#operator, [...this.#initial.values(), ...objects]);
     for (const [name, object] of new Map([...this.#initial, ...final])) {
       const [before, after, owner] = [this.#initial.get(name), final.get(name), this.#ownerOf(object)];

@@ -250,7 +250,12 @@ export class Simulation {
   #behaviorOf(pod: KubeObject): PodBehavior {
     const ms = this.durations.of(pod);
     this.#busyUntil = Math.max(this.#busyUntil, this.#clock.monotonic() + ms);
-    return runsToCompletion(pod) ? { runMs: ms, ...assumeStorageResult(pod) } : { readyAfterMs: ms };
+    const result = assumeStorageResult(pod);
+    if (result.hang)
+      this.warnings.add(
+        'The plan ends at the check of the restore, because it cannot read the backup storage. A confirmed restore stops the APIs and replaces all databases.',
+      );
+    return runsToCompletion(pod) ? { runMs: ms, ...result } : { readyAfterMs: ms };
   }
 }
 

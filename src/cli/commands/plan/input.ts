@@ -16,7 +16,7 @@ import { defaultOperatorNamespace, operatorName } from '../../operator-health.ts
 
 /** Returns an option that can be repeated. Its parsed value is a list of file names. */
 export function filesOption(flags: string, description: string): Option {
-  return new Option(flags, description).argParser((file, earlier: string[] = []) => [...earlier, file]);
+  return new Option(flags, description).argParser((file, earlier: string[] | undefined) => [...(earlier ?? []), file]);
 }
 
 export const operatorFlagsOption = new Option(

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
+import { checkOutput, restoreSpec, startCloud } from '../../../../test/support/backup-cloud.ts';
 import { createTestCli } from '../../../../test/support/cli.ts';
 import {
   createReadyCluster,
@@ -146,6 +147,20 @@ describe('kubectl openstack plan', () => {
     expect(await plan(await createReadyCluster(keystoneStack), [manifest('MariaDB')], '--delete')).toMatchObject({
       code: 4,
       irreversible: [{ object: 'MariaDB/mariadb' }],
+    });
+  });
+
+  it('reports that a new or running restore replaces the databases', async () => {
+    const cloud = await startCloud();
+    expect((await plan(cloud, [manifest('OpenStackRestore', restoreSpec)])).warnings.join()).toContain(
+      'replaces all databases',
+    );
+    cloud.override('check', checkOutput());
+    await cloud.restore('r', {});
+    await cloud.until(() => cloud.job('r-import') !== undefined);
+    expect(await plan(cloud, [cloud.controlPlane()!])).toMatchObject({
+      code: 2,
+      deletedData: [{ object: 'Job/r-import' }],
     });
   });
 

@@ -23,6 +23,8 @@ export async function runChecks(checks: Record<string, () => Promise<readonly Fi
   const results: CheckResult[] = [];
   for (const [check, run] of Object.entries(checks)) {
     const findings = await run().catch((error: unknown) => {
+      if (isApiError(error) && error.code === 501)
+        return [unknown(error.message, 'Run the command on a real cluster.')];
       if (!isApiError(error, 'Forbidden')) throw error;
       return [unknown(error.message, 'Run the command as a user who is allowed to send this request.')];
     });
