@@ -16,6 +16,8 @@ export interface PlanRequest {
   readonly baseline?: readonly KubeObject[];
   /** Checks each valid change before the simulation, for example with a dry run. Resolves to warnings. */
   readonly admit?: (change: AppliedChange) => Promise<readonly string[]>;
+  /** Checks the objects that the simulation created or changed against the real cluster. */
+  readonly verify?: (objects: readonly KubeObject[]) => Promise<Pick<Plan, 'holds' | 'warnings'>>;
 }
 
 /**
@@ -25,7 +27,7 @@ export interface PlanRequest {
  */
 export async function createPlan(
   kinds: readonly KindDefinition[],
-  { copy, changes, baseline, admit }: PlanRequest,
+  { copy, changes, baseline, admit, verify }: PlanRequest,
 ): Promise<Plan> {
   const simulation = new Simulation(kinds, copy);
   try {
@@ -44,6 +46,8 @@ export async function createPlan(
     const holds = allHolds.filter(
       (hold) => !isAmong(earlierHolds, hold) || hold.owners.some((name) => targets.has(name)),
     );
+    const changed = new Set([...effects.workloads, ...effects.otherObjects].map(({ object }) => object));
+    const checks = await verify?.(simulation.listObjects().filter((object) => changed.has(describeObject(object))));
     const isEstimated = holds.length === 0 && simulation.durations.isRepresentative;
     const plan = {
       namespace: copy.namespace,
@@ -54,6 +58,8 @@ export async function createPlan(
       assumptions: [...simulation.assumptions.used],
       warnings,
     };
+    plan.holds.push(...(checks?.holds ?? []));
+    plan.warnings.push(...(checks?.warnings ?? []));
     plan.irreversible.push(...(await tryRevert(simulation, applied, [...earlierHolds, ...allHolds])));
     return { result: classify(plan), ...plan };
   } finally {

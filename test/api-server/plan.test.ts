@@ -28,14 +28,18 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-async function planAndRun(spec: unknown, verb: 'apply' | 'delete' = 'apply'): Promise<Plan> {
+function runPlan(spec: unknown, verb = 'apply') {
   const metadata = { name: 'cloud', namespace };
   writeFileSync(
     file,
     JSON.stringify({ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OpenStackControlPlane', metadata, spec }),
   );
   const args = ['plan', '-f', file, '-o', 'json', '--operator-flags=', ...(verb === 'delete' ? ['--delete'] : [])];
-  const { stdout, stderr } = await spawnKubectlPlugin(testClusterEnv('KUBECONFIG'), ...args).exited;
+  return spawnKubectlPlugin(testClusterEnv('KUBECONFIG'), ...args).exited;
+}
+
+async function planAndRun(spec: unknown, verb: 'apply' | 'delete' = 'apply'): Promise<Plan> {
+  const { stdout, stderr } = await runPlan(spec, verb);
   expect(stderr).toBe('');
   const plan = Plan.parse(JSON.parse(stdout));
   await expectPlanToComeTrue(testClusterEnv('KUBECONFIG'), plan, () => kubectl(verb, '-f', file, '--wait=false'), 300);
@@ -65,7 +69,6 @@ const changes: readonly (readonly [string, Plan['result'], object])[] = [
   ['the default Placement image', 'Change', { placement: null }],
   ['a Memcached image', 'Change', { memcached: image('memcached') }],
   ['a RabbitMQ image', 'Disruptive', { rabbitmq: image('rabbitmq') }],
-  ['an image outside the allowlist', 'Held', { keystone: { image: 'example.org/keystone:1' } }],
   ['a request for 500 CPUs', 'Held', { mariadb: { resources: { requests: { cpu: '500' } } } }],
   ['a memory request of Neutron', 'Change', { neutron: { resources: { requests: { memory: '600Mi' } } } }],
   ['a Pod label of Nova', 'Change', { nova: { podLabels: { team: 'compute' } } }],
@@ -82,7 +85,7 @@ const changes: readonly (readonly [string, Plan['result'], object])[] = [
   ['the removal of Heat and its data', 'Disruptive', { heat: null }],
   ['the addition of Horizon', 'Change', { horizon: {} }],
   ['the removal of Horizon', 'Disruptive', { horizon: null }],
-  ['the addition of Barbican', 'Disruptive', { barbican: {} }],
+  ['the addition of Barbican', 'Change', { barbican: {} }],
   ['a downgrade', 'Held', { release: '2025.1' }],
   ['an upgrade of Keystone', 'Change', { keystone: { release: '2026.2' } }],
   ['a rollback of Keystone', 'Change', { keystone: { release: null } }],
@@ -102,6 +105,26 @@ it.each(isGate ? changes.slice(0, 4) : changes)('predicts %s', async (_, result,
   const plan = await planAndRun(spec);
   if (plan.result === 'Held') expect((await planAndRun(current)).holds).toEqual([]);
   expect(plan.result).toBe(result);
+});
+
+it.each([
+  [{ keystone: { image: 'example.org/keystone:1' } }, 'ValidatingAdmissionPolicy'],
+  [{ region: 'other' }, 'region'],
+])('predicts that the API server rejects %j', async (patch, cause) => {
+  expect(await runPlan(mergePatch(current, patch))).toMatchObject({ code: 3, stderr: expect.stringContaining(cause) });
+  expect(() => kubectl('apply', '-f', file)).toThrow(cause);
+});
+
+it('reports a missing PriorityClass and a missing IngressClass', async () => {
+  const endpoints = { public: { domains: ['example.org'], ingress: { className: 'typo' } } };
+  const { stdout, stderr } = await runPlan(
+    mergePatch(current, { endpoints, placement: { priorityClassName: 'absent' } }),
+  );
+  expect(stderr).toBe('');
+  expect(JSON.parse(stdout)).toMatchObject({
+    holds: expect.arrayContaining([expect.objectContaining({ reason: 'IngressClassCheckFailed' })]),
+    warnings: expect.arrayContaining([expect.stringContaining('no PriorityClass')]),
+  });
 });
 
 it('predicts the deletion of the cloud', async () => {

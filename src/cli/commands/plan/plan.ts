@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import type { KubeClient } from '../../../kube/client.ts';
 import { isApiError } from '../../../kube/errors.ts';
-import { refOf, type KubeObject } from '../../../kube/object.ts';
+import { asWorkload, refOf, type KubeObject } from '../../../kube/object.ts';
 import type { OperatorConfig } from '../../../machines/engine/operator-definition.ts';
 import { API_GROUP, defaultOperatorConfig } from '../../../machines/openstack/operator.ts';
 import { createEmptyCopy, readClusterCopy } from '../../../plan/cluster-copy.ts';
@@ -12,6 +12,9 @@ import { UsageError } from '../../../usage-error.ts';
 import { CommandError, outputOption, toJson, type CommandDefinition } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { defaultOperatorNamespace } from '../../operator-health.ts';
+import { checkAdmission } from '../preflight/admission.ts';
+import { checkGateways, checkIngressClasses } from '../preflight/exposure.ts';
+import { runChecks } from '../preflight/result.ts';
 import { formatPlanAsMarkdown, formatPlanAsText } from './format.ts';
 import { filesOption, findOperator, operatorFlagsOption, readManifests, selectNamespace } from './input.ts';
 
@@ -83,6 +86,7 @@ export const planCommand: CommandDefinition<Flags> = {
       copy,
       changes: toChanges(manifests, flags.delete),
       admit: (change: AppliedChange) => dryRun(client, change),
+      verify: (objects: readonly KubeObject[]) => verify(client, namespace, objects),
     };
     const plan = await (await loadPlanner()).createPlan(cli.kinds, request);
     return report(cli, { ...plan, warnings: [...warnings, ...plan.warnings] }, flags);
@@ -113,4 +117,22 @@ async function dryRun(client: KubeClient, { type, request, before, after }: Appl
     if (!isUnchecked) throw new CommandError(`The API server rejects ${describeObject(request)}: ${error.message}`);
     return [`The API server could not check ${describeObject(request)} in a dry run: ${error.message}`];
   }
+}
+
+/** Runs the preflight checks of what the simulation can only assume. A check that lacks a permission is skipped. */
+async function verify(client: KubeClient, namespace: string, objects: readonly KubeObject[]) {
+  const results = await runChecks({
+    ...(objects.some(asWorkload) && { Admission: () => checkAdmission(client, namespace, objects) }),
+    Gateway: () => checkGateways(client, namespace, objects),
+    IngressClass: () => checkIngressClasses(client, objects),
+  });
+  const { holds, warnings }: Pick<Plan, 'holds' | 'warnings'> = { holds: [], warnings: [] };
+  const resource = `Namespace/${namespace}`;
+  for (const result of results) {
+    if (result.status === 'passed' || result.status === 'unknown') continue;
+    const message = `${result.message} ${result.remedy}`;
+    if (result.status === 'warning') warnings.push(message);
+    else holds.push({ resource, object: resource, reason: `${result.check}CheckFailed`, message });
+  }
+  return { holds, warnings };
 }

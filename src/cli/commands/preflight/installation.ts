@@ -32,7 +32,7 @@ export async function isCreateAllowed(client: KubeClient, name: string, namespac
   const [resource, ...group] = name.split('.');
   const spec = { resourceAttributes: { verb: 'create', group: group.join('.'), resource, namespace } };
   const review = { apiVersion: apiVersionOf(AccessReview), kind: AccessReview.kind, metadata: { name: '' }, spec };
-  return (await client.create(AccessReview, review, { dryRun: true })).status?.allowed === true;
+  return (await ignoreNotFound(client.create(AccessReview, review, { dryRun: true })))?.status?.allowed === true;
 }
 
 /** The cluster-scoped resources of a default installation. */
