@@ -79,6 +79,7 @@ const integration: ProjectOptions[] = [
     ...testFiles('config-escaping', {
       nightlyOnly: [
         'clouds-yaml',
+        'config-check',
         'documented-commands',
         'hash-ring',
         'housekeeping',

@@ -3,11 +3,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import {
-  invalidPolicyExitCode,
-  policyCheckArguments,
-  policyOverridesField,
-} from '../../src/machines/openstack/service/policy.ts';
+import { rejectionExitCode } from '../../src/machines/openstack/service/check-job.ts';
+import { policyCheckArguments, policyOverridesField } from '../../src/machines/openstack/service/policy.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { kindByConfigFile } from '../support/options.ts';
 import { pythonPathForRelease } from './package-options.ts';
@@ -80,7 +77,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     it('names every mistake, an unknown name and a cycle', async () => {
       const overrides = { ...assign([...mistakes, 'rule:loop']), loop: 'not rule:loop', 'no:such:rule': '@' };
       const { code, rejected, stderr } = await check(service, overrides);
-      expect(code, stderr).toBe(invalidPolicyExitCode);
+      expect(code, stderr).toBe(rejectionExitCode);
       // The rule that refers to the cycle is valid.
       expect(rejected).toEqual(
         Object.keys(overrides)

@@ -251,7 +251,7 @@ export function registerControlPlaneScenarios(
       expect(retriedJobs.map(formatKindAndName)).toEqual([]);
     });
 
-    it('propagates a spec change to the services in every phase without running a Job', async () => {
+    it('propagates a spec change to the services in every phase without rerunning a Job', async () => {
       const ctx = await createControlPlane();
       await harness.fault(ctx.namespace, 'bootstrap', { hang: true });
       await ctx.waitFor('Keystone is being brought up', async () => {
@@ -294,7 +294,7 @@ export function registerControlPlaneScenarios(
       });
       await harness.fault(ctx.namespace, 'api', undefined);
       await waitForControlPlaneReady(ctx);
-      expect(await ctx.jobUids()).toEqual(jobs);
+      expect(await ctx.jobUids()).toEqual({ ...jobs, 'cloud-glance-config-check': expect.any(String) as string });
     });
 
     it('reports the blocking service, object and redacted cause, and recovers automatically', async () => {

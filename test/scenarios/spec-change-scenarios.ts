@@ -29,7 +29,7 @@ export function registerSpecChangeScenarios(
       expect(JSON.stringify(deployment['spec'])).toContain('quay.io/openstack.kolla/keystone:2026.1-next');
     });
 
-    it('runs no Job when replicas or extraConfig change, and restarts Pods only for extraConfig', async () => {
+    it('runs a check and restarts Pods when extraConfig changes, but not when replicas change', async () => {
       const ctx = await newKeystoneScenario();
       const jobs = await ctx.jobUids();
       const pods = await podUids(ctx, 'api');
@@ -46,7 +46,7 @@ export function registerSpecChangeScenarios(
       await ctx.waitForReady('Keystone', 'keystone');
       await ctx.waitFor('one new Pod is left', async () => (await podUids(ctx, 'api')).length === 1);
       expect(pods).not.toEqual(await podUids(ctx, 'api'));
-      expect(rerunJobs(jobs, await ctx.jobUids())).toEqual([]);
+      expect(rerunJobs(jobs, await ctx.jobUids())).toEqual(['keystone-config-check']);
       const conf = valueAtPath(await ctx.getOrThrow('Secret', 'keystone-config'), 'data') as Record<string, string>;
       expect(Buffer.from(conf['keystone.conf'] ?? '', 'base64').toString()).toContain('debug = true');
     });

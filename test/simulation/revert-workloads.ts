@@ -1,6 +1,6 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
-import { revertedJobDiffIds } from './may-differ.ts';
+import { checkpointFieldDiffIds, jobRunDiffIds, recreationDiffIds, revertedJobDiffIds } from './may-differ.ts';
 import { getPath, isConditionTrue } from './invariant-context.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 
@@ -228,9 +228,16 @@ function observeProgress(
 const randomRevertWorkload: SimulationWorkload = {
   name: 'keystone changes reverted at random times',
   kinds,
-  // The number of db-sync and db-create runs may vary. An image or password change runs a Job only if the operator
+  // The number of db-sync, db-create and config-check runs may vary. A change runs a Job only if the operator
   // observes the change before the revert.
-  mayDiffer: { inRandomRuns: ['keystone-db-sync', 'keystone-db-create'].flatMap(revertedJobDiffIds) },
+  mayDiffer: {
+    inRandomRuns: [
+      ...['keystone-db-sync', 'keystone-db-create'].flatMap(revertedJobDiffIds),
+      ...jobRunDiffIds('keystone-config-check'),
+      ...recreationDiffIds('Secret/keystone-extra-config'),
+      ...checkpointFieldDiffIds('Keystone', 'keystone', 'jobs.config-check'),
+    ],
+  },
   ignoreGenerations: true,
   userActions: [imageChange, passwordChange, configChange, replicasChange].flatMap(({ apply, revert }) => [
     apply,

@@ -23,4 +23,6 @@ export const jobOutputPatterns = {
   incompleteSync: /^incomplete$/,
   /** The counts of an audit: `audit none` or `audit <difference>:<type>=<count>,…`. `!` marks a dangerous type. */
   audit: /^audit (none|[a-z]+:[a-z]+!?=\d+(,[a-z]+:[a-z]+!?=\d+)*)$/,
+  /** The unknown options in `extraConfig`: `unknown <total> <index>[=<closest section>/<closest name>] …`. */
+  unknownOptions: /^unknown \d{1,4}( \d{1,4}(=(DEFAULT|[-a-z0-9_.:]{1,64})\/[a-z0-9_]{1,64})?){1,4}$/,
 } as const;

@@ -194,8 +194,11 @@ describe('external identity sources', () => {
   });
 
   it('keeps the old Pods if a local user cannot log in with the new configuration', async () => {
-    // Keystone's probes pass with this value, but every login with a password fails.
-    const extraConfig = [{ file: 'keystone.conf', section: 'identity', key: 'max_password_length', value: 'long' }];
+    // The option check and Keystone's probes pass with these values, but every login with a password fails.
+    const extraConfig = [
+      { file: 'keystone.conf', section: 'identity', key: 'max_password_length', value: '1' },
+      { file: 'keystone.conf', section: 'DEFAULT', key: 'strict_password_check', value: 'true' },
+    ];
     onTestFinished(() => patchKeystone({ extraConfig: [] }));
     await patchKeystone({ extraConfig });
     expect(await waitForReason('Ready', 'CrashLoopBackOff')).toContain('cannot log in');

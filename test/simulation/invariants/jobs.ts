@@ -119,8 +119,10 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
     const step = Object.values(kind.plan.steps).find(({ resources }) =>
       resources.some(({ id }) => id === componentOf(object)),
     );
-    // The Ceph check connects only to Ceph, and the policy check connects to nothing.
-    const required = ['ceph-check', 'policy-check'].includes(componentOf(object)) ? [] : requiredDependencies[category];
+    // The Ceph check connects only to Ceph, and the other checks connect to nothing.
+    const required = ['ceph-check', 'policy-check', 'config-check'].includes(componentOf(object))
+      ? []
+      : requiredDependencies[category];
     const declared = (step?.dependsOn ?? []).map((dependency) => kind.plan.dependencies?.[dependency]?.kind ?? '');
     return [...new Set([...required, ...declared])].flatMap((dependency) =>
       dependencyNamesOf(ctx, cr, dependency).map((name) => `${dependency}/${name}`),

@@ -215,6 +215,10 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
     if (id === 'availability-zones') return usesZones(cr) && listComputeHosts(cr).length > 0;
     // A restore suspends retention.
     if (id === 'prune') return getPath(cr, 'spec', 'keep') !== undefined && !hasRestore(cr);
+    if (id === 'config-check')
+      return [cr['spec'], ...listNodeGroups(cr)].some(
+        (each) => Object.keys(getPath(each, 'extraConfig') ?? []).length > 0,
+      );
     if (id === 'policy-check') return Object.keys(getPath(cr, 'spec', 'policyOverrides') ?? {}).length > 0;
     return !conditionalJobIds.includes(id);
   }

@@ -10,6 +10,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { isPrivilegeMissing } from '../../engine/status/nodes.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { auditConditionType } from '../../openstack/service/audit.ts';
+import { extraConfigConditionType } from '../../openstack/service/config-check.ts';
 import { housekeepingConditionType } from '../../openstack/service/housekeeping.ts';
 import { identityCatalogType } from '../../openstack/service/identity.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
@@ -195,7 +196,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ...components
           .flatMap((component) => copyCondition(getComponent(scope, component.kind, component.id), 'SchemaConsistent'))
           .slice(0, 1),
-        ...[housekeepingConditionType, auditConditionType].flatMap((type) =>
+        ...[housekeepingConditionType, auditConditionType, extraConfigConditionType].flatMap((type) =>
           worstCondition(components.flatMap(({ kind, id }) => copyCondition(getComponent(scope, kind, id), type))),
         ),
       ],

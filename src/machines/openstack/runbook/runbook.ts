@@ -30,6 +30,19 @@ export const runbook: Runbook = {
     commands: ['kubectl get nodes'],
     docsPage: 'operate/node-maintenance.md',
   },
+  ExtraConfigInvalid: {
+    requiresUserAction: true,
+    description:
+      'A value in the `extraConfig` of a service or a node group is invalid for the release of the service. The condition message names the option and the valid values. The Pods keep their previous configuration, and the operator postpones other changes to them. Correct or remove the entry.',
+    commands: [logsCommand, editSpecCommand],
+    docsPage: 'configure/openstack-configuration.md',
+  },
+  UnknownOptions: {
+    description:
+      'The image of the service does not declare an option in `extraConfig`. The operator applies the option, but the service probably ignores it. Correct the name or the section. You can ignore the warning if a plugin reads the option.',
+    commands: [editSpecCommand],
+    docsPage: 'configure/openstack-configuration.md',
+  },
   PolicyInvalid: {
     requiresUserAction: true,
     description:

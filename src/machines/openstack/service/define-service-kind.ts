@@ -26,6 +26,7 @@ import {
 } from './catalog.ts';
 import { auditJob, type AuditOptions } from './audit.ts';
 import type { CephClient } from '../ceph/client.ts';
+import { checkedConfigResources } from './config-check.ts';
 import { configSecret } from '../config/config-secret.ts';
 import { applicationCredential } from '../credentials/application-credential.ts';
 import { defineCredentialRotation, type CredentialRotation } from '../credentials/credential-rotation.ts';
@@ -354,6 +355,7 @@ function buildStandardSteps(
     catalogRegistrationJob(entry),
     waitingFor(({ scope }) => findUnsettled(scope, [config]) && `Secret/${config.name(scope)} to be updated`),
   );
+  const checkOptions = { service: entry.name, image: migration.image, uid: options.uid };
   return {
     SecretsReady: {
       description:
@@ -369,13 +371,8 @@ function buildStandardSteps(
         ...context.credentialRotation.secrets,
         ...(options.secrets ?? []),
         ...apiCertificateResources(workload, ...(options.api.otherServices ?? [])),
-        config,
-        ...policyResources({
-          service: entry.name,
-          image: migration.image,
-          uid: options.uid,
-          workloads: options.credentialUsers,
-        }),
+        ...checkedConfigResources(config, checkOptions),
+        ...policyResources({ ...checkOptions, workloads: options.credentialUsers }),
         ...(options.housekeeping ? [housekeepingJob(options.housekeeping, [createJob, syncJob])] : []),
         ...(options.audit ? [auditJob(options.audit, [createJob, syncJob], workload)] : []),
       ],

@@ -10,7 +10,7 @@ import {
 } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import { invalidPolicyExitCode } from './policy.ts';
+import { rejectionExitCode } from './check-job.ts';
 import { Annotation } from '../operator.ts';
 
 const problem = "rule 'identity:list_users' does not parse";
@@ -46,7 +46,7 @@ async function startKeystone() {
     job: (id = 'policy-check') => cluster.get(Builtin.Job, `keystone-${id}`),
     template: () => cluster.get(Builtin.Deployment, 'keystone-api')?.spec?.template,
     policyFile: () => atob(secret()?.data?.['policy.yaml'] ?? ''),
-    failChecks: (exitCode = invalidPolicyExitCode) =>
+    failChecks: (exitCode = rejectionExitCode) =>
       cluster.world.overridePodBehavior(isCheckPod, {
         exitCode,
         log: problem,
@@ -179,7 +179,7 @@ it('restarts only the components that read a changed option or rule', async () =
   expect(mountedConfig('c-neutron-server')).not.toContain('debug = 1');
 
   // While a rejected rule postpones the update of the worker, its Pod must be able to restart.
-  const repair = cloud.world.overridePodBehavior(isCheckPod, { exitCode: invalidPolicyExitCode, log: problem });
+  const repair = cloud.world.overridePodBehavior(isCheckPod, { exitCode: rejectionExitCode, log: problem });
   await cloud.change({ neutron: { extraConfig: [], policyOverrides: { get_port: 'or' } } });
   await cloud.waitFor(() => conditionOf(cloud.controlPlane(), 'Ready')?.message.includes(problem) === true);
   expect(mountedConfig('c-neutron-periodic-workers')).toContain('[database]');

@@ -5,21 +5,15 @@
 
 import * as z from 'zod';
 import { asset } from '../../engine/asset.ts';
-import { waitingFor, withHold, withhold } from '../../engine/holds.ts';
-import {
-  expandInstances,
-  type FileTemplates,
-  type ManagedResource,
-  type Observation,
-  unneeded,
-} from '../../engine/managed-resource.ts';
+import { waitingFor, withHold } from '../../engine/holds.ts';
+import { expandInstances, type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { celValidations, patternStringField } from '../../resources/field-validation.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
-import { listComponentPods } from '../../resources/pods/pods.ts';
 import { configSecret } from '../config/config-secret.ts';
+import { withRejection } from './check-job.ts';
 import { kollaVenvBinary } from './service-container.ts';
 
 const ruleNamePattern = /^[A-Za-z][\w.:*/-]*$/;
@@ -55,9 +49,6 @@ type Scope = RenderContext<PolicySpec>;
 const policyCheckId = 'policy-check';
 const secretId = 'policy';
 const fileName = 'policy.yaml';
-
-/** The exit code with which `check_policy.py` rejects the overrides. */
-export const invalidPolicyExitCode = 65;
 
 const checkScript = asset(import.meta.url, 'scripts/check_policy.py');
 
@@ -123,7 +114,7 @@ export function policyResources<Spec extends PolicySpec>(options: {
       mounts: [{ path: '/tmp', empty: true }],
     }),
   });
-  const check = { ...job, observe: (scope: RenderContext<Spec>) => explainRejection(scope, job.observe(scope)) };
+  const check = withRejection(job, { field: 'spec.policyOverrides', reason: 'PolicyInvalid', prefix: "rule '" });
   const secret = withHold(
     configSecret<Spec>({ id: secretId, files: policyFiles }),
     waitingFor(({ scope }) =>
@@ -135,28 +126,6 @@ export function policyResources<Spec extends PolicySpec>(options: {
       hasOverrides(scope) ? undefined : { ...unneeded, message: 'spec.policyOverrides has no rules' },
     );
   return [whileOverridden(check), keepWhileMounted(whileOverridden(secret), options.workloads)];
-}
-
-/**
- * Reports `PolicyInvalid` if the policy check Job has rejected a rule. The Job then runs again only on request or after
- * its inputs change, because an automatic retry would fail in the same way.
- */
-function explainRejection(scope: Scope, observation: Observation): Observation {
-  if (observation.reason !== 'JobFailed') return observation;
-  const exit = listComponentPods(scope, policyCheckId)
-    .flatMap(({ status }) => status?.containerStatuses ?? [])
-    .find(({ name }) => name === policyCheckId)?.state?.terminated;
-  // Keep the normal retry unless the termination message names a rule. The operator hides the message of a Pod that
-  // started before a Secret changed (ADR 33), and a retry produces a message that it can show.
-  if (exit?.exitCode !== invalidPolicyExitCode || exit.message?.startsWith("rule '") !== true) return observation;
-  const { requeueAt: _, ...rejected } =
-    scope.pendingRequest('retry') === undefined ? withhold(observation) : observation;
-  return {
-    ...rejected,
-    reason: 'PolicyInvalid',
-    message: `spec.policyOverrides is invalid, so the operator does not update the Pods: ${exit.message.trim()}`,
-    stalled: true,
-  };
 }
 
 /** Postpones the deletion of an unneeded Secret until the workloads have rolled out. Old Pods need it to restart. */

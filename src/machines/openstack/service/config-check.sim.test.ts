@@ -1,0 +1,75 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { startComputeCluster } from '../../../../test/support/compute-cluster.ts';
+import { conditionOf, namespace } from '../../../../test/support/test-cluster.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { Label } from '../../engine/annotations.ts';
+import { isResourceNotReady } from '../../engine/status/dependencies.ts';
+import { rejectionExitCode } from './check-job.ts';
+import { extraConfigConditionType } from './config-check.ts';
+
+const isCheck = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'config-check';
+const option = (key: string, value: string) => ({
+  extraConfig: [{ file: 'nova.conf', section: 'DEFAULT', key, value }],
+});
+
+async function startCloud() {
+  const cloud = await startComputeCluster();
+  onTestFinished(cloud.stop);
+  return {
+    ...cloud,
+    checks: () => cloud.world.api.store.list(Builtin.Job, namespace).filter(isCheck),
+    rollOut: async (spec: object) => {
+      await cloud.change(spec);
+      await cloud.waitFor(() => !isResourceNotReady(cloud.controlPlane()!));
+    },
+  };
+}
+
+const invalid = option('debug', 'hunter2');
+
+it.each([
+  ['the service', { nova: invalid }],
+  [
+    'a node group',
+    { nodeGroups: [{ name: 'big', roles: ['compute'], selector: { key: 'size', values: ['big'] }, ...invalid }] },
+  ],
+])('keeps the files and the Pods if an option of %s is invalid, until it is removed', async (_, spec) => {
+  const { world, change, waitFor, controlPlane, clock, checks, rollOut, get, cr } = await startCloud();
+  const snapshot = () => [
+    get(Builtin.Secret, 'c-nova-config')?.data,
+    get(Builtin.Deployment, 'c-nova-api')?.metadata.generation,
+    get(Builtin.DaemonSet, 'c-nova-compute')?.metadata.generation,
+  ];
+  const before = snapshot();
+  expect(checks()).toEqual([]);
+  const log = "option 'debug' in section [DEFAULT] must be true or false";
+  world.overridePodBehavior(isCheck, { exitCode: rejectionExitCode, log });
+  await change(spec);
+  await waitFor(() => conditionOf(controlPlane(), 'Stalled')?.message.includes(log) === true);
+  const uid = checks()[0]?.metadata.uid;
+  await clock.advance(900_000);
+  expect(checks()).toMatchObject([{ metadata: { uid } }]);
+  expect(JSON.stringify(checks())).not.toContain('hunter2');
+  expect(conditionOf(cr('Nova', 'c-nova'), 'Ready')?.reason).toBe('ExtraConfigInvalid');
+  expect(conditionOf(controlPlane(), 'Available')?.status).toBe('True');
+  expect(snapshot()).toEqual(before);
+
+  await rollOut({ nova: { extraConfig: null }, nodeGroups: null });
+  expect(snapshot()).toEqual(before);
+  expect([checks(), get(Builtin.Secret, 'c-nova-extra-config')]).toEqual([[], undefined]);
+});
+
+it('applies an unknown option, and warns until its name is corrected', async () => {
+  const { world, controlPlane, rollOut, get } = await startCloud();
+  const warning = () => conditionOf(controlPlane(), extraConfigConditionType);
+  const reset = world.overridePodBehavior(isCheck, { terminationMessage: 'unknown 1 0=DEFAULT/cpu_allocation_ratio' });
+  await rollOut({ nova: option('cpu_alocation_ratio', '4') });
+  expect(atob(get(Builtin.Secret, 'c-nova-config')?.data?.['nova.conf'] ?? '')).toContain('cpu_alocation_ratio = 4');
+  expect(warning()?.message).toMatch(/c-nova.*cpu_alocation_ratio.*cpu_allocation_ratio/);
+  expect(world.api.store.list(Builtin.Event, namespace)).toContainEqual(
+    expect.objectContaining({ type: 'Warning', reason: 'UnknownOptions' }),
+  );
+  reset();
+  await rollOut({ nova: option('cpu_allocation_ratio', '4') });
+  expect(warning()).toBeUndefined();
+});

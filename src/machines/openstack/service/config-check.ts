@@ -1,0 +1,116 @@
+/**
+ * A Job checks `extraConfig` against the option definitions in the service's image (ADR 62). The operator updates the
+ * configuration files only after that Job has succeeded.
+ */
+
+import { asset } from '../../engine/asset.ts';
+import { waitingFor, withHold } from '../../engine/holds.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { listComponentPods, terminationMessage } from '../../resources/pods/pods.ts';
+import { configSecret } from '../config/config-secret.ts';
+import type { ExtraConfigEntry } from '../config/oslo-config.ts';
+import { jobOutputPatterns } from '../job-outputs.ts';
+import { withRejection } from './check-job.ts';
+import { kollaVenvBinary } from './service-container.ts';
+
+export const extraConfigConditionType = 'ExtraConfigRecognized';
+export const configCheckScript = asset(import.meta.url, 'scripts/check_config.py');
+
+interface ExtraConfigSpec {
+  readonly extraConfig: readonly ExtraConfigEntry[];
+  readonly nodeGroups?: readonly { readonly extraConfig?: readonly ExtraConfigEntry[] }[];
+}
+
+type Scope = RenderContext<ExtraConfigSpec>;
+
+const id = 'config-check';
+const file = 'extra-config.json';
+const path = `/etc/${id}/${file}`;
+
+function listEntries({ cr: { spec } }: Scope) {
+  return [spec, ...(spec.nodeGroups ?? [])]
+    .flatMap(({ extraConfig = [] }) => extraConfig)
+    .map(({ section, key, value = '', values = [value] }) => ({ section, key, values }));
+}
+
+const entriesDigest = (scope: Scope): string => scope.digest(JSON.stringify(listEntries(scope)));
+
+/**
+ * Returns the Secret `-extra-config`, the Job `-config-check` that reads it, and `config` with a hold. Put them in the
+ * first step, so that the migration and the workloads also wait for the check.
+ */
+export function checkedConfigResources<Spec extends ExtraConfigSpec>(
+  config: ManagedResource<Spec>,
+  options: { readonly service: string; readonly image: (scope: RenderContext<Spec>) => string; readonly uid: number },
+): ManagedResource<Spec>[] {
+  // The digest keeps a Pod that starts late from approving its own inputs with the entries of another edit.
+  const input = configSecret<Spec>({
+    id: 'extra-config',
+    files: (scope) => ({
+      [file]: [JSON.stringify({ digest: entriesDigest(scope), entries: listEntries(scope) }, undefined, 1)],
+    }),
+  });
+  const job = withRejection(
+    jobResource<Spec>({
+      id,
+      after: input,
+      inputs: (scope) => ({ image: options.image(scope), extraConfig: entriesDigest(scope) }),
+      container: (scope) => ({
+        name: id,
+        image: options.image(scope),
+        user: options.uid,
+        command: [kollaVenvBinary('python3'), '-c', configCheckScript, options.service, path, entriesDigest(scope)],
+        mounts: [
+          { path, secret: input.name(scope), file },
+          { path: '/tmp', empty: true },
+        ],
+      }),
+      checkpointOnSuccess: (scope) => {
+        const output = terminationMessage(listComponentPods(scope, id))?.trim() ?? '';
+        return { jobOutputs: { [id]: jobOutputPatterns.unknownOptions.test(output) ? output : undefined } };
+      },
+    }),
+    { field: 'extraConfig', reason: 'ExtraConfigInvalid', prefix: "option '" },
+  );
+  const whileConfigured = (resource: ManagedResource<Spec>) =>
+    optionalResource(resource, (scope) =>
+      listEntries(scope).length > 0 ? undefined : { ...unneeded, message: 'extraConfig has no entries' },
+    );
+  const check = whileConfigured({ ...job, observe: (scope) => warnAboutUnknownOptions(scope, job.observe(scope)) });
+  // A missing Secret has no previous configuration to protect.
+  const untilChecked = waitingFor<Spec>(({ scope, action }) =>
+    action.verb === 'create' || check.observe(scope).completed
+      ? undefined
+      : `Job/${job.name(scope)} to check extraConfig`,
+  );
+  return [whileConfigured(input), check, withHold(config, untilChecked)];
+}
+
+/** Adds a condition if the check has found unknown options, and an Event when that result is new. */
+function warnAboutUnknownOptions(scope: Scope, observation: Observation): Observation {
+  const newOutputs = observation.checkpointPatch?.jobOutputs;
+  const output = (newOutputs ?? scope.checkpoint.jobOutputs)[id];
+  if (!observation.completed || output === undefined) return observation;
+  const [, total, ...reported] = output.split(' ');
+  const entries = listEntries(scope);
+  const names = reported.map((item) => {
+    const [index, section, key] = item.split(/[=/]/);
+    const entry = entries[Number(index)];
+    const hint = key === undefined ? '' : ` (the closest option is [${section}] ${key})`;
+    return `[${entry?.section}] ${entry?.key}${hint}`;
+  });
+  const omitted = Number(total) - names.length;
+  const more = omitted > 0 ? `, and ${omitted} more in the log of Job/${observation.involvedObject.name}` : '';
+  const warning = {
+    reason: 'UnknownOptions',
+    message: `The extraConfig of ${scope.kind}/${scope.name} has unknown options, which may have no effect: ${names.join(', ')}${more}`,
+  };
+  return {
+    ...observation,
+    condition: { type: extraConfigConditionType, status: 'False', ...warning },
+    ...(newOutputs && { events: [{ type: 'Warning', ...warning }] }),
+  };
+}

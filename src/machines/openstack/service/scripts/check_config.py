@@ -1,0 +1,157 @@
+"""Checks extraConfig entries against the oslo.config option definitions of an OpenStack service.
+
+Usage: check_config.py SERVICE FILE DIGEST
+
+FILE is a JSON object with the keys `digest` and `entries`. If a value is invalid, the program describes the problem in
+the termination message and exits with code 65. Otherwise the termination message lists the unknown options, if there
+are any. The output never contains a value, because a value could be secret.
+"""
+
+import difflib
+import json
+import logging
+import os
+import re
+import sys
+from collections import defaultdict
+from collections.abc import Iterator
+from importlib.metadata import distributions
+from pathlib import Path
+from typing import Any, Optional
+from unittest.mock import MagicMock
+
+from keystoneauth1 import loading
+from oslo_config import types
+
+INVALID_CONFIG = 65
+MAX_REPORTED = 4
+LIBRARIES = ("oslo", "keystonemiddleware", "castellan", "osprofiler", "os_brick", "os_vif")
+LOG_LEVELS = ("TRACE", "DEBUG", "INFO", "WARNING", "ERROR", "CRITICAL")
+
+# The definitions of each option, by section and name. Several drivers can define the same name.
+Definitions = dict[tuple[str, str], list[Any]]
+
+
+def normalize_section(section: str) -> str:
+    return section if section == "DEFAULT" else section.lower()
+
+
+def load_groups(entry_point: Any) -> list[Any]:
+    """Calls an entry point. Cinder's imports every driver, so the missing libraries of drivers are replaced."""
+    while True:
+        try:
+            return list(entry_point.load()())
+        except ModuleNotFoundError as missing:
+            if entry_point.name != "cinder" or missing.name is None or missing.name in sys.modules:
+                raise
+            sys.modules[missing.name] = MagicMock(__path__=[], __spec__=None)
+
+
+def list_options(service: str) -> Iterator[tuple[str, Any]]:
+    for package in distributions():
+        name = (package.metadata["Name"] or "").lower().replace("-", "_")
+        if not name.startswith((service, f"openstack_{service}", *LIBRARIES)):
+            continue
+        for entry_point in package.entry_points:
+            if entry_point.group != "oslo.config.opts":
+                continue
+            try:
+                for group, options in load_groups(entry_point):
+                    yield from ((getattr(group, "name", group) or "DEFAULT", option) for option in options)
+            except Exception as error:
+                # The service can run without an optional plugin. The plugin's options count as unknown.
+                print(f"Skipping the options of {entry_point.name}: {error!r}", file=sys.stderr)
+
+
+def load_definitions(service: str) -> Definitions:
+    definitions: Definitions = defaultdict(list)
+    for section, option in list_options(service):
+        former = [(old.group or section, old.name or option.dest) for old in option.deprecated_opts]
+        for group, name in [(section, option.dest), *former]:
+            definitions[normalize_section(group), name.replace("-", "_")].append(option)
+    # Services register the options of their API clients at run time, and do not always list them.
+    for section in [section for section, name in definitions if name == "auth_type"]:
+        for option in loading.get_session_conf_options():
+            definitions.setdefault((section, option.dest), [option])
+    return definitions
+
+
+def resolve_section(service: str, section: str) -> str:
+    """Returns the section that defines the options of `section`. They differ for a storage backend."""
+    section = normalize_section(section)
+    if service == "cinder" and section.startswith("rbd-"):
+        return "backend_defaults"
+    return "glance_store" if service == "glance" and section in ("file", "rbd") else section
+
+
+def describe_type(kind: Any) -> str:
+    if getattr(kind, "choices", None):
+        return "one of " + ", ".join(str(choice) for choice in kind.choices if choice not in (None, ""))
+    if isinstance(kind, types.List):
+        return f"a list in which each item is {describe_type(kind.item_type)}"
+    if isinstance(kind, types.Boolean):
+        return "true or false"
+    bounds = [("at least", getattr(kind, "min", None)), ("at most", getattr(kind, "max", None))]
+    limits = "".join(f", {text} {bound}" for text, bound in bounds if bound is not None)
+    return f"a valid {getattr(kind, 'type_name', 'value')}{limits}"
+
+
+def is_log_level(level: str) -> bool:
+    return level in LOG_LEVELS or level.strip().isdigit() or isinstance(logging.getLevelName(level), int)
+
+
+def find_expected(option: Any, value: str) -> Optional[str]:
+    """Returns a description of the valid values, or None if the value is valid."""
+    try:
+        parsed = option.type(value)
+    except Exception:
+        # The message of the exception would quote the value.
+        return describe_type(option.type)
+    # oslo.log accepts any list here, and then fails when it sets up the loggers.
+    if option.dest == "default_log_levels" and not all(is_log_level(pair.partition("=")[2]) for pair in parsed):
+        return f"a list of logger=LEVEL pairs, where LEVEL is one of {', '.join(LOG_LEVELS)}"
+    return None
+
+
+def suggest(section: str, key: str, definitions: Definitions) -> Optional[tuple[str, str]]:
+    """Returns the option with the closest name. Among options of the same name, the closest section wins."""
+    names = difflib.get_close_matches(key, {name for _, name in definitions}, n=1, cutoff=0.75)
+    sections = [group for group, name in definitions if name in names]
+    return (difflib.get_close_matches(section, sections, n=1, cutoff=0)[0], names[0]) if names else None
+
+
+def main(service: str, path: str, digest: str) -> None:
+    request = json.loads(Path(path).read_text("utf-8"))
+    if request["digest"] != digest:
+        sys.exit("extraConfig has changed since this Job was created")
+    del sys.argv[1:]  # Some modules parse the command line when they are imported.
+    definitions = load_definitions(service)
+    problems, unknown = [], []
+    for index, entry in enumerate(request["entries"]):
+        section, key = resolve_section(service, entry["section"]), entry["key"]
+        label = f"option '{key}' in section [{entry['section']}]"
+        options = definitions.get((section, key))
+        if not options:
+            closest = "/".join(suggest(section, key, definitions) or ())
+            print(f"{label} is unknown" + (f". The closest option is {closest}" if closest else ""))
+            is_reportable = re.fullmatch(r"(DEFAULT|[-a-z0-9_.:]{1,64})/[a-z0-9_]{1,64}", closest)
+            unknown.append(f"{index}={closest}" if is_reportable else str(index))
+            continue
+        for value in entry["values"]:
+            expected = [find_expected(option, value) for option in options]
+            if all(expected):
+                problems.append(f"{label} must be {expected[0]}")
+                break
+    print("\n".join(problems) or f"Checked {len(request['entries'])} options")
+    termination_log = Path(os.environ.get("TERMINATION_LOG", "/dev/termination-log"))
+    if problems:
+        omitted = len(problems) - MAX_REPORTED
+        more = f"; and {omitted} more in the log of the Job" if omitted > 0 else ""
+        # A status quotes at most 800 characters of a termination message.
+        termination_log.write_text("; ".join(problems[:MAX_REPORTED])[:700] + more, "utf-8")
+        sys.exit(INVALID_CONFIG)
+    termination_log.write_text(f"unknown {len(unknown)} {' '.join(unknown[:MAX_REPORTED])}" if unknown else "")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,79 @@
+/** Runs the `extraConfig` check with the real option definitions of each service. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
+import { rejectionExitCode } from '../../src/machines/openstack/service/check-job.ts';
+import { configCheckScript } from '../../src/machines/openstack/service/config-check.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
+import { pythonPathForRelease } from './package-options.ts';
+import { runSubprocess } from './subprocess.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'config-check-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+/** Valid entries, including those of the samples and the end-to-end tests. None of them accepts arbitrary text. */
+const typedOptions = {
+  keystone: `security_compliance/lockout_failure_attempts=6 identity/password_hash_rounds=4
+    identity/max_password_length=1 DEFAULT/strict_password_check=true`,
+  glance: 'DEFAULT/image_size_cap=1099511627776 DEFAULT/api_limit_max=900 rbd/rbd_store_chunk_size=4',
+  placement: 'placement/randomize_allocation_candidates=true',
+  neutron: 'quotas/quota_floatingip=20 quotas/quota_router=77 ml2/path_mtu=1400 ovn/ovsdb_log_level=DEBUG',
+  nova: `DEFAULT/cpu_allocation_ratio=4.0 DEFAULT/ram_allocation_ratio=1.0 DEFAULT/reserved_host_memory_mb=4096
+    DEFAULT/sync_power_state_interval=10 DEFAULT/periodic_fuzzy_delay=0 filter_scheduler/host_subset_size=2
+    quota/key_pairs=77 Libvirt/cpu_mode=host-model DEFAULT/reserved_huge_pages=node:0,size:2048,count:64`,
+  cinder: 'DEFAULT/quota_volumes=20 backend_defaults/rbd_max_clone_depth=3 rbd-fast/rados_connect_timeout=5',
+  barbican: 'quotas/quota_secrets=-1',
+  heat: 'DEFAULT/max_stacks_per_tenant=50',
+};
+const sharedOptions = 'DEFAULT/debug=true DEFAULT/default_log_levels=amqp=WARN,a=TRACE,b=15 cors/max_age=60';
+
+const parseEntries = (text: string) =>
+  Array.from(text.matchAll(/(\S+?)\/(\w+)=(\S*)/g), ([, section, key, value]) => ({ section, key, values: [value] }));
+
+describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
+  let python: string;
+  beforeAll(() => void (python = pythonPathForRelease(release)));
+
+  async function check(service: string, entries: object[], digest = 'current') {
+    const [input, log] = [join(directory, 'input'), join(directory, 'termination-log')];
+    writeFileSync(input, JSON.stringify({ digest, entries }));
+    writeFileSync(log, '');
+    const command = [python, '-c', configCheckScript, service, input, 'current'];
+    const { code, stdout, stderr } = await runSubprocess(command, '', { TERMINATION_LOG: log });
+    return { code, output: stdout + stderr, message: readFileSync(log, 'utf8') };
+  }
+
+  describe.each(Object.entries(typedOptions))('%s', (service, own) => {
+    const valid = parseEntries(`${own} ${sharedOptions}`);
+
+    it('accepts valid values, and finds the closest option to an unknown one', async () => {
+      const unknown = parseEntries('DEFAULT/debgu=hunter2 default/use_syslog=true site/zzzz=hunter2');
+      const { code, output, message } = await check(service, [...unknown, ...valid]);
+      expect([code, message], output).toEqual([0, 'unknown 3 0=DEFAULT/debug 1=DEFAULT/use_syslog 2']);
+      expect(message).toMatch(jobOutputPatterns.unknownOptions);
+      expect(output).not.toContain('hunter2');
+    });
+
+    it('names every option with an invalid value, and no value', async () => {
+      const invalid = valid.map((entry) => ({ ...entry, values: ['amqp=hunter2'] }));
+      const { code, output, message } = await check(service, invalid);
+      expect(code, output).toBe(rejectionExitCode);
+      expect(output.match(/(?<=^option ')\w+(?=.* must be )/gm)).toEqual(valid.map(({ key }) => key));
+      expect(message).toMatch(/^option '.{100,780}$/);
+      expect(output + message).not.toContain('hunter2');
+    });
+  });
+
+  it('limits the report of many unknown options', async () => {
+    const entries = Array.from({ length: 127 }, (_, index) => parseEntries(`site/option_${index}=77`)).flat();
+    const { message } = await check('neutron', entries);
+    expect(message).toMatch(jobOutputPatterns.unknownOptions);
+    expect(message).toMatch(/^unknown 127 /);
+  });
+
+  it('does not approve the entries of another edit', async () => {
+    expect((await check('placement', [], 'other')).code).toBe(1);
+  });
+});
