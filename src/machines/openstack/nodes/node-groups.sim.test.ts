@@ -129,9 +129,11 @@ it('stays Ready and names a host whose instances block its zone, until a retry s
 
 it('reports overlapping groups, and leaves the node in its first group', async () => {
   const first = { name: 'first', selector: onNodes('n1') };
-  cloud = await startComputeCluster({ nodeGroups: [first] });
+  const second = { name: 'second', selector: { key: 'rack', values: ['b'] } };
+  cloud = await startComputeCluster({ nodeGroups: [first, second] });
   const running = podUids('c-nova-compute-first');
-  await cloud.change({ nodeGroups: [first, { name: 'second', selector: onNodes('n1', 'n2') }] });
+  // An overlap in the spec would stop at OVN. A label reaches Nova too.
+  await cloud.admin.mergePatch(Builtin.Node, { name: 'n1' }, { metadata: { labels: { rack: 'b' } } });
   const types = ['Ready', 'ComputesAvailable', 'ChassisAvailable'];
   await cloud.waitFor(() => types.every((type) => condition(type)?.message.includes('matches the node groups')));
   for (const type of types) expect(condition(type)?.message).toEqual(mentioning('Node/n1', "'first'", "'second'"));
