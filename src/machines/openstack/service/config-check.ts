@@ -1,5 +1,5 @@
 /**
- * A Job checks `extraConfig` against the option definitions in the service's image (ADR 62). The operator writes the
+ * A Job checks `extraConfig` against the option definitions in the service's image (ADR 62). The operator updates the
  * configuration files only after that Job has succeeded.
  */
 
@@ -80,8 +80,11 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
       listEntries(scope).length > 0 ? undefined : { ...unneeded, message: 'extraConfig has no entries' },
     );
   const check = whileConfigured({ ...job, observe: (scope) => warnAboutUnknownOptions(scope, job.observe(scope)) });
-  const untilChecked = waitingFor<Spec>(({ scope }) =>
-    check.observe(scope).completed ? undefined : `Job/${job.name(scope)} to check extraConfig`,
+  // A missing Secret has no previous configuration to protect.
+  const untilChecked = waitingFor<Spec>(({ scope, action }) =>
+    action.verb === 'create' || check.observe(scope).completed
+      ? undefined
+      : `Job/${job.name(scope)} to check extraConfig`,
   );
   return [whileConfigured(input), check, withHold(config, untilChecked)];
 }
