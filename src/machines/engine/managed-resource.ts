@@ -53,6 +53,8 @@ export interface ManagedResource<Spec> {
   readonly isRecreatedByStatefulSet?: (scope: RenderContext<Spec>, live: KubeObject) => boolean;
   /** For a workload: returns the desired image of its main container. */
   readonly desiredImage?: (scope: RenderContext<Spec>) => string;
+  /** For a workload: returns the desired images of all containers, or undefined if the Pod cannot be rendered yet. */
+  readonly podImages?: (scope: RenderContext<Spec>) => readonly string[] | undefined;
   /** For a generated Secret: true if its keys encrypt data in a database, so that a backup must contain them. */
   readonly encryptsData?: true | undefined;
   /** True if the custom resource only reads and patches the object, and never creates or owns it. */

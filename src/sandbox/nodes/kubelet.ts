@@ -359,11 +359,11 @@ export class Kubelet {
    */
   #refreshBehaviors(): void {
     const now = this.#api.clock.now();
-    for (const [key, { main }] of this.#pods) {
+    for (const [key, { init, main }] of this.#pods) {
       const pod = this.#api.find(Builtin.Pod, objectRefFromKey(key));
       if (pod === undefined) continue;
       const behavior = this.#resolveBehavior(pod);
-      for (const container of main) {
+      for (const container of [...init.filter(({ state }) => state === 'imagePullFailed'), ...main]) {
         if (isSameBehavior(container.behavior, behavior)) continue;
         if (container.state === 'running') {
           container.behavior = behavior;

@@ -120,7 +120,7 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
       resources.some(({ id }) => id === componentOf(object)),
     );
     // The Ceph check connects only to Ceph, and the other checks connect to nothing.
-    const required = ['ceph-check', 'policy-check', 'config-check'].includes(componentOf(object))
+    const required = ['ceph-check', 'policy-check', 'config-check', 'image-check'].includes(componentOf(object))
       ? []
       : requiredDependencies[category];
     const declared = (step?.dependsOn ?? []).map((dependency) => kind.plan.dependencies?.[dependency]?.kind ?? '');

@@ -221,7 +221,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
       );
     if (id === 'policy-check') return Object.keys(getPath(cr, 'spec', 'policyOverrides') ?? {}).length > 0;
     // An image is checked only when it changes.
-    if (id.endsWith('image-check')) return false;
+    if (id === 'image-check') return false;
     return !conditionalJobIds.includes(id);
   }
 

@@ -35,7 +35,7 @@ import { ovnCertificateMount, ovnTlsArgs } from '../../openstack/nodes/ovn-clien
 import { asset, shellCommand } from '../../engine/asset.ts';
 import { clusterableServer, type ServerContainer } from '../../openstack/clustering/clusterable-server.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
-import { withImageCheck } from '../../resources/workloads/image-check.ts';
+import { addImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
 import { nodesStatusField } from '../../openstack/nodes/nodes-status-field.ts';
 
@@ -125,7 +125,7 @@ const chassisAvailableCondition = nodeAvailabilityCondition<Spec>({
 /** The certificate that the databases and all of their clients share. */
 const certificate = certificateWithDedicatedCA<Spec>({ id: CertificateSecretID.transport, usage: 'peer' });
 
-const steps: ReconcilePlan<Spec, never>['steps'] = {
+const uncheckedSteps: ReconcilePlan<Spec, never>['steps'] = {
   Deployed: {
     description: 'The OVN northbound and southbound databases accept connections, and ovn-northd is connected to both.',
     completeWhen: 'Pods ready',
@@ -173,6 +173,11 @@ const steps: ReconcilePlan<Spec, never>['steps'] = {
   },
   NodesReady: nodeAgentsStep(nodeResources),
 };
+
+const steps = addImageCheck<Spec, never>(
+  uncheckedSteps,
+  workloadGroups.flatMap(({ workloads }) => workloads),
+);
 
 const upgrade = defineUpgradeWorkflow<Spec, never>(
   {
@@ -286,7 +291,7 @@ function databaseResources(database: OvnDatabaseServer, statefulSet: QuorumClust
   return [
     serviceResource<Spec>({ id: `${id}-service`, suffix: id, workloadId: id, ports: { ovsdb: port }, headless: true }),
     memberServices(database),
-    ...withImageCheck(workload, `${id}-image-check`),
+    workload,
     singleOrClusteredResource(
       singleReplicaVolume<Spec>(volumes),
       replicatedVolumes<Spec>({ ...volumes, isRebuildable: true }),

@@ -96,8 +96,7 @@ describe.each([
     const order = recordOrder('2026.1');
     await deploy({ ...spec, release: '2026.1' });
     expect(order).toEqual({
-      'nb-db-image-check': [],
-      'sb-db-image-check': [],
+      'image-check': [],
       ovs: [],
       controller: ['ovs'],
       'nb-db': including('ovs', 'controller'),

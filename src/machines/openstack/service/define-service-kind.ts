@@ -26,6 +26,7 @@ import {
 } from './catalog.ts';
 import { auditJob, type AuditOptions } from './audit.ts';
 import type { CephClient } from '../ceph/client.ts';
+import { addImageCheck } from '../../resources/workloads/image-check.ts';
 import { checkedConfigResources } from './config-check.ts';
 import { configSecret } from '../config/config-secret.ts';
 import { applicationCredential } from '../credentials/application-credential.ts';
@@ -41,7 +42,7 @@ import {
   databaseSqlFiles,
   getServiceDatabase,
 } from '../database/database.ts';
-import { dbSyncJob, type SchemaMigrationOptions } from '../database/db-sync.ts';
+import { dbSyncJob, dbSyncJobId, type SchemaMigrationOptions } from '../database/db-sync.ts';
 import { extraConfigField, type ExtraConfigRule } from '../config/extra-config.ts';
 import type { RestrictedOptions } from '../config/forbidden-options.ts';
 import { housekeepingField, housekeepingJob, type HousekeepingOptions, type HousekeepingSpec } from './housekeeping.ts';
@@ -315,7 +316,14 @@ function withHoldsAndUpgrade(
   const groups = upgrade.groups.map((group, index) =>
     index === 0 && ceph !== undefined ? { ...group, workloads: [ceph.check.id, ...group.workloads] } : group,
   );
-  return { steps: held, workflow: defineServiceUpgrade(migration, { ...upgrade, groups }, held) };
+  const workloadIds = upgrade.groups.flatMap(({ workloads }) => workloads);
+  const isRejected = (scope: RenderContext<BaseServiceSpec>) => blockIfRejected(scope, migration) !== undefined;
+  // The db-sync Job proves the image of a service that has only an API.
+  const checked =
+    workloadIds.length > 1
+      ? addImageCheck(held, workloadIds, { id: dbSyncJobId, image: migration.image, isRejected })
+      : held;
+  return { steps: checked, workflow: defineServiceUpgrade(migration, { ...upgrade, groups }, checked) };
 }
 
 /** Inputs for building a service's standard reconcile steps, such as its catalog entry and its dependencies. */

@@ -70,7 +70,7 @@ describe('The Upgrade workflow', () => {
       earlier = upgraded;
     }
     expect(Object.entries(seen)).toEqual([
-      ['MigratingSchema', ['db-sync']],
+      ['MigratingSchema', ['db-sync', 'image-check']],
       ['UpgradingConductor', ['conductor', 'scheduler']],
       ['UpgradingAPI', ['api', 'metadata', 'novncproxy']],
       ['UpgradingComputes', ['compute']],

@@ -1,64 +1,136 @@
+/**
+ * A Job starts the new images of a custom resource first, because most workloads stop a Pod before they pull the image
+ * of its replacement (ADR 61). The Job exists only while a change of an image is pending.
+ */
+
 import { isSameImage } from '../../../kube/difference.ts';
-import { Builtin } from '../../../kube/object.ts';
+import { Builtin, type Workload } from '../../../kube/object.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
+import { unkeyedHash } from '../../engine/digest.ts';
 import { withHold } from '../../engine/holds.ts';
-import { unneeded, type ManagedResource } from '../../engine/managed-resource.ts';
+import type { ReconcilePlan } from '../../engine/kind.ts';
+import { expandInstances, unneeded, type Hold, type ManagedResource } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { wrapWithInstances } from '../for-each.ts';
 import { jobResource } from '../jobs/job.ts';
 import { optionalResource } from '../optional-resource.ts';
 import { minimalResourceRequests, type PodScheduling } from '../pods/pod-spec.ts';
 import { isCheckSkipped, reportHeldChange } from './change-checks.ts';
 import { specReplicas, workloadImage } from './rollout.ts';
 
+const id = 'image-check';
 const pullFailures = new Set(['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName']);
 const cordonToleration = { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' } as const;
 const nobodyUid = 65_534;
 
-/**
- * Returns the StatefulSet and a Job that starts its new image first, because a StatefulSet stops a Pod before it pulls
- * the image of the replacement. The Job exists only while a change of the image is pending.
- */
-export function withImageCheck<Spec extends PodScheduling>(
-  statefulSet: ManagedResource<Spec>,
-  id = 'image-check',
-): ManagedResource<Spec>[] {
-  const image = (scope: RenderContext<Spec>): string => statefulSet.desiredImage?.(scope) ?? '';
-  const job = jobResource<Spec>({
+type CheckedSpec = PodScheduling & { readonly image?: string | undefined };
+
+/** A Job that cannot be undone, and so waits for the check. It runs before the workloads and proves its own image. */
+interface Migration<Spec> {
+  readonly id: string;
+  readonly image: (scope: RenderContext<Spec>) => string;
+  readonly isRejected: (scope: RenderContext<Spec>) => boolean;
+}
+
+/** Returns the only workload of a custom resource, and the Job that checks its image. */
+export function withImageCheck<Spec extends CheckedSpec>(workload: ManagedResource<Spec>): ManagedResource<Spec>[] {
+  const { job, hold } = defineImageCheck([workload]);
+  return [withHold(workload, hold), job];
+}
+
+/** Adds one Job that checks the images of the given workloads, in the first step that has to wait for it. */
+export function addImageCheck<Spec extends CheckedSpec, DependencyName extends string>(
+  steps: ReconcilePlan<Spec, DependencyName>['steps'],
+  workloadIds: readonly string[],
+  migration?: Migration<Spec>,
+): typeof steps {
+  const held = Object.values(steps)
+    .flatMap(({ resources }) => resources)
+    .filter((resource) => workloadIds.includes(resource.id) || resource.id === migration?.id);
+  const workloads = held.filter(({ type }) => type !== Builtin.Job);
+  const { job, hold } = defineImageCheck(workloads, migration);
+  const wrap = (resource: ManagedResource<Spec>) => [
+    held.includes(resource) ? wrapWithInstances(resource, (each) => withHold(each, hold)) : resource,
+    ...(resource === held[0] ? [job] : []),
+  ];
+  return Object.fromEntries(
+    Object.entries(steps).map(([name, step]) => [name, { ...step, resources: step.resources.flatMap(wrap) }]),
+  );
+}
+
+function defineImageCheck<Spec extends CheckedSpec>(
+  declared: readonly ManagedResource<Spec>[],
+  migration?: Migration<Spec>,
+) {
+  const listCandidates = (scope: RenderContext<Spec>) =>
+    listWorkloadsWithPods(scope, declared).filter(({ image }) => image !== migration?.image(scope));
+  // Include the workloads that already have their new image, so that the Job runs only once during a staged upgrade.
+  const job = imageCheckJob(
+    cachedPerContext((scope: RenderContext<Spec>) => {
+      const needed = listCandidates(scope).filter(({ resource }) => resource.observe(scope).isUnneeded !== true);
+      return [...new Set(needed.flatMap(({ resource, image }) => resource.podImages?.(scope) ?? image))].sort();
+    }),
+  );
+  const hasFailed = (scope: RenderContext<Spec>): boolean => pullFailures.has(job.observe(scope).reason);
+  const listWaiting = cachedPerContext((scope: RenderContext<Spec>) =>
+    listCandidates(scope).filter(({ resource, live, image, isHealthy }) => {
+      // Returning to the image of the last rollout is a revert or a repair of drift.
+      if (isSameImage(image, workloadImage(live)) || scope.checkpoint.completed[resource.id] === image) return false;
+      if (!isProvisioned(scope.checkpoint, scope.cr) || isCheckSkipped(scope, 'image')) return false;
+      const { health, changeHold, isUnneeded } = resource.observe(scope);
+      if (isUnneeded === true || changeHold?.stalled === true) return false;
+      if (migration !== undefined) return !migration.isRejected(scope);
+      // A new image may repair an unready Pod, unless it is already known that the image cannot be pulled.
+      return health !== 'blocked' && (isHealthy || hasFailed(scope));
+    }),
+  );
+  const hold: Hold<Spec> = ({ scope, managed, action }) => {
+    const isWaiting = listWaiting(scope).some(({ resource }) =>
+      managed.id === migration?.id ? action.verb === 'create' : resource.id === managed.id,
+    );
+    if (action.type !== managed.type || !isWaiting) return undefined;
+    const { completed, message, involvedObject } = job.observe(scope);
+    if (completed) return undefined;
+    const field = scope.cr.spec.image === undefined ? 'release' : 'image';
+    if (hasFailed(scope)) return { ...reportHeldChange(scope, 'image', field, message), involvedObject };
+    const waiting = `${managed.type.kind}/${managed.name(scope)} is waiting for Job/${job.name(scope)} to pull the new images`;
+    return { health: 'progressing', reason: 'Waiting', message: waiting, requeueAt: scope.now + 15_000 };
+  };
+  const noChange = { ...unneeded, message: 'No new image needs to be checked' };
+  return { hold, job: optionalResource(job, (scope) => (listWaiting(scope).length > 0 ? undefined : noChange)) };
+}
+
+/** A DaemonSet counts as healthy if any Pod is ready, because a large cloud always has a broken node. */
+function listWorkloadsWithPods<Spec>(scope: RenderContext<Spec>, declared: readonly ManagedResource<Spec>[]) {
+  return expandInstances(declared, scope).flatMap((resource) => {
+    const ref = { namespace: scope.namespace, name: resource.name(scope) };
+    const live = scope.lookup.get(resource.type, ref) as Workload | undefined;
+    const image = resource.desiredImage?.(scope);
+    if (live === undefined || image === undefined) return [];
+    const [needed, ready = 0] =
+      live.kind === 'DaemonSet'
+        ? [Math.min(1, live.status?.desiredNumberScheduled ?? 0), live.status?.numberReady]
+        : [specReplicas(live), live.status?.readyReplicas];
+    return needed === 0 ? [] : [{ resource, live, image, isHealthy: ready >= needed }];
+  });
+}
+
+function imageCheckJob<Spec extends CheckedSpec>(listImages: (scope: RenderContext<Spec>) => readonly string[]) {
+  return jobResource<Spec>({
     id,
-    inputs: (scope) => ({ image: image(scope) }),
+    inputs: (scope) => ({ images: unkeyedHash(listImages(scope).join(' ')) }),
     container: (scope) => {
       const { resources: _, tolerations = [], ...scheduling } = scope.cr.spec;
+      const [first = '', ...others] = listImages(scope);
+      const common = { command: ['sleep', '0'], servers: [], mounts: [], requests: minimalResourceRequests };
       return {
+        ...common,
         name: id,
-        image: image(scope),
+        image: first,
         user: nobodyUid,
-        command: ['sleep', '0'],
-        mounts: [],
-        requests: minimalResourceRequests,
+        initContainers: others.map((image, index) => ({ ...common, name: `image-${index}`, image })),
         scheduling: { ...scheduling, tolerations: [...tolerations, cordonToleration] },
       };
     },
   });
-  const isNeeded = cachedPerContext((scope: RenderContext<Spec>): boolean => {
-    const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name: statefulSet.name(scope) });
-    if (live === undefined || isSameImage(image(scope), workloadImage(live))) return false;
-    // Returning to the image of the last rollout is a revert or a repair of drift.
-    if (scope.checkpoint.completed[statefulSet.id] === image(scope)) return false;
-    if (!isProvisioned(scope.checkpoint, scope.cr) || isCheckSkipped(scope, 'image')) return false;
-    const { health, changeHold } = statefulSet.observe(scope);
-    if (health === 'blocked' || changeHold?.stalled === true) return false;
-    // A new image may repair an unready Pod, unless it is already known that the image cannot be pulled.
-    const isHealthy = (live.status?.readyReplicas ?? 0) >= Math.max(1, specReplicas(live));
-    return isHealthy || pullFailures.has(job.observe(scope).reason);
-  });
-  const held = withHold(statefulSet, ({ scope, action }) => {
-    if (action.type !== Builtin.StatefulSet || !isNeeded(scope)) return undefined;
-    const { completed, reason, message, involvedObject } = job.observe(scope);
-    if (completed) return undefined;
-    if (pullFailures.has(reason)) return { ...reportHeldChange(scope, 'image', 'image', message), involvedObject };
-    const waiting = `StatefulSet/${statefulSet.name(scope)} is waiting for Job/${job.name(scope)} to pull the new image`;
-    return { health: 'progressing', reason: 'Waiting', message: waiting, requeueAt: scope.now + 15_000 };
-  });
-  const noChange = { ...unneeded, message: 'No new image needs to be checked' };
-  return [held, optionalResource(job, (scope) => (isNeeded(scope) ? undefined : noChange))];
 }

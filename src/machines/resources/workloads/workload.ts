@@ -140,7 +140,12 @@ export function workloadResource<Spec, T extends Workload>(
       };
     },
   });
-  const resource = { ...applied, desiredImage: options.image };
+  const podImages = (scope: RenderContext<Spec>) => {
+    if (options.blockedBy?.(scope) !== undefined) return undefined;
+    const { containers, initContainers = [] } = options.pod(scope);
+    return [...containers, ...initContainers].flatMap(({ image }) => image ?? []);
+  };
+  const resource = { ...applied, desiredImage: options.image, podImages };
   if (options.isAuxiliary === true || type === Builtin.DaemonSet) return resource;
   return {
     ...resource,
