@@ -128,6 +128,20 @@ it.each([hugeDatabase, missingImage])('recovers from deletions while %j is held'
   expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
 });
 
+it('keeps holding an image if the database restarts while the Job of the check is replaced', async () => {
+  const { hold, world, admin, get, clock, deleteDatabasePod } = await startCloud();
+  await hold(missingImage);
+  world.overridePodBehavior(() => true, { pullMs: 30_000 });
+  await admin.delete(
+    Builtin.Job,
+    { namespace, name: 'cloud-mariadb-image-check' },
+    { propagationPolicy: 'Background' },
+  );
+  await deleteDatabasePod();
+  await clock.advance(120_000);
+  expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
+});
+
 it('repairs an outage with a new image without checking the image', async () => {
   const { world, patch, until, untilReady, cloud, deleteDatabasePod } = await startCloud();
   world.overridePodBehavior(

@@ -71,7 +71,11 @@ function defineImageCheck<Spec extends CheckedSpec>(
       return [...new Set(needed.flatMap(({ resource, image }) => resource.podImages?.(scope) ?? image))].sort();
     }),
   );
-  const hasFailed = (scope: RenderContext<Spec>): boolean => pullFailures.has(job.observe(scope).reason);
+  // The checkpoint remembers a failed pull, because no Pod shows it while the Job is being replaced.
+  const hasFailed = (scope: RenderContext<Spec>): boolean => {
+    const { reason, jobInputs = '' } = job.observe(scope);
+    return pullFailures.has(reason) || scope.checkpoint.jobOutputs[id] === unkeyedHash(jobInputs);
+  };
   const listWaiting = cachedPerContext((scope: RenderContext<Spec>) =>
     listCandidates(scope).filter(({ resource, live, image, isHealthy }) => {
       // Returning to the image of the last rollout is a revert or a repair of drift.
@@ -97,7 +101,13 @@ function defineImageCheck<Spec extends CheckedSpec>(
     return { health: 'progressing', reason: 'Waiting', message: waiting, requeueAt: scope.now + 15_000 };
   };
   const noChange = { ...unneeded, message: 'No new image needs to be checked' };
-  return { hold, job: optionalResource(job, (scope) => (listWaiting(scope).length > 0 ? undefined : noChange)) };
+  const optional = optionalResource(job, (scope) => (listWaiting(scope).length > 0 ? undefined : noChange));
+  const observe = (scope: RenderContext<Spec>) => {
+    const observation = optional.observe(scope);
+    const failure = !observation.completed && hasFailed(scope) ? unkeyedHash(observation.jobInputs ?? '') : undefined;
+    return { ...observation, checkpointPatch: { ...observation.checkpointPatch, jobOutputs: { [id]: failure } } };
+  };
+  return { hold, job: { ...optional, observe } };
 }
 
 /** A DaemonSet counts as healthy if any Pod is ready, because a large cloud always has a broken node. */
