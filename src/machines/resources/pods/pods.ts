@@ -361,15 +361,13 @@ export function findFailingOutdatedPod(
   pods: readonly CachedPod[],
   revision: string | undefined,
 ): CachedPod | undefined {
-  return pods.find((pod) => {
-    const podRevision = pod.metadata.labels?.[KubernetesLabel.revision];
-    return (
-      revision !== undefined &&
-      podRevision !== undefined &&
-      podRevision !== revision &&
-      findPodFailure([pod]) !== undefined
-    );
-  });
+  return pods.find((pod) => isPodOutdated(pod, revision) && findPodFailure([pod]) !== undefined);
+}
+
+/** Returns true if the Pod of a StatefulSet is known to have another revision than `revision`. */
+export function isPodOutdated(pod: CachedPod, revision: string | undefined): boolean {
+  const podRevision = pod.metadata.labels?.[KubernetesLabel.revision];
+  return revision !== undefined && podRevision !== undefined && podRevision !== revision;
 }
 
 /** Returns true if the workload is short of ready Pods while one of its Pods is terminating. */

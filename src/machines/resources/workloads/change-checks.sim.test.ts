@@ -142,11 +142,11 @@ it('keeps holding an image if the database restarts while the Job of the check i
   expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
 });
 
-it('repairs an outage with a new image without checking the image', async () => {
+it.each([{ crash: true }, { neverReady: true }])('repairs the outage %j with an unchecked image', async (fault) => {
   const { world, patch, until, untilReady, cloud, deleteDatabasePod } = await startCloud();
   world.overridePodBehavior(
     (pod) => pod.metadata.name === 'cloud-mariadb-0' && !JSON.stringify(pod['spec']).includes(newImage),
-    { crash: true },
+    fault,
   );
   world.overridePodBehavior(({ metadata }) => metadata.name.includes('image-check'), { imageMissing: true });
   await deleteDatabasePod();

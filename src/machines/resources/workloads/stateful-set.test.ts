@@ -67,7 +67,27 @@ describe('a StatefulSet', () => {
     ).not.toBe('delete');
   });
 
-  it('deletes a Pod only if it is both failing and outdated', () => {
+  it.each([
+    ['r1', true, 600, 'delete'],
+    ['r1', true, 30, undefined],
+    ['r1', false, 600, undefined],
+    ['r2', true, 600, undefined],
+  ])('handles a Pod of %s with started=%s that is unready for %i s: %s', (revision, started, seconds, verb) => {
+    const lastTransitionTime = new Date(workloadRenderContext({}).now - seconds * 1000).toISOString();
+    const pod = buildComponentPod('api', {
+      phase: 'Running',
+      conditions: [{ type: 'Ready', status: 'False', lastTransitionTime }],
+      containerStatuses: [{ name: 'api', ready: false, started, state: { running: {} } }],
+    });
+    const labels = { ...pod.metadata.labels, 'controller-revision-hash': revision };
+    const objects = [
+      buildLiveWorkload(statefulSetFixture, {}, { ...current, currentRevision: 'r1', readyReplicas: 0 }),
+      { ...pod, metadata: { ...pod.metadata, labels } },
+    ];
+    expect(statefulSetFixture.observe(workloadRenderContext({ objects })).action?.verb).toBe(verb);
+  });
+
+  it('deletes a failing Pod only if it is outdated', () => {
     const broken = { containerStatuses: [{ name: 'api', state: { waiting: { reason: 'ImagePullBackOff' } } }] };
     const podWithRevision = (hash: string, status: object) => {
       const base = buildComponentPod('api', status);

@@ -26,7 +26,13 @@ import {
   type MembershipPlan,
   type QuorumCluster,
 } from '../clustering/membership.ts';
-import { listComponentPods, findFailingOutdatedPod } from '../pods/pods.ts';
+import {
+  listComponentPods,
+  findFailingOutdatedPod,
+  findUnreadyPod,
+  isPodOutdated,
+  podReadinessTimes,
+} from '../pods/pods.ts';
 import { statefulSetRolloutStatus } from './rollout.ts';
 import { workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
 import type { OperatorDefinition } from '../../engine/operator-definition.ts';
@@ -101,7 +107,7 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
         (recreation && afterSavingSize(recreation, options.id, plan)) ??
         replaceUnusableCertificate(scope.operator, live, pods, scope.now) ??
         replaceOutdatedPod(live, pods, plan?.replace);
-      return action === undefined ? observation : { ...observation, action };
+      return action === undefined ? replaceUnreadyPod(observation, live, pods, scope.now) : { ...observation, action };
     },
   };
 }
@@ -232,4 +238,32 @@ function replaceOutdatedPod(
   // replaced in the normal rollout order.
   const { resourceVersion } = pod.metadata;
   return { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion };
+}
+
+/** How long an outdated Pod may be unready before the operator replaces it. */
+const unreadyGraceMs = 120_000;
+
+/**
+ * Replaces an outdated Pod that runs but stays unready, because a rolling update would wait for it forever. A Pod that
+ * has not passed its startup probe may be recovering its data, and so may a cluster member. Both keep running.
+ */
+function replaceUnreadyPod(
+  observation: Observation,
+  live: StatefulSet,
+  pods: readonly CachedPod[],
+  now: number,
+): Observation {
+  if (usesOnDeleteStrategy(live) || observation.action !== undefined) return observation;
+  if (live.status?.observedGeneration !== live.metadata.generation) return observation;
+  const pod = pods.find(
+    (each) => isPodOutdated(each, live.status?.updateRevision) && findUnreadyPod([each])?.uid !== undefined,
+  );
+  if (pod === undefined) return observation;
+  const hasStarted = pod.status?.containerStatuses?.every(({ started }) => started === true) === true;
+  // Poll, because the success of a startup probe does not trigger a reconcile.
+  if (!hasStarted || now < (podReadinessTimes(pod).since ?? now) + unreadyGraceMs)
+    return { ...observation, requeueAt: Math.min(observation.requeueAt ?? Infinity, now + 30_000) };
+  const why = 'replacing the outdated Pod, because it stays unready and blocks the rollout of the StatefulSet';
+  const { resourceVersion } = pod.metadata;
+  return { ...observation, action: { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion } };
 }
