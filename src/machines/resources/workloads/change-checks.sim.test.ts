@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
+import { computeNodeNames, startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import {
   conditionOf,
   createReadyCluster,
@@ -180,4 +181,21 @@ it('waits while the list of Nodes fails, but not if it is forbidden', async () =
   expect(stopped).toEqual([]);
   error = new ApiError('Forbidden', 'nodes is forbidden');
   await untilDatabaseStops();
+});
+
+it('holds a node agent that fits no node, but lets a change remove it from its nodes', async () => {
+  const { change, waitFor, controlPlane, clock, get, updatedNodes, stop } = await startComputeCluster();
+  onTestFinished(stop);
+  const message = () => conditionOf(controlPlane(), 'Ready')?.message ?? '';
+  const generation = () => get(Builtin.DaemonSet, 'c-nova-compute')?.metadata.generation;
+  const before = generation();
+  await change({
+    nodeGroups: [{ name: 'default', roles: ['compute'], resources: { novaCompute: { requests: { cpu: '500' } } } }],
+  });
+  await waitFor(() => message().includes(Annotation.skipChecks));
+  await clock.advance(120_000);
+  expect(message()).toMatch(/spec\.nodeGroups.*DaemonSet\/c-nova-compute/);
+  expect([generation(), updatedNodes('c-nova-compute')]).toEqual([before, computeNodeNames]);
+  await change({ nodeGroups: null, nova: { tolerations: null } });
+  await waitFor(() => generation() !== before);
 });
