@@ -78,6 +78,11 @@ const server = clusterableServer<Spec, 'galeraEnabled'>({
 
 const serverCertificate = defineServerCertificate<Spec>();
 
+const checked = withImageCheck(
+  preventDowngrade(lockRestart(server.workload), { image }),
+  configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
+);
+
 /**
  * The MariaDB kind: a standalone server with one volume, or a Galera cluster. It hosts the databases of all OpenStack
  * services.
@@ -144,7 +149,7 @@ export const mariadb = defineKind(
             },
           }),
           ...serverCertificate.secrets,
-          configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
+          checked.config,
           ...galeraSecrets,
         ],
       },
@@ -162,7 +167,8 @@ export const mariadb = defineKind(
             // proxy on a failed node until its Pod is deleted.
             publishesOnlyReady: (scope) => selectMariadbServiceTarget(scope) === 'proxy',
           }),
-          ...withImageCheck(preventDowngrade(lockRestart(server.workload), { image })),
+          checked.workload,
+          checked.job,
           singleOrClusteredResource(
             singleReplicaVolume<Spec>({ ...server.volumes, definesDataID: true }),
             replicatedVolumes<Spec>(server.volumes),

@@ -79,6 +79,11 @@ const server = clusterableServer<Spec, 'clusterEnabled'>({
 
 const serverCertificate = defineServerCertificate<Spec>();
 
+const checked = withImageCheck(
+  preventDowngrade(server.workload, { image }),
+  configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
+);
+
 /**
  * The RabbitMQ kind: a standalone broker with one volume, or a cluster. The Nova and Neutron services use it for RPC.
  */
@@ -126,7 +131,7 @@ export const rabbitmq = defineKind(
             rotate: { target: 'password', restarts: 'dependents', keys: ['password'] },
           }),
           ...serverCertificate.secrets,
-          configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
+          checked.config,
           ...rabbitmqClusterSecrets,
         ],
       },
@@ -141,7 +146,8 @@ export const rabbitmq = defineKind(
             ports: { amqp: amqpPort, amqps: amqpsPort, prometheus: 15692 },
             headless: true,
           }),
-          ...withImageCheck(preventDowngrade(server.workload, { image })),
+          checked.workload,
+          checked.job,
           singleOrClusteredResource(
             singleReplicaVolume<Spec>(server.volumes),
             clusterMemberVolumes<Spec>(server.volumes),

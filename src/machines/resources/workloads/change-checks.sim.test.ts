@@ -109,13 +109,16 @@ it('converts to HA when nodes are added, and rejects a revert before the databas
   await expect(patch({ availability: 'Single' })).rejects.toMatchObject({ reason: 'Invalid' });
 });
 
-it('keeps the configuration and the StatefulSet of a held workload', async () => {
-  const { hold, get } = await startCloud();
-  const read = () => [get(Builtin.Secret, 'cloud-mariadb-config'), get(Builtin.StatefulSet, 'cloud-mariadb')];
-  const before = read();
-  await hold({ mariadb: { ...hugeDatabase.mariadb, galeraEnabled: true } });
-  expect(read()).toEqual(before);
-});
+it.each([hugeDatabase, missingImage])(
+  'keeps the configuration and the StatefulSet while %j is held',
+  async (change) => {
+    const { hold, get } = await startCloud();
+    const read = () => [get(Builtin.Secret, 'cloud-mariadb-config'), get(Builtin.StatefulSet, 'cloud-mariadb')];
+    const before = read();
+    await hold({ mariadb: { ...change.mariadb, galeraEnabled: true } });
+    expect(read()).toEqual(before);
+  },
+);
 
 it.each([hugeDatabase, missingImage])('recovers from deletions while %j is held', async (change) => {
   const { hold, admin, get, until, clock, cloud, deleteDatabasePod } = await startCloud();

@@ -32,10 +32,20 @@ interface Migration<Spec> {
   readonly isRejected: (scope: RenderContext<Spec>) => boolean;
 }
 
-/** Returns the only workload of a custom resource, and the Job that checks its image. */
-export function withImageCheck<Spec extends CheckedSpec>(workload: ManagedResource<Spec>): ManagedResource<Spec>[] {
+/**
+ * Checks the image of a server. Its configuration also waits, because an old Pod that restarts may be unable to use the
+ * new files. The held Secret counts as ready, so that the step with the Job is reached.
+ */
+export function withImageCheck<Spec extends CheckedSpec>(
+  workload: ManagedResource<Spec>,
+  config: ManagedResource<Spec>,
+) {
   const { job, hold } = defineImageCheck([workload]);
-  return [withHold(workload, hold), job];
+  const holdConfig: Hold<Spec> = ({ scope, action }) =>
+    action.verb === 'apply' && action.cause === 'desiredState' && !job.observe(scope).completed
+      ? { health: 'ready', completed: true }
+      : undefined;
+  return { job, workload: withHold(workload, hold), config: withHold(config, holdConfig) };
 }
 
 /** Adds one Job that checks the images of the given workloads, in the first step that has to wait for it. */
