@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
+import { computeNodeNames, startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import {
   conditionOf,
   createReadyCluster,
@@ -108,13 +109,16 @@ it('converts to HA when nodes are added, and rejects a revert before the databas
   await expect(patch({ availability: 'Single' })).rejects.toMatchObject({ reason: 'Invalid' });
 });
 
-it('keeps the configuration and the StatefulSet of a held workload', async () => {
-  const { hold, get } = await startCloud();
-  const read = () => [get(Builtin.Secret, 'cloud-mariadb-config'), get(Builtin.StatefulSet, 'cloud-mariadb')];
-  const before = read();
-  await hold({ mariadb: { ...hugeDatabase.mariadb, galeraEnabled: true } });
-  expect(read()).toEqual(before);
-});
+it.each([hugeDatabase, missingImage])(
+  'keeps the configuration and the StatefulSet while %j is held',
+  async (change) => {
+    const { hold, get } = await startCloud();
+    const read = () => [get(Builtin.Secret, 'cloud-mariadb-config'), get(Builtin.StatefulSet, 'cloud-mariadb')];
+    const before = read();
+    await hold({ mariadb: { ...change.mariadb, galeraEnabled: true } });
+    expect(read()).toEqual(before);
+  },
+);
 
 it.each([hugeDatabase, missingImage])('recovers from deletions while %j is held', async (change) => {
   const { hold, admin, get, until, clock, cloud, deleteDatabasePod } = await startCloud();
@@ -128,11 +132,25 @@ it.each([hugeDatabase, missingImage])('recovers from deletions while %j is held'
   expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
 });
 
-it('repairs an outage with a new image without checking the image', async () => {
+it('keeps holding an image if the database restarts while the Job of the check is replaced', async () => {
+  const { hold, world, admin, get, clock, deleteDatabasePod } = await startCloud();
+  await hold(missingImage);
+  world.overridePodBehavior(() => true, { pullMs: 30_000 });
+  await admin.delete(
+    Builtin.Job,
+    { namespace, name: 'cloud-mariadb-image-check' },
+    { propagationPolicy: 'Background' },
+  );
+  await deleteDatabasePod();
+  await clock.advance(120_000);
+  expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
+});
+
+it.each([{ crash: true }, { neverReady: true }])('repairs the outage %j with an unchecked image', async (fault) => {
   const { world, patch, until, untilReady, cloud, deleteDatabasePod } = await startCloud();
   world.overridePodBehavior(
     (pod) => pod.metadata.name === 'cloud-mariadb-0' && !JSON.stringify(pod['spec']).includes(newImage),
-    { crash: true },
+    fault,
   );
   world.overridePodBehavior(({ metadata }) => metadata.name.includes('image-check'), { imageMissing: true });
   await deleteDatabasePod();
@@ -166,4 +184,21 @@ it('waits while the list of Nodes fails, but not if it is forbidden', async () =
   expect(stopped).toEqual([]);
   error = new ApiError('Forbidden', 'nodes is forbidden');
   await untilDatabaseStops();
+});
+
+it('holds a node agent that fits no node, but lets a change remove it from its nodes', async () => {
+  const { change, waitFor, controlPlane, clock, get, updatedNodes, stop } = await startComputeCluster();
+  onTestFinished(stop);
+  const message = () => conditionOf(controlPlane(), 'Ready')?.message ?? '';
+  const generation = () => get(Builtin.DaemonSet, 'c-nova-compute')?.metadata.generation;
+  const before = generation();
+  await change({
+    nodeGroups: [{ name: 'default', roles: ['compute'], resources: { novaCompute: { requests: { cpu: '500' } } } }],
+  });
+  await waitFor(() => message().includes(Annotation.skipChecks));
+  await clock.advance(120_000);
+  expect(message()).toMatch(/spec\.nodeGroups.*DaemonSet\/c-nova-compute/);
+  expect([generation(), updatedNodes('c-nova-compute')]).toEqual([before, computeNodeNames]);
+  await change({ nodeGroups: null, nova: { tolerations: null } });
+  await waitFor(() => generation() !== before);
 });
