@@ -7,7 +7,7 @@ import { recordAt } from '../sandbox/json.ts';
 import type { ClusterCopy } from './cluster-copy.ts';
 import { compareObjects } from './differences.ts';
 import { describeObject, withRemovals, type Change } from './manifests.ts';
-import { Recorder } from './recorder.ts';
+import { getAvailability, Recorder } from './recorder.ts';
 import { PlanError, type Finding, type Plan } from './schema.ts';
 import { Simulation, type AppliedChange } from './simulation.ts';
 
@@ -39,6 +39,8 @@ export async function createPlan(
     const earlierReleases = listReleases(simulation);
     const applied = simulation.apply(changes);
     const warnings = listWarnings(simulation, changes, applied);
+    if (hasUnavailableApi(simulation))
+      warnings.push('An API is already unavailable. The plan lists only additional downtime.');
     for (const change of applied) warnings.push(...((await admit?.(change)) ?? []));
 
     const elapsedMs = await simulation.run(recorder);
@@ -109,6 +111,11 @@ function listWarnings(simulation: Simulation, changes: readonly Change[], applie
       : [];
   });
   return ignored.length === 0 ? owned : [...owned, `The plan ignores ${ignored.join(', ')}.`];
+}
+
+function hasUnavailableApi({ kinds, world }: Simulation): boolean {
+  const services = kinds.flatMap(({ type, plan }) => (plan.api ? world.api.store.list(type) : []));
+  return services.some((cr) => getAvailability(cr)?.status === 'False');
 }
 
 function describeChange({ request, before, after }: AppliedChange): Plan['changes'] {

@@ -103,6 +103,8 @@ export class Recorder {
       const [before, after, owner] = [this.#initial.get(name), final.get(name), this.#ownerOf(object)];
       const isSame = before && after && ['spec', 'data'].every((field) => isJsonEqual(before[field], after[field]));
       if (isSame || owner === undefined || unlistedKinds.includes(object.kind)) continue;
+      // The input of a check repeats the manifest.
+      if (isCheck(object)) continue;
       if (before && after && isRendered(this.#operator, after))
         effects.files.push(...compareFiles(before, after, secretValues).map((file) => ({ ...owner.names, ...file })));
       else
@@ -126,7 +128,7 @@ export class Recorder {
           : changed === ''
             ? 'The result of the last run is no longer valid'
             : `Changed inputs: ${changed}`;
-    effects.jobs.push({ ...names, message, isCheck: job.metadata.name.endsWith('-check') });
+    effects.jobs.push({ ...names, message, isCheck: isCheck(job) });
     if (undone !== undefined) effects.deletedData.push({ ...names, message });
     if (changed?.split(', ').includes('password')) addPasswordChange(effects, names);
     this.#addImpact(effects, job);
@@ -216,11 +218,13 @@ function addPasswordChange({ downtime, workloads }: Effects, names: Omit<Finding
     });
 }
 
+const isCheck = ({ metadata }: KubeObject): boolean => metadata.name.endsWith('-check');
+
 function indexByName(objects: readonly KubeObject[]): Map<string, KubeObject> {
   return new Map(objects.map((object) => [describeObject(object), object]));
 }
 
-function getAvailability(cr: StoredResource | undefined) {
+export function getAvailability(cr: StoredResource | undefined) {
   return cr?.status?.conditions?.find(({ type }) => type === 'Available');
 }
 

@@ -14,6 +14,7 @@ import { startSimulatedCluster, type SimulatedCluster } from '../sandbox/cluster
 import { cloneJson, deepFreeze, recordAt } from '../sandbox/json.ts';
 import { runsToCompletion, type PodBehavior } from '../sandbox/nodes/behavior.ts';
 import type { SimulationDelays } from '../sandbox/nodes/delays.ts';
+import { unknownMetadata } from '../sandbox/schema/custom-resource.ts';
 import type { StoreEvent } from '../sandbox/store/store.ts';
 import { seededRandom } from '../sandbox/test-fixtures.ts';
 import { Assumptions, assumeStorageResult, buildStubCrd } from './assumptions.ts';
@@ -181,6 +182,7 @@ export class Simulation {
       api.delete(type, ref);
       return [{ type, request: manifest, before, after: undefined }];
     }
+    for (const path of unknownMetadata(object)) report(`unknown field "${path}"`);
     if (object.kind === 'Secret') validateSecret(object).forEach(report);
     const options = { manager: 'kubectl', warn: (text: string) => text.startsWith('unknown field') && report(text) };
     if (before === undefined) {

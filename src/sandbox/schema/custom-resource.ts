@@ -121,7 +121,8 @@ const METADATA_FIELDS = new Set([
   'managedFields',
 ]);
 
-function unknownMetadata({ metadata }: KubeObject): string[] {
+/** Returns the paths of the fields that `ObjectMeta` does not have. */
+export function unknownMetadata({ metadata }: KubeObject): string[] {
   return Object.keys(metadata)
     .filter((key) => !METADATA_FIELDS.has(key))
     .map((key) => `metadata.${key}`);

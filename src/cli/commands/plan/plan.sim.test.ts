@@ -170,7 +170,10 @@ describe('kubectl openstack plan', () => {
     cluster.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('keystone-api'), { crash: true });
     await cluster.clock.advance(60_000);
     expect(await plan(cluster, [manifest('Keystone')])).toMatchObject({ code: 4 });
-    expect(await plan(cluster, [manifest('Keystone', newImage)])).toMatchObject({ holds: [] });
+    expect(await plan(cluster, [manifest('Keystone', newImage)])).toMatchObject({
+      holds: [],
+      warnings: expect.arrayContaining([expect.stringContaining('already unavailable')]),
+    });
     expect(await plan(cluster, [manifest('Memcached')])).toMatchObject({ code: 0 });
   });
 
@@ -220,6 +223,7 @@ describe('kubectl openstack plan', () => {
       [manifest('Keystone', { replicas: -1, imag: 'a' }), manifest('MariaDB', { replicas: 'two' })],
       /spec\.imag[^]*Keystone\/keystone: spec\.replicas[^]*MariaDB\/mariadb: spec\.replicas/,
     ],
+    [[{ ...manifest('Keystone'), metadata: { name: 'keystone', namepsace: 'a' } }], /metadata\.namepsace/],
     [[manifest('Keyston')], /Keyston\/keyston: .*Keystone/],
     [['a: 1\npassword: "hunter\n'], /^Error: \S+new\.yaml:\d(?![^]*hunter)/],
     [['a: *hunter\n', 'a: |hunter\n'], /^(?![^]*hunter).*new\.yaml:1: .*\n.*new\.yaml:3/],
