@@ -323,7 +323,8 @@ function withHoldsAndUpgrade(
     workloadIds.length > 1
       ? addImageCheck(held, workloadIds, { id: dbSyncJobId, image: migration.image, isRejected })
       : held;
-  return { steps: checked, workflow: defineServiceUpgrade(migration, { ...upgrade, groups }, checked) };
+  // The check reads the state of the workflow, so the guards must observe the workloads without it.
+  return { steps: checked, workflow: defineServiceUpgrade(migration, { ...upgrade, groups }, held) };
 }
 
 /** Inputs for building a service's standard reconcile steps, such as its catalog entry and its dependencies. */
