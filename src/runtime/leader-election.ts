@@ -133,6 +133,7 @@ export class LeaderElector {
     const previousSpec = lease?.spec ?? {};
     const isHeldBySelf = previousSpec.holderIdentity === identity;
     return {
+      ...lease,
       apiVersion: apiVersionOf(Builtin.Lease),
       kind: 'Lease',
       metadata: {
