@@ -277,6 +277,9 @@ describe('The reference cloud', () => {
       reruns: [
         ...services.map((service) => `${service}-db-sync`),
         'cinder-db-clean-up',
+        // The earlier tests have set an option and a policy.
+        'nova-config-check',
+        'placement-policy-check',
         'nova-compute-versions',
         'nova-online-migrations',
       ],
