@@ -181,7 +181,7 @@ describe('The Upgrade workflow', () => {
     await cloud.clock.advance(600_000);
     expect(stateOf('Nova', 'c-nova')).toBe('ReleaseRejected');
     expect(stateOf('OpenStackControlPlane', 'c')).toBe('RollbackRejected');
-    expect(objectsAt(newRelease, 'c-')).toEqual(before);
+    expect(objectsAt(newRelease, 'c-')).toEqual(before.filter((name) => name !== 'nova-image-check'));
   });
 
   it('of a control plane stays past the point of no return if an upgraded service fails', async () => {
