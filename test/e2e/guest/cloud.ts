@@ -117,7 +117,7 @@ export async function createGuestImageAndFlavor(): Promise<void> {
      kernel=$(openstack image create --public --disk-format aki --container-format aki --file /tmp/vmlinuz kernel -f value -c id)
      ramdisk=$(openstack image create --public --disk-format ari --container-format ari --file initrd ramdisk -f value -c id)
      openstack image create --public --disk-format raw --container-format bare --file /tmp/disk guest \\
-       --property kernel_id=$kernel --property ramdisk_id=$ramdisk --property os_command_line='console=ttyS0 panic=1'`,
+       --property kernel_id=$kernel --property ramdisk_id=$ramdisk --property os_command_line='console=ttyS0 panic=1 no_timer_check'`,
   );
   await api('compute', 'POST', '/flavors', { flavor: { id: 'tiny', name: 'tiny', ram: 128, disk: 0, vcpus: 1 } });
 }

@@ -56,7 +56,7 @@ describe('A control plane with a real hypervisor', () => {
        kernel=$(openstack image create --disk-format aki --container-format aki --file vmlinuz kernel -f value -c id)
        ramdisk=$(openstack image create --disk-format ari --container-format ari --file initrd ramdisk -f value -c id)
        openstack image create --disk-format raw --container-format bare --file /tmp/disk guest -f value -c status \\
-         --property kernel_id=$kernel --property ramdisk_id=$ramdisk --property os_command_line='console=ttyS0 panic=1'`,
+         --property kernel_id=$kernel --property ramdisk_id=$ramdisk --property os_command_line='console=ttyS0 panic=1 no_timer_check'`,
     );
     expect(output.at(-1)).toBe('active');
     await runScript(
