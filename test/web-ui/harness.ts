@@ -291,6 +291,7 @@ export function fakeViewWithMemcacheds(count: number): OperatorView {
     };
   });
   return {
+    environment: {} as OperatorView['environment'],
     kinds,
     now: () => systemClock.now(),
     isSynced: () => true,
