@@ -7,8 +7,6 @@ import {
   type ResourceType,
   type KubeEvent,
 } from '../../kube/object.ts';
-import type { Action } from '../../machines/engine/managed-resource.ts';
-import { effectKey } from '../../machines/engine/machine/machine.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { nextState, type MachineDecision } from '../../machines/engine/machine/next-state.ts';
 import type { MachineInput } from '../../machines/engine/machine/machine-input.ts';
@@ -64,8 +62,6 @@ export interface ResourceEvaluation {
   readonly decision: MachineDecision;
   /** The IDs of the workflow states, such as the phases of an upgrade, that have nothing to do for the current spec. */
   readonly skippedStates: readonly string[];
-  /** The actions that the next reconcile would execute. */
-  readonly actions: readonly Action[];
 }
 
 type ViewContext = Pick<
@@ -133,14 +129,12 @@ export function createOperatorView(context: ViewContext): {
       if (typeof parsed === 'string') return parsed;
       const termination = await getTerminationState(context, kind, cr, signal);
       const snapshot = await buildClusterSnapshot(context, kind, parsed, undefined, termination, signal);
-      const { machineInput, actions, skippedStates = [] } = observeCustomResource(kind, parsed, snapshot);
+      const { machineInput, skippedStates = [] } = observeCustomResource(kind, parsed, snapshot);
       const decision = nextState(kind, readStoredStatus(cr)?.machine, machineInput);
-      const activeIds = new Set(decision.effects.map(effectKey));
       return {
         machineInput,
         decision,
         skippedStates,
-        actions: [...actions].flatMap(([id, actionsOfResource]) => (activeIds.has(id) ? actionsOfResource : [])),
       };
     },
     subscribe: (listener) => {
