@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { setPriority } from 'node:os';
+import { getPriority, setPriority } from 'node:os';
 import { promisify } from 'node:util';
 import { PlanError, type Plan } from '../plan/schema.ts';
 import { maxPlanMs, useThePlugin, type Planner } from './preview.ts';
@@ -11,7 +11,7 @@ const overheadMiB = 100;
 const heapMiB = { min: 96, max: 1024 };
 
 /**
- * Returns a planner that runs each plan in a child process with the lowest CPU priority. The heap of that process is
+ * Returns a planner that runs each plan in a child process with a lower CPU priority. The heap of that process is
  * limited to the free memory of the container, so a plan that is too large fails without harming the operator.
  *
  * @param entry The path of `plan-main`.
@@ -24,7 +24,7 @@ export function createProcessPlanner(entry: string, getFreeBytes = getFreeMemory
     if (heap < heapMiB.min) throw new PlanError(`The operator has too little free memory for a plan. ${advice}`);
     const args = [`--max-old-space-size=${heap}`, '--max-semi-space-size=4', entry];
     const run = promisify(execFile)(process.execPath, args, { signal, timeout: maxPlanMs, maxBuffer: 8 * mebibyte });
-    if (run.child.pid !== undefined) setPriority(run.child.pid, 19);
+    if (run.child.pid !== undefined) setPriority(run.child.pid, Math.min(19, getPriority() + 5));
     // The exit status reports why the process did not read its input.
     run.child.stdin?.on('error', () => {}).end(input);
     const { stdout } = await run.catch((error: { killed?: boolean; signal?: string }) => {
