@@ -1,4 +1,4 @@
-import { type KubeObject, Builtin } from '../../kube/object.ts';
+import { type KubeObject, Builtin, ofType } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { nextState } from '../../machines/engine/machine/next-state.ts';
 import {
@@ -12,6 +12,7 @@ import type { ObservedState } from '../../machines/engine/observe.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
 import { isOutageTransition } from '../../machines/engine/status/status.ts';
 import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
+import { firstPodStatusDelayMs } from '../../machines/resources/clustering/cluster-members.ts';
 import type { ModelCluster } from './cluster.ts';
 import { isSameStepChange, type FaultCatalog } from './fault-catalog.ts';
 import {
@@ -291,11 +292,7 @@ class PathReplayer {
       case 'health':
         if (change.value === 'healthy') await this.#releaseStep('health');
         else if (change.value === 'changing') this.#registerUndo('health', await holdRollout(this.#target));
-        else
-          this.#registerUndo(
-            'health',
-            await injectResourcePodFault(this.#target, mainResourceWithPods(kind), 'neverReady'),
-          );
+        else this.#registerUndo('health', await this.#failMainWorkload());
         return true;
       case 'stored':
         await restoreStoredState(this.#target, change.value);
@@ -319,6 +316,16 @@ class PathReplayer {
         return isPersistent;
       }
     }
+  }
+
+  async #failMainWorkload(): Promise<UndoFault> {
+    const { cluster, kind } = this.#target;
+    const workload = mainResourceWithPods(kind);
+    const { replicas = 1 } = ofType(Builtin.StatefulSet, getLiveObject(this.#target, workload))?.spec ?? {};
+    // A cluster member that fails right after its creation cannot be distinguished from one that is still joining.
+    const end = cluster.now() + firstPodStatusDelayMs;
+    if (replicas > 1) await this.#runUntil(() => cluster.now() >= end);
+    return injectResourcePodFault(this.#target, workload, 'neverReady');
   }
 
   #takeBackups(): void {

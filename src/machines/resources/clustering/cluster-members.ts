@@ -258,7 +258,7 @@ export function findUnreachableMembers(live: StatefulSet, pods: readonly CachedP
 }
 
 /** The longest expected time between the creation of a Pod and the first status from its kubelet. */
-const firstPodStatusDelayMs = 15_000;
+export const firstPodStatusDelayMs = 15_000;
 
 /** Returns true if the Pod is not ready and has never been ready. */
 function isJoining(pod: CachedPod): boolean {
