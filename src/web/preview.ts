@@ -97,10 +97,13 @@ async function dryRunSpecChange(
   }
 }
 
-async function listHiddenKinds({ kinds }: OperatorView, authorizer: Authorizer, namespace: string): Promise<string[]> {
-  const checks = [...new Set([...listManagedTypes(kinds), Builtin.Secret, Builtin.Pod])].map(async (type) => {
-    const isCustom = kinds.some((kind) => kind.type.kind === type.kind);
-    const isVisible = isCustom ? authorizer.canView(type.kind, namespace) : await authorizer.canList(type, namespace);
+async function listHiddenKinds(view: OperatorView, authorizer: Authorizer, namespace: string): Promise<string[]> {
+  const checks = [...new Set([...listManagedTypes(view.kinds), Builtin.Secret, Builtin.Pod])].map(async (type) => {
+    // `canView` covers only the kinds that have a resource in the namespace, but a plan can create the first one.
+    const isCovered = view.kinds.some(
+      (kind) => kind.type.kind === type.kind && view.all(kind).some((cr) => cr.metadata.namespace === namespace),
+    );
+    const isVisible = isCovered ? authorizer.canView(type.kind, namespace) : await authorizer.canList(type, namespace);
     return isVisible ? [] : [type.kind];
   });
   return (await Promise.all(checks)).flat();
