@@ -1,9 +1,10 @@
 import { pino } from 'pino';
 import { buildCrd } from '../codegen/crd.ts';
 import { loadX509 } from '../effects/certificate.ts';
+import type { KubeClient, WriteOptions } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { memoizeByIdentity } from '../kube/memoize.ts';
-import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
+import { apiVersionOf, Builtin, qualifiedResourceName, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { VirtualClock } from '../kube/virtual-clock.ts';
 import { KubernetesLabel } from '../machines/engine/annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
@@ -234,7 +235,7 @@ export class Simulation {
     const { kinds, copy, world } = this;
     const operator = await createOperator({
       // The lag merges the writes of the simulated controllers into one reconcile.
-      client: world.client({ manager: getOperatorOf(kinds).name, watchLagMs: 20 }),
+      client: withRequestInErrors(world.client({ manager: getOperatorOf(kinds).name, watchLagMs: 20 })),
       clock: this.#clock,
       random: world.api.random,
       kinds,
@@ -270,4 +271,17 @@ function isProgress({ type, object, previous }: StoreEvent): boolean {
     before?.['data'] !== after?.['data'] ||
     before?.status?.machine?.value !== after?.status?.machine?.value
   );
+}
+
+/** Names the request in the error of a rejected object, as the HTTP client does. The status shows that message. */
+function withRequestInErrors(client: KubeClient): KubeClient {
+  const wrap =
+    (verb: 'create' | 'apply') =>
+    <T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options?: WriteOptions) =>
+      client[verb](type, object, options).catch((error: Error) => {
+        const { namespace, name } = object.metadata;
+        error.message = `${verb} ${qualifiedResourceName(type)} ${namespace}/${name}: ${error.message}`;
+        throw error;
+      });
+  return { ...client, create: wrap('create'), apply: wrap('apply') };
 }

@@ -49,12 +49,13 @@ async function planAndRun(spec: unknown, verb: 'apply' | 'delete' = 'apply'): Pr
 const image = (name: string) => ({ image: `quay.io/openstack.kolla/${name}:patched` });
 const debug = { extraConfig: [{ file: 'glance-api.conf', section: 'DEFAULT', key: 'debug', value: 'true' }] };
 
-/** Each merge patch applies to the result of the previous ones. A held change is reverted. The gate runs the first four. */
+/** Each merge patch applies to the result of the previous ones. A held change is reverted. The gate runs the first five. */
 const changes: readonly (readonly [string, Plan['result'], object])[] = [
   ['a new cloud', 'Change', { release: '2026.1', ovnNetwork: {}, nova: { virtType: 'fake' } }],
   ['the same manifest', 'NoChange', {}],
   ['an option of Glance', 'Disruptive', { glance: debug }],
   ['a typo in the node selector', 'Held', { nodeSelector: { role: 'contrl' } }],
+  ['an image of another release', 'Held', { memcached: { image: 'quay.io/openstack.kolla/memcached:2026.2' } }],
   ['a removed option', 'Disruptive', { glance: null }],
   [
     'an option of Nova',
@@ -99,7 +100,7 @@ const changes: readonly (readonly [string, Plan['result'], object])[] = [
   ['the deletion policy', 'Change', { deletionPolicy: 'Delete' }],
 ];
 
-it.each(isGate ? changes.slice(0, 4) : changes)('predicts %s', async (_, result, patch) => {
+it.each(isGate ? changes.slice(0, 5) : changes)('predicts %s', async (_, result, patch) => {
   const spec = mergePatch(current, patch);
   if (result !== 'Held') current = spec;
   const plan = await planAndRun(spec);

@@ -260,7 +260,7 @@ describe('The reference cloud', () => {
     .each([
       { nova: { extraConfig: [{ file: 'nova.conf', section: 'scheduler', key: 'max_attempts', value: '5' }] } },
       { placement: { policyOverrides: { 'placement:traits:delete': '!' } } },
-      { memcached: { image: 'quay.io/openstack.kolla/memcached:2026.2-ubuntu-noble' }, mariadb: { release: '2026.2' } },
+      { rabbitmq: { release: '2026.2' } },
       { podLabels: { team: 'a' } },
     ])('applies %j as planned', async (spec) => {
     expect((await applyAsPlanned(spec)).workloads).not.toEqual([]);
