@@ -116,7 +116,11 @@ export async function disableSpecValidation(admin: KubeClient, { plural, group }
   const definition = await admin.get(Builtin.CustomResourceDefinition, { name });
   const { versions } = structuredClone(definition.spec);
   const anyObjectSchema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
-  for (const { schema } of versions) schema!.openAPIV3Schema!.properties!['spec'] = anyObjectSchema;
+  for (const { schema } of versions) {
+    schema!.openAPIV3Schema!.properties!['spec'] = anyObjectSchema;
+    // The rules of the whole object can also read the spec.
+    Reflect.deleteProperty(schema!.openAPIV3Schema!, 'x-kubernetes-validations');
+  }
   await admin.mergePatch(Builtin.CustomResourceDefinition, { name }, { spec: { versions } });
 }
 
