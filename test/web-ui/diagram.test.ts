@@ -302,8 +302,8 @@ describe('a control plane', () => {
     harness.world.faults.clear();
     harness.world.faults.inject('job-fail:cloud-glance-db-sync');
     await page.locator('main:has(.workflow.waiting) .region.waiting[data-frame="Upgrade"]').waitFor();
-    expect(await page.locator('.workflow-step').innerText()).toBe('Step 2 of 5, blocked');
-    expect(await page.locator('[data-frame="Upgrade"] .note').textContent()).toMatch(/^Blocked at step 2 of 5/);
+    expect(await page.locator('.workflow-step').innerText()).toBe('Step 2 of 6, blocked');
+    expect(await page.locator('[data-frame="Upgrade"] .note').textContent()).toMatch(/^Blocked at step 2 of 6/);
     expect(await findAccessibilityViolations(page)).toEqual([]);
   });
 });

@@ -71,13 +71,13 @@ export interface WorkflowState<State extends string, GuardName extends string, S
   /** The lock that the custom resource claims in this state. The actions of the state wait until it is held. */
   readonly lock?: LockUse<Spec>;
   /**
-   * Returns the progress to show in the status while the workflow is in this state, such as step 2 of 5. If omitted,
+   * Returns the progress to show in the status while the workflow is in this state, such as step 2 of 5. By default,
    * the engine derives the numbers from the state graph (see `positionOf`), and uses `description` as the message.
    */
-  readonly progress?: (scope: RenderContext<Spec>) => WorkflowProgress;
+  readonly progress?: (scope: RenderContext<Spec>) => Partial<WorkflowProgress>;
   /**
-   * Returns true if the current spec skips this state, for example because a service is disabled. This only changes how
-   * the live state diagram shows the state. The guards must still move the workflow past the state, or end it earlier.
+   * Returns true if the current spec skips this state, for example because a service is disabled. Diagrams and step
+   * counts omit the state. The guards must still move the workflow past the state, or end it earlier.
    */
   readonly isSkipped?: (scope: RenderContext<Spec>) => boolean;
   /**
@@ -134,7 +134,8 @@ export function observeWorkflow<Spec>(
   const category = stateCategory(workflow, state);
   if (category === 'idle') return undefined;
   const { description = '', progress } = workflow.states[state] ?? {};
-  const { step, total, message = description.replace(/\.$/, '') } = progress?.(scope) ?? positionOf(workflow, state);
+  const position = { ...positionOf(workflow, state, scope), ...progress?.(scope) };
+  const { step, total, message = description.replace(/\.$/, '') } = position;
   return { name: workflow.name, state, category, step, total, message: truncateMessage(message) };
 }
 
@@ -147,11 +148,12 @@ export function listSkippedStates<Spec>({ name, states }: Workflow<Spec>, scope:
 
 /**
  * Returns the default progress for `state`. It takes the longest path through the workflow that includes `state`, and
- * counts only states with the category `planned`. For example, B in Idle → A → B → C is step 2 of 3.
+ * counts the `planned` states that are not skipped. For example, B in Idle → A → B → C is step 2 of 3.
  */
-function positionOf(workflow: Workflow<never>, state: string): WorkflowProgress {
+function positionOf<Spec>(workflow: Workflow<Spec>, state: string, scope: RenderContext<Spec>): WorkflowProgress {
   const names = Object.keys(workflow.states);
-  const weight = (name: string): number => (stateCategory(workflow, name) === 'planned' ? 1 : 0);
+  const applies = (name: string): boolean => name === state || workflow.states[name]?.isSkipped?.(scope) !== true;
+  const weight = (name: string): number => (stateCategory(workflow, name) === 'planned' && applies(name) ? 1 : 0);
   // Transitions lead only to later states, so one pass in declaration order finds the longest paths.
   const longestPathsFrom = (start: string): Map<string, number> => {
     const lengths = new Map([[start, weight(start)]]);

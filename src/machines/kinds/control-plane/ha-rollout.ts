@@ -209,7 +209,8 @@ export function defineHaRollout(
     const next = kinds[index + 1];
     const transitions = next === undefined ? [] : [{ guard: switchedGuard(kind), target: switchingState(next) }];
     const description = `${kind} switches to high availability.`;
-    return [switchingState(kind), { description, runs: [getComponentId(kind)], transitions }] as const;
+    const isSkipped = (scope: Scope): boolean => getLiveComponent(scope, kind) === undefined;
+    return [switchingState(kind), { description, runs: [getComponentId(kind)], isSkipped, transitions }] as const;
   });
   const workflow = defineWorkflow<AvailabilitySpec, string, string>({
     name: 'HARollout',

@@ -290,11 +290,9 @@ function buildWorkflow(
     const [stateOf, verb] = isUpgrade ? [upgradingState, 'upgrades'] : [rollingBackState, 'rolls back'];
     const order = inOrder(kinds);
     order.forEach((kind, index) => {
-      const progress = (scope: Scope) => {
-        const included = listProgress(scope).map((service) => service.kind);
-        const message = `The operator ${verb} ${kind} to release ${targetRelease(scope)}`;
-        return { step: inOrder(included).indexOf(kind) + 1, total: included.length, message };
-      };
+      const progress = (scope: Scope) => ({
+        message: `The operator ${verb} ${kind} to release ${targetRelease(scope)}`,
+      });
       const next = order[index + 1];
       const finished = `${kind} ${isUpgrade ? 'upgraded' : 'rolled back'} and Ready`;
       if (next !== undefined) guards[finished] = (scope) => hasFinished(inOrder(listProgress(scope)), kind, direction);

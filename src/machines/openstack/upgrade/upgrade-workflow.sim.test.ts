@@ -109,13 +109,13 @@ describe('The Upgrade workflow', () => {
     for await (const _ of holdInTurn({ release: newRelease }, ...ids.map((id) => podsOf(`c-${id}`, newRelease))))
       seen.push(describeControlPlane());
     expect(seen).toEqual([
-      '1/5 UpgradingKeystone: Keystone (reversible)',
-      '2/5 UpgradingGlance: Keystone Glance (reversible)',
-      '3/5 UpgradingPlacement: Keystone Glance Placement (reversible)',
-      '4/5 UpgradingNeutron: Keystone Glance Placement Neutron (reversible)',
-      '5/5 UpgradingNova: Keystone Glance Placement Neutron Nova (reversible)',
-      '5/5 PointOfNoReturn: Keystone Glance Placement Neutron Nova',
-      '5/5 PointOfNoReturn: Keystone Glance Placement Neutron Nova',
+      '1/6 UpgradingKeystone: Keystone (reversible)',
+      '2/6 UpgradingGlance: Keystone Glance (reversible)',
+      '3/6 UpgradingPlacement: Keystone Glance Placement (reversible)',
+      '4/6 UpgradingNeutron: Keystone Glance Placement Neutron (reversible)',
+      '5/6 UpgradingNova: Keystone Glance Placement Neutron Nova (reversible)',
+      '6/6 PointOfNoReturn: Keystone Glance Placement Neutron Nova',
+      '6/6 PointOfNoReturn: Keystone Glance Placement Neutron Nova',
     ]);
     expect(stateOf('OpenStackControlPlane', 'c')).toBe('Idle');
     expect(controlPlane()?.status).not.toHaveProperty('rollback');

@@ -165,10 +165,6 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<S
         runs: [...workloads, ...(job ? [job.id] : [])],
         ...(stages === rollback && { rollsBack: true, holds: { 'upgrades of workloads': hold } }),
         isSkipped: (scope) => isNeeded?.(scope) === false,
-        progress: (scope) => ({
-          step: index + 1,
-          total: stages.filter((each) => each.isNeeded?.(scope) !== false).length,
-        }),
         transitions: next === undefined ? [] : [{ guard: completeWhen, target: next.state }],
       };
     });
