@@ -657,37 +657,232 @@ spec:
                         type: string
                         maxLength: 32768
                         description: Human-readable description of the current step.
-                outcomes:
-                  type: array
-                  maxItems: 20
-                  description: Outcomes of the latest workflow runs, oldest first.
-                  items:
-                    type: object
-                    properties:
-                      workflow:
-                        type: string
-                        maxLength: 1024
-                        description: Name of the workflow.
-                      outcome:
-                        type: string
-                        enum:
-                          - Completed
-                          - RolledBack
-                          - Refused
-                          - Failed
-                        description: Result of the run. After Failed, the operator keeps retrying, so another outcome can follow.
-                      state:
-                        type: string
-                        maxLength: 1024
-                        description: Last state of the run.
-                      time:
-                        type: string
-                        maxLength: 64
-                        description: Time of the outcome.
-                      message:
-                        type: string
-                        maxLength: 32768
-                        description: Human-readable explanation of the outcome.
+                run:
+                  type: object
+                  properties:
+                    id:
+                      type: integer
+                      minimum: 0
+                      maximum: 2147483647
+                      description: Sequence number of the run.
+                    type:
+                      type: string
+                      enum:
+                        - Resync
+                        - Wait
+                        - Outage
+                        - Change
+                        - Pause
+                        - Rotation
+                        - Upgrade
+                        - Restore
+                        - Deployment
+                        - Operation
+                        - Deletion
+                      description: Type of the run.
+                    startTime:
+                      type: string
+                      maxLength: 64
+                      description: Start of the run.
+                    endTime:
+                      type: string
+                      maxLength: 64
+                      description: End of the run. Omitted while it lasts.
+                    outcome:
+                      type: string
+                      enum:
+                        - InProgress
+                        - Completed
+                        - Recovered
+                        - RolledBack
+                        - Refused
+                        - Failed
+                        - Superseded
+                      description: Result of the run. It is final once endTime is set.
+                    message:
+                      type: string
+                      maxLength: 1024
+                      description: Human-readable explanation of the outcome.
+                    changes:
+                      maxItems: 256
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          time:
+                            type: string
+                            maxLength: 64
+                            description: Time of the change.
+                          fields:
+                            maxItems: 256
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 1024
+                            description: Changed spec fields and annotations. Their values are not recorded.
+                          manager:
+                            type: string
+                            maxLength: 1024
+                            description: Field manager that made the change. Omitted if the API server did not record it.
+                        required:
+                          - time
+                          - fields
+                      description: Edits of the custom resource that belong to the run.
+                    disruptions:
+                      maxItems: 256
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          startTime:
+                            type: string
+                            maxLength: 64
+                            description: Start of the period. Omitted if the operator did not observe it.
+                          endTime:
+                            type: string
+                            maxLength: 64
+                            description: End of the period. Omitted while it lasts.
+                          available:
+                            type: boolean
+                            description: True if the service kept serving requests.
+                          planned:
+                            type: boolean
+                            description: True if a requested change caused the period, and nothing had failed.
+                          cause:
+                            type: object
+                            properties:
+                              kind:
+                                type: string
+                                maxLength: 1024
+                                description: Kind of the object.
+                              name:
+                                type: string
+                                maxLength: 1024
+                                description: Name of the object.
+                              reason:
+                                type: string
+                                maxLength: 1024
+                                description: Machine-readable reason, in CamelCase.
+                              message:
+                                type: string
+                                maxLength: 1024
+                                description: Human-readable explanation.
+                            required:
+                              - kind
+                              - name
+                              - reason
+                              - message
+                            description: Object that caused the period.
+                          count:
+                            type: integer
+                            minimum: 0
+                            maximum: 2147483647
+                            description: Number of periods in this entry, if the run had too many to list.
+                        required:
+                          - available
+                          - planned
+                          - cause
+                      description: Periods in which the custom resource was unavailable or Degraded.
+                    failedAttempts:
+                      type: integer
+                      minimum: 0
+                      maximum: 2147483647
+                      description: Number of Jobs that failed during the run.
+                    transitions:
+                      maxItems: 256
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          at:
+                            type: string
+                            maxLength: 64
+                            description: Time of the transition.
+                          from:
+                            type: string
+                            maxLength: 1024
+                            description: State before the transition.
+                          to:
+                            type: string
+                            maxLength: 1024
+                            description: State after the transition.
+                          workflow:
+                            type: string
+                            maxLength: 1024
+                            description: Workflow that the states belong to. Omitted for provisioning states.
+                          reason:
+                            type: string
+                            maxLength: 1024
+                            description: Observation that caused the transition.
+                          trigger:
+                            type: object
+                            properties:
+                              type:
+                                type: string
+                                enum:
+                                  - Watch
+                                  - Timer
+                                  - Resync
+                                description: Type of the trigger.
+                              object:
+                                type: string
+                                maxLength: 1024
+                                description: Object that changed, in the format KIND/NAME.
+                              change:
+                                type: string
+                                enum:
+                                  - Added
+                                  - Modified
+                                  - Deleted
+                                description: Type of the change.
+                            required:
+                              - type
+                            description: Event that started the reconciliation.
+                          health:
+                            type: string
+                            enum:
+                              - active
+                              - paused
+                              - waiting
+                              - failed
+                              - actionRequired
+                            description: Worst health until the next transition. Omitted if the custom resource was healthy.
+                          unhealthySteps:
+                            maxItems: 256
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 1024
+                            description: Steps that were not healthy until the next transition.
+                          cause:
+                            type: string
+                            maxLength: 1024
+                            description: Object that blocked the custom resource, in the format KIND/NAME.
+                          failedAttempts:
+                            type: integer
+                            minimum: 0
+                            maximum: 2147483647
+                            description: Number of Jobs that failed until the next transition.
+                        required:
+                          - at
+                          - from
+                          - to
+                          - reason
+                      description: State transitions of the run, oldest first.
+                    truncated:
+                      type: boolean
+                      description: True if the oldest transitions were dropped to save space.
+                  required:
+                    - id
+                    - type
+                    - startTime
+                    - outcome
+                    - message
+                    - changes
+                    - disruptions
+                    - failedAttempts
+                    - transitions
+                  description: Latest entry of the history, such as a deployment, a change or an outage.
                 locks:
                   type: array
                   maxItems: 8
@@ -859,87 +1054,32 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Internal. Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.
-                    requests:
+                    recorder:
                       type: object
-                      maxProperties: 256
-                      additionalProperties:
-                        type: string
-                        maxLength: 64
-                      description: Internal. Hash of the setting that each workflow last applied.
-                    pendingOutcomes:
-                      type: array
-                      maxItems: 32
-                      items:
-                        type: object
-                        properties:
-                          workflow:
-                            type: string
-                            maxLength: 1024
-                            description: Internal. Name of the workflow.
-                          outcome:
-                            type: string
-                            enum:
-                              - Completed
-                              - RolledBack
-                              - Refused
-                              - Failed
-                            description: Internal. Result of the run. After Failed, the operator keeps retrying, so another outcome can follow.
-                          state:
-                            type: string
-                            maxLength: 1024
-                            description: Internal. Last state of the run.
-                          time:
-                            type: string
-                            maxLength: 64
-                            description: Internal. Time of the outcome.
-                          message:
-                            type: string
-                            maxLength: 32768
-                            description: Internal. Human-readable explanation of the outcome.
-                      description: Internal. Outcomes that are reported when the custom resource is Ready.
-                    history:
-                      type: array
-                      maxItems: 200
-                      items:
-                        type: object
-                        properties:
-                          at:
-                            type: string
-                            maxLength: 1024
-                            description: Internal. Time of the state transition.
-                          from:
-                            type: string
-                            maxLength: 1024
-                            description: Internal. Reconciliation state of the custom resource before this transition.
-                          to:
-                            type: string
-                            maxLength: 1024
-                            description: Internal. Reconciliation state of the custom resource after this transition.
-                          workflow:
-                            type: string
-                            maxLength: 1024
-                            description: Internal. Workflow that the states belong to. Omitted for provisioning states.
-                          reason:
-                            type: string
-                            maxLength: 32768
-                            description: Internal. Observation that satisfied the guard of the transition.
-                          trigger:
-                            type: object
-                            properties:
-                              type:
-                                type: string
-                                maxLength: 64
-                                description: "Internal. Type of the trigger: Watch, Timer or Resync."
-                              object:
-                                type: string
-                                maxLength: 1024
-                                description: Internal. Kind and name of the object that changed.
-                              change:
-                                type: string
-                                maxLength: 64
-                                description: "Internal. Type of the change: Added, Modified or Deleted."
-                            description: Internal. Event that started the reconciliation in which the transition occurred.
-                      description: Internal. Most recent state changes, at most 20 for provisioning and for each workflow.
+                      properties:
+                        fields:
+                          type: string
+                          maxLength: 16384
+                          description: Internal. Hashes of the current spec fields and request annotations.
+                        lastWriteTime:
+                          type: string
+                          maxLength: 64
+                          description: Internal. Time of the latest write that the history accounts for.
+                        specBeforeRun:
+                          type: string
+                          maxLength: 1024
+                          description: Internal. Hash of the spec before the current run changed it.
+                        version:
+                          type: string
+                          maxLength: 1024
+                          description: Internal. Software version before the current run.
+                        earlierRuns:
+                          type: string
+                          maxLength: 65536
+                          description: Internal. Runs before status.run, as Base64 of gzipped JSON.
+                      required:
+                        - fields
+                      description: Internal. State from which the operator continues the history.
                   description: Internal. Reconciliation progress that the operator saves for this custom resource. If this field is removed, the operator reconstructs it.
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')

@@ -1,5 +1,5 @@
 import { omitUndefined, type KubeObject } from '../kube/object.ts';
-import { isOperatingState } from '../machines/engine/machine/state-value.ts';
+import { listRuns, type Change } from '../machines/engine/status/run.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 import { buildSuggestedAction, type SuggestedAction } from '../diagnosis/advice.ts';
 import {
@@ -9,11 +9,7 @@ import {
   type RootCause,
   type ResourceRef,
 } from '../diagnosis/root-cause.ts';
-import {
-  findLastSpecWrite,
-  findLastRotationRequest,
-  type FieldManagerWrite,
-} from '../diagnosis/history/managed-fields.ts';
+import { isActiveSince } from '../diagnosis/history/activity.ts';
 import { describeState, getStatusMessage, type ResourceSummary } from '../diagnosis/summary.ts';
 import { formatResourceKey } from '../diagnosis/keys.ts';
 import { collectUniqueWarnings } from '../diagnosis/warnings.ts';
@@ -51,10 +47,8 @@ export interface ResourceDiagnosis {
   readonly pod?: PodReport;
   /** When the root-cause resource stopped being Ready. Absent if it has never been Ready. */
   readonly wasReadyUntil?: string;
-  /**
-   * The most recent spec change or credential rotation request. Absent if the resource became Ready after that change.
-   */
-  readonly changed?: FieldManagerWrite & { readonly type: 'spec' | 'rotation' };
+  /** The last recorded edit that reached the root-cause resource. `resource` is the edited resource, as `Kind/name`. */
+  readonly changed?: Change & { readonly resource: string };
   /** The resources that this resource blocks, directly or transitively, as `Kind/name`. */
   readonly blocks: readonly string[];
   /** Other resources with the same root cause, as `Kind/name`. */
@@ -80,7 +74,7 @@ export function diagnoseResource(
   });
   const { namespace, name, health, state, activity, workflows, since, available, failures, retryAt } = summary;
   const wasReadyUntil = summary.ready === 'True' ? undefined : findReadyEndTime(rootEntry);
-  const changed = findRecentChange(rootEntry, entries);
+  const changed = findLastChange(rootEntry, entries);
   return {
     kind: summary.kind,
     namespace,
@@ -170,53 +164,31 @@ function kindAndName({ summary }: ResourceEntry): string {
   return `${summary.kind}/${summary.name}`;
 }
 
+/** Returns the start of the runs that have followed each other since the resource was last Ready. */
 function findReadyEndTime({ cr, summary }: ResourceEntry): string | undefined {
-  const status = readStoredStatus(cr);
-  if (status === undefined || summary.ready === 'True') return undefined;
-  const lastOutage = status.outages?.at(-1);
-  if (lastOutage !== undefined && lastOutage.endTime === undefined && lastOutage.startTime !== undefined)
-    return lastOutage.startTime;
-  const since = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionTime;
-  // Assume that a resource was never Ready if its Ready condition last changed within 5 seconds of creation. The
-  // Degraded state normally implies earlier readiness. However, a resource that is recreated over retained data starts
-  // as Degraded.
-  const isNew = Date.parse(since ?? '') - Date.parse(cr.metadata.creationTimestamp ?? '') < 5_000;
-  const hasBeenReady = isOperatingState(status.state) || status.machine.history.some(({ to }) => to === 'Ready');
-  return hasBeenReady && !isNew ? since : undefined;
-}
-
-/**
- * Returns the latest spec change or rotation request since the resource last became Ready. For a child custom resource,
- * a spec change is attributed to the last writer of the parent's spec.
- */
-function findRecentChange(
-  { kind, cr, summary }: ResourceEntry,
-  entries: readonly ResourceEntry[],
-): ResourceDiagnosis['changed'] {
-  const [spec, rotation] = [findLastSpecWrite(cr), findLastRotationRequest(kind.operator, cr)];
-  const isRotation = rotation !== undefined && (spec === undefined || spec.at < rotation.at);
-  const change = isRotation ? { ...rotation, type: 'rotation' as const } : spec && { ...spec, type: 'spec' as const };
-  // Ignore a change made before the resource last became Ready, or in the same second. API server timestamps have a
-  // resolution of one second.
-  if (change === undefined || Date.parse(change.at) <= lastReadyTimeMs(cr)) return undefined;
-  const { owner, namespace } = summary;
-  if (owner === undefined || isRotation) return change;
-  const ownerEntry = findEntry(entries, namespace, owner);
-  const by = ownerEntry && findLastSpecWrite(ownerEntry.cr)?.by;
-  return { ...change, by: `${by === undefined ? '' : `${by} in `}${owner.kind}/${owner.name}` };
-}
-
-/**
- * Returns when the resource last became Ready, or NaN if that is unknown. The state machine passes through Ready on its
- * way to Degraded. Transitions are therefore ignored once the Ready condition is False.
- */
-function lastReadyTimeMs(cr: KubeObject): number {
-  const { machine, conditions = [] } = readStoredStatus(cr) ?? {};
-  const ready = conditions.find(({ type }) => type === 'Ready');
-  const readyUntilMs = ready?.status === 'False' ? Date.parse(ready.lastTransitionTime) : Infinity;
-  return Date.parse(
-    machine?.history.findLast(({ to, at }) => to === 'Ready' && Date.parse(at) <= readyUntilMs)?.at ?? '',
+  const runs = listRuns(cr);
+  if (summary.ready === 'True' || runs.at(-1)?.endTime !== undefined) return undefined;
+  const first = runs.findLast(
+    ({ startTime }, index) => runs[index - 1]?.endTime !== startTime || runs[index - 1]?.outcome === 'Completed',
   );
+  return first?.id === 1 ? undefined : first?.startTime;
+}
+
+/** Returns the last edit of a resource. If its owner passed on an edit, returns that edit of the owner. */
+function findLastChange(entry: ResourceEntry, entries: readonly ResourceEntry[]): ResourceDiagnosis['changed'] {
+  const { kind, cr, summary } = entry;
+  const own = listRuns(cr)
+    .flatMap(({ changes }) => changes)
+    .at(-1);
+  if (own === undefined) return undefined;
+  const isPassedOn = own.manager === kind.operator.name;
+  const owner = isPassedOn && summary.owner ? findEntry(entries, summary.namespace, summary.owner) : undefined;
+  // The owner writes its status after it has updated the child, so its record can be the later one.
+  const time = Date.parse(own.time);
+  const original = (owner ? listRuns(owner.cr) : [])
+    .flatMap((run) => (isActiveSince(run, time) ? run.changes : []))
+    .findLast((change) => Date.parse(change.time) <= time + 1000);
+  return owner && original ? { ...original, resource: kindAndName(owner) } : { ...own, resource: kindAndName(entry) };
 }
 
 /** Returns the entry with the given namespace, kind and name. */

@@ -1,6 +1,5 @@
 import { sanitizeForTerminal } from '../kube/sanitize.ts';
 import type { SuggestedAction } from '../diagnosis/advice.ts';
-import type { TimelineEntry } from '../diagnosis/history/activity.ts';
 import {
   describeState,
   isUnreadyOrOutdated,
@@ -8,6 +7,7 @@ import {
   getStatusMessage,
   type ResourceSummary,
 } from '../diagnosis/summary.ts';
+import { describeChange } from '../machines/engine/status/run.ts';
 import { formatResourceKey } from '../diagnosis/keys.ts';
 import { healthGlyphs, healthLabels, type ResourceHealth } from '../diagnosis/health.ts';
 import type { DependencyTree, ResourceDiagnosis } from './diagnosis.ts';
@@ -24,7 +24,7 @@ interface TableLayout {
 const maxMessageLength = 100;
 
 /** Formats a table whose last column holds messages, and truncates them unless `isWide` is set. */
-function formatMessageTable(rows: readonly (readonly string[])[], isWide: boolean): string {
+export function formatMessageTable(rows: readonly (readonly string[])[], isWide: boolean): string {
   const isTooLong = (row: readonly string[]): boolean => (row.at(-1) ?? '').length > maxMessageLength;
   if (isWide || !rows.some(isTooLong)) return formatTable(rows);
   const truncate = (row: readonly string[]): readonly string[] =>
@@ -154,7 +154,7 @@ function formatDiagnosisDetails(diagnosis: ResourceDiagnosis, now: number): stri
     ['Cause:', diagnosis.message.includes(cause?.message ?? '') ? undefined : cause?.message],
     ['Since:', root && formatTimeWithAge(root.since, now)],
     ...(pod === undefined ? [] : podDetailRows(pod, now)),
-    ['Recent change:', formatRecentChange(diagnosis, now)],
+    ['Last change:', formatRecentChange(diagnosis, now)],
     [
       'Recovery:',
       root === undefined
@@ -231,7 +231,7 @@ function formatGracePeriod(at: string, now: number): string {
 }
 
 /**
- * Describes whether the resource was changed shortly before it stopped being Ready. This helps the user tell a faulty
+ * Describes the last edit, and how much later the resource stopped being Ready. This helps the user tell a faulty
  * change from an unrelated outage.
  */
 function formatRecentChange(
@@ -239,19 +239,12 @@ function formatRecentChange(
   now: number,
 ): string | undefined {
   if (wasReadyUntil === undefined) return undefined;
-  const leadTimeMs = changed === undefined ? Infinity : Date.parse(wasReadyUntil) - Date.parse(changed.at);
-  const failureTime = formatTimeWithAge(wasReadyUntil, now);
-  const windowMinutes = recentChangeWindowMs / 60_000;
-  if (changed === undefined || leadTimeMs > recentChangeWindowMs)
-    return `The custom resource stopped being Ready at ${failureTime}. Its spec did not change in the ${windowMinutes} minutes before that.`;
-  const change = `${changed.type === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by}`;
-  if (leadTimeMs < 0) return `${change} at ${formatTimeWithAge(changed.at, now)}.`;
-  const duration = formatDuration(leadTimeMs);
-  return `${change}. The custom resource stopped being Ready ${duration} after that change.`;
+  const failure = `The custom resource stopped being Ready at ${formatTimeWithAge(wasReadyUntil, now)}`;
+  if (changed === undefined) return `${failure}. The recorded history has no change.`;
+  const change = `${describeChange(changed)} of ${changed.resource} at ${formatTimeWithAge(changed.time, now)}.`;
+  const leadTimeMs = Date.parse(wasReadyUntil) - Date.parse(changed.time);
+  return leadTimeMs < 1000 ? change : `${change} ${failure}, ${formatDuration(leadTimeMs)} later.`;
 }
-
-/** A change is a possible cause if the resource stops being Ready within this time after it. */
-const recentChangeWindowMs = 10 * 60_000;
 
 /** Formats a timestamp as `12:34:56Z (5m0s ago)`. Includes the date if the timestamp is at least 20 hours old. */
 export function formatTimeWithAge(at: string, now: number): string {
@@ -314,49 +307,6 @@ export function formatDependencyTree(tree: DependencyTree, indent = ''): string 
   });
   const blockerLine = blockedBy === undefined ? '' : `${childIndent}${glyph} ${sanitizeForTerminal(blockedBy)}\n`;
   return `${indent}${sanitizeForTerminal(header)}\n${lines.join('')}${blockerLine}`;
-}
-
-/** Formats state transitions and outages as a table. Outages include their end time and duration. */
-export function formatHistoryTable(
-  history: readonly TimelineEntry[],
-  now: number,
-  { withNamespace, isWide }: TableLayout,
-): string {
-  if (history.length === 0) return 'No state transitions or outages found.\n';
-  const hasOutage = history.some(({ outage }) => outage !== undefined);
-  return formatMessageTable(
-    [
-      [
-        'TIME',
-        ...(hasOutage ? ['END'] : []),
-        ...(withNamespace ? ['NAMESPACE'] : []),
-        '  RESOURCE',
-        'FROM',
-        'TO',
-        'CAUSE',
-      ],
-      ...history.map(({ at, namespace, kind, name, from, to, reason, outage, blocked = [] }) => [
-        at.replace(/\.\d+Z$/, 'Z'),
-        ...(hasOutage ? [outage === undefined ? '' : formatOutageEnd(outage, now)] : []),
-        ...(withNamespace ? [namespace] : []),
-        `${outage === undefined ? ' ' : healthGlyphs.failed} ${kind}/${name}`,
-        from,
-        to,
-        [
-          ...(outage?.remainedAvailable === true ? ['remained available'] : []),
-          ...(outage?.count === undefined ? [] : [`${outage.count} times`]),
-          reason,
-          ...(blocked.length === 0 ? [] : [`blocked ${blocked.join(', ')}`]),
-        ].join('; '),
-      ]),
-    ],
-    isWide,
-  );
-}
-
-function formatOutageEnd({ startTime, endTime }: NonNullable<TimelineEntry['outage']>, now: number): string {
-  const ms = (endTime === undefined ? now : Date.parse(endTime)) - Date.parse(startTime ?? '');
-  return `${endTime ?? 'ongoing'} (${startTime === undefined ? 'start time unknown' : formatDuration(ms)})`;
 }
 
 /** Formats one timestamped line for each resource that changed or was deleted between two listings. */

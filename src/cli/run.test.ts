@@ -153,19 +153,32 @@ describe('kubectl openstack', () => {
     expect(outage).toMatchObject({ name: 'mariadb', pod: { container: 'mariadb', lastTermination: { exitCode: 1 } } });
     expect(isCausedByChange(outage!)).toBe(false);
     await runCliCommand('history', '--since', '10m', '-o', 'wide');
-    expect(capturedStdout).toMatch(/1m0s.* ✕ MariaDB\/mariadb +Ready +Degraded +StatefulSet.*Keystone\/keystone.*\n$/);
+    expect(capturedStdout).toMatch(
+      /MariaDB\/mariadb +2 Outage +InProgress +1m0s +StatefulSet.*Keystone\/keystone.*\n$/,
+    );
     expectOutputSnapshot();
     cliTestCluster.world.faults.clear('pod-crash:mariadb-server');
     await cliTestCluster.clock.advanceUntil(() => isReady(cliTestCluster.cr('Keystone', 'keystone')), 600_000);
     await cliTestCluster.clock.advance(1.25 * 3_600_000);
     await runCliCommand('history', '--since', '12h', 'keystone');
     expect(capturedStdout).toMatch(
-      /Z \(\d+m\d+s\) +✕ Keystone\/keystone +Ready +Degraded +MariaDB\/mariadb.*Degraded.*StatefulSet/,
+      /Z \(\d+m\d+s\) +Keystone\/keystone +2 Outage +Recovered .*MariaDB\/mariadb: StatefulSet/,
     );
     expectOutputSnapshot();
     await runCliCommand('history', '--since', '1h');
     expectOutputSnapshot();
     expect(await runJson('history', '--since', '1h')).toEqual({ items: [] });
+  });
+
+  it('names a change that was rolled out before the failure', async () => {
+    await startCliFixtureWithKeystone();
+    await cliTestCluster.apply('Keystone', 'keystone', { podLabels: { team: 'a' } });
+    await cliTestCluster.clock.advance(400_000);
+    expect(isReady(cliTestCluster.cr('Keystone', 'keystone'))).toBe(true);
+    cliTestCluster.world.faults.inject('pod-crash:keystone-api');
+    await cliTestCluster.clock.advance(30_000);
+    await runCliCommand('why');
+    expect(capturedStdout).toMatch(/kubectl changed spec.podLabels .* 6m4\ds later/);
   });
 
   it('attributes a failure to the spec change that caused it', async () => {
@@ -179,19 +192,19 @@ describe('kubectl openstack', () => {
     await runCliCommand('why');
     expectOutputSnapshot();
     const [diagnosis] = (await runJson<{ items: ResourceDiagnosis[] }>('why')).items;
-    expect(diagnosis?.changed).toMatchObject({ type: 'spec', by: 'kubectl' });
+    expect(diagnosis?.changed).toMatchObject({ fields: ['spec.image'], manager: 'kubectl' });
     expect(isCausedByChange(diagnosis!)).toBe(true);
   });
 
   it.each([
-    ['MariaDB', 'a spec change', 'spec', { spec: { galeraEnabled: true } }],
+    ['MariaDB', 'a spec change', 'spec.galeraEnabled', { spec: { galeraEnabled: true } }],
     [
       'Keystone',
       'a rotation request',
-      'rotation',
+      Annotation.rotate,
       { metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } },
     ],
-  ])('does not report an outage while %s restarts after %s', async (kind, _, changeType, patch) => {
+  ])('does not report an outage while %s restarts after %s', async (kind, _, field, patch) => {
     await startCliFixtureWithKeystone();
     await cliTestCluster.clock.advance(3_600_000);
     const ref = { namespace: 'default', name: kind.toLowerCase() };
@@ -203,7 +216,7 @@ describe('kubectl openstack', () => {
     while (!isResourceReady()) {
       const diagnosis = await runJson<ResourceDiagnosis>('why', `${kind}/${ref.name}`);
       if (!isResourceReady())
-        expect([diagnosis.changed?.type, isCausedByChange(diagnosis)]).toEqual([changeType, true]);
+        expect([diagnosis.changed?.fields[0], isCausedByChange(diagnosis)]).toEqual([field, true]);
       await cliTestCluster.clock.advance(1000);
     }
   });
@@ -254,10 +267,10 @@ describe('kubectl openstack', () => {
     });
   });
 
-  it('history lists every transition with its cause', async () => {
+  it('history --run lists every state with its cause', async () => {
     await startCliFixtureWithKeystone();
-    expect(await runCliCommand('history', 'keystone/keystone')).toBe(0);
-    expect(capturedStdout).toMatch(/Keystone\/keystone +DBCreated +DBSynced .*Job\/keystone-db-sync/);
+    expect(await runCliCommand('history', 'keystone/keystone', '--run', '1')).toBe(0);
+    expect(capturedStdout).toMatch(/Z +DBSynced .*Job\/keystone-db-sync/);
     expectOutputSnapshot();
     expect(capturedStdout).not.toContain('MariaDB/mariadb');
   });
@@ -270,7 +283,7 @@ describe('kubectl openstack', () => {
     expect(await runCliCommand('history', '-o', 'wide')).toBe(0);
     const times = capturedStdout.split('\n').slice(1, -1);
     expect(times).toEqual([...times].sort((a, b) => a.slice(0, 20).localeCompare(b.slice(0, 20))));
-    expect(times.at(-1)).toMatch(/Memcached\/another +Deployed +Ready +\S/);
+    expect(times.at(-1)).toMatch(/Memcached\/another +1 Deployment +Completed/);
     expect(capturedStdout).toContain('MariaDB/mariadb');
     await runCliCommand('history', '--since', '30m', '-A');
     expectOutputSnapshot();
@@ -385,7 +398,7 @@ describe('kubectl openstack', () => {
  */
 function isCausedByChange({ wasReadyUntil, changed }: ResourceDiagnosis): boolean {
   expect(wasReadyUntil).toBeDefined();
-  return changed !== undefined && Date.parse(wasReadyUntil!) - Date.parse(changed.at) <= 600_000;
+  return changed !== undefined && Date.parse(wasReadyUntil!) - Date.parse(changed.time) <= 600_000;
 }
 
 function getState(kind: string): string | undefined {

@@ -1,5 +1,6 @@
+import * as z from 'zod';
 import { blockerCategories } from '../machines/engine/status/blocker-category.ts';
-import { workflowOutcomes } from '../machines/engine/status/workflow-status.ts';
+import { RecorderState, Run } from '../machines/engine/status/run.ts';
 
 type Schema = Record<string, unknown>;
 type Properties = Record<string, Schema>;
@@ -16,6 +17,10 @@ const text = (maxLength: number, description: string): Schema => ({ ...string(ma
 const integer = (description: string, format = 'int32'): Schema => ({ type: 'integer', format, description });
 const map = (values: Schema): Schema => ({ type: 'object', maxProperties: 256, additionalProperties: values });
 const object = (properties: Properties): Schema => ({ type: 'object', properties });
+/** Converts a Zod schema without unions or defaults. */
+const fromZod = (schema: z.ZodObject): Schema => ({
+  ...z.toJSONSchema(schema, { target: 'openapi-3.0', io: 'input' }),
+});
 const internal = (schema: Schema, description: string): Schema => ({
   ...schema,
   description: `Internal. ${description}`,
@@ -84,27 +89,6 @@ const workflow = object({
   message: text(MAX_MESSAGE_LENGTH, 'Human-readable description of the current step.'),
 });
 
-const outcome = object({
-  workflow: text(MAX_NAME_LENGTH, 'Name of the workflow.'),
-  outcome: {
-    type: 'string',
-    enum: [...workflowOutcomes],
-    description: 'Result of the run. After Failed, the operator keeps retrying, so another outcome can follow.',
-  },
-  state: text(MAX_NAME_LENGTH, 'Last state of the run.'),
-  time: text(64, 'Time of the outcome.'),
-  message: text(MAX_MESSAGE_LENGTH, 'Human-readable explanation of the outcome.'),
-});
-
-const pendingOutcome = object(
-  Object.fromEntries(
-    Object.entries(outcome['properties'] as Properties).map(([name, field]) => [
-      name,
-      internal(field, String(field['description'])),
-    ]),
-  ),
-);
-
 const lock = object({
   lock: text(MAX_NAME_LENGTH, 'Object that the lock protects, in the format KIND/NAME.'),
   mode: text(MAX_NAME_LENGTH, 'Type of work that needs the lock, such as upgrade.'),
@@ -167,22 +151,6 @@ const checkpoint = (application: string) =>
     ),
   });
 
-const transition = object({
-  at: internal(string(MAX_NAME_LENGTH), 'Time of the state transition.'),
-  from: internal(string(MAX_NAME_LENGTH), 'Reconciliation state of the custom resource before this transition.'),
-  to: internal(string(MAX_NAME_LENGTH), 'Reconciliation state of the custom resource after this transition.'),
-  workflow: internal(string(MAX_NAME_LENGTH), 'Workflow that the states belong to. Omitted for provisioning states.'),
-  reason: internal(string(MAX_MESSAGE_LENGTH), 'Observation that satisfied the guard of the transition.'),
-  trigger: internal(
-    object({
-      type: internal(string(64), 'Type of the trigger: Watch, Timer or Resync.'),
-      object: internal(string(MAX_NAME_LENGTH), 'Kind and name of the object that changed.'),
-      change: internal(string(64), 'Type of the change: Added, Modified or Deleted.'),
-    }),
-    'Event that started the reconciliation in which the transition occurred.',
-  ),
-});
-
 /**
  * The schema for the state value of one parallel XState region. The value is a string, or an object for a nested state.
  * The schema has no `type`, because a CRD field cannot otherwise accept both. The size is still bounded: `maxLength`
@@ -229,15 +197,7 @@ const machine = (application: string) =>
       string(MAX_NAME_LENGTH),
       'Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.',
     ),
-    requests: internal(map(string(64)), 'Hash of the setting that each workflow last applied.'),
-    pendingOutcomes: internal(
-      { type: 'array', maxItems: 32, items: pendingOutcome },
-      'Outcomes that are reported when the custom resource is Ready.',
-    ),
-    history: internal(
-      { type: 'array', maxItems: 200, items: transition },
-      'Most recent state changes, at most 20 for provisioning and for each workflow.',
-    ),
+    recorder: internal(fromZod(RecorderState), 'State from which the operator continues the history.'),
   });
 
 /** Returns the status schema of a CRD: the fields that all kinds share, and the fields of one kind. */
@@ -290,11 +250,9 @@ export function buildStatusSchema(application: string, kindFields: Properties): 
           'Multi-step operations that are in progress, such as an upgrade or a credential rotation. Idle workflows are omitted.',
         items: workflow,
       },
-      outcomes: {
-        type: 'array',
-        maxItems: 20,
-        description: 'Outcomes of the latest workflow runs, oldest first.',
-        items: outcome,
+      run: {
+        ...fromZod(Run),
+        description: 'Latest entry of the history, such as a deployment, a change or an outage.',
       },
       locks: { type: 'array', maxItems: 8, description: 'Locks that this resource holds or waits for.', items: lock },
       ...kindFields,

@@ -10,7 +10,7 @@ import {
   type StoredResource,
   type CustomResourceStatus,
 } from '../machines/engine/status/stored-status.ts';
-import { findLastSpecWrite } from './history/managed-fields.ts';
+import { findLastSpecWriteTime } from './history/managed-fields.ts';
 import { formatResourceKey, parseResourceKey } from './keys.ts';
 
 /** A one-row summary of a custom resource, derived only from its metadata and status. */
@@ -188,7 +188,7 @@ const firstSeenTimes = new WeakMap<KubeObject, number>();
  */
 function unreconciledSince(cr: KubeObject, reconciledGeneration: number, now: number): number {
   if (reconciledGeneration >= (cr.metadata.generation ?? 1)) return Infinity;
-  const at = findLastSpecWrite(cr)?.at ?? (reconciledGeneration > 0 ? undefined : cr.metadata.creationTimestamp);
+  const at = findLastSpecWriteTime(cr) ?? (reconciledGeneration > 0 ? undefined : cr.metadata.creationTimestamp);
   if (at !== undefined) return Date.parse(at);
   if (!firstSeenTimes.has(cr)) firstSeenTimes.set(cr, now);
   return firstSeenTimes.get(cr) ?? now;

@@ -11,7 +11,7 @@ function overlayOf(kindName: string, value: object, status: object, history: obj
     apiVersion: 'openstack.k8s.io/v1alpha1',
     kind: kindName,
     metadata: { name: 'a', namespace: 'openstack' },
-    status: { ...status, machine: { version: 1, value, history } },
+    status: { ...status, run: { transitions: history }, machine: { version: 1, value } },
   };
   return buildResourceOverlay(buildStateMachineGraph(kind), currentMoment(cr, summarizeResource(kind, cr)));
 }

@@ -7,6 +7,7 @@ import { liveFrameId, type GraphEdge, type StateMachineGraph } from './graph.ts'
 import type { DiagramOverlay, EdgeAnnotation, StateAnnotation } from './svg.ts';
 import { formatStepDuration } from '../diagnosis/duration.ts';
 import { healthLabels, isFailure, type ResourceHealth } from '../diagnosis/health.ts';
+import { isOperatingState } from '../machines/engine/machine/state-value.ts';
 import { listReplayFrames, listStateVisits, stateAtFrame, type ReplayFrame } from '../diagnosis/history/replay.ts';
 import { findBlockingStep, getBlockingObject } from '../diagnosis/root-cause.ts';
 import { summarizeResource, type ResourceSummary } from '../diagnosis/summary.ts';
@@ -20,7 +21,7 @@ export interface MachineMoment {
   readonly health: ResourceHealth;
   /** The object that blocks the provisioning region, as `Kind/name`. */
   readonly blocker?: string | undefined;
-  /** The types of the conditions that are False. Empty for a past moment, because conditions are not recorded. */
+  /** The types of the conditions that are False. */
   readonly unhealthySteps: readonly string[];
   readonly workflows: readonly WorkflowStatus[];
   /** The recorded transitions up to this point in time, oldest first. */
@@ -50,19 +51,19 @@ export function currentMoment(cr: KubeObject, summary: ResourceSummary, rootHeal
 export function pastMoment(now: MachineMoment, index: number): MachineMoment {
   const frames = now.frames.slice(0, index + 1);
   const recorded = stateAtFrame(now.frames, index, undefined) ?? now.state;
-  const { outage } = frames.findLast(({ workflow }) => workflow === undefined) ?? {};
-  const healths: Record<string, ResourceHealth> = {
-    Ready: 'done',
-    Paused: 'paused',
-    Degraded: outage?.remainedAvailable === true ? 'waiting' : 'failed',
-  };
+  // The last transition of a reconcile has the health that the resource reported afterward.
+  const {
+    health = isOperatingState(recorded) || recorded === 'Succeeded' ? 'done' : 'active',
+    unhealthySteps = [],
+    cause,
+  } = now.frames.slice(index).find((frame) => frame.health !== undefined && frame.at === frames.at(-1)?.at) ?? {};
   return {
     cr: now.cr,
     state: recorded === 'Deleting' ? 'Deleting.Requested' : recorded,
     workflowStates: now.workflowStates.map((state) => stateAtFrame(now.frames, index, state.split('.')[0]) ?? state),
-    health: healths[recorded] ?? 'active',
-    blocker: outage && `${outage.kind}/${outage.name}`,
-    unhealthySteps: [],
+    health,
+    blocker: cause,
+    unhealthySteps,
     workflows: [],
     frames,
   };

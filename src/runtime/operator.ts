@@ -6,6 +6,7 @@ import type { KubeObject } from '../kube/object.ts';
 import { sleep, type Clock, type Random } from '../kube/clock.ts';
 import { isImageAllowed } from '../machines/engine/images.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
+import { omitPassedStates } from '../machines/engine/status/status.ts';
 import type { TransitionRecord } from '../machines/engine/status/stored-status.ts';
 import { Caches } from './cache/caches.ts';
 import { withVersionRegressionCheck, EtcdRestoreDetector } from './cache/etcd-restore.ts';
@@ -186,9 +187,9 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     onOwnershipConflict: (cr, message) => log.warn(logFieldsOf(cr), `${describeResource(cr)}: ${message}`),
     onWarning: (cr, { reason, message }) =>
       log.warn({ ...logFieldsOf(cr), reason }, `${describeResource(cr)}: ${message}`),
-    onTransition: (kind, cr, transition) => {
-      hooks.onTransition?.(kind.declaration.kind, transition.from, transition.to);
-      reportTransition(cr, transition);
+    onTransitions: (kind, cr, transitions) => {
+      for (const { from, to } of transitions) hooks.onTransition?.(kind.declaration.kind, from, to);
+      for (const transition of omitPassedStates(transitions)) reportTransition(cr, transition);
     },
   };
   const controller = new Controller({

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { Outage } from '../machines/engine/status/stored-status.ts';
+import { buildResourceWithRuns, buildRun } from '../../test/support/runs.ts';
 import { kinds } from '../machines/index.ts';
 import { findFrameIndex, listReplayFrames } from '../diagnosis/history/replay.ts';
-import { buildWaterfall, listRuns, type TracedResource } from './waterfall.ts';
+import { buildWaterfall, type TracedResource } from './waterfall.ts';
 
 const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
 
@@ -10,25 +10,18 @@ const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
 function resource(
   name: string,
   created: number,
-  entries: readonly [string, number][],
-  outages: Outage[] = [],
+  entries: readonly [string, number, failedAttempts?: number][],
 ): TracedResource {
   const states = new Map<string | undefined, string>();
-  const history = entries.map(([to, seconds]) => {
+  const transitions = entries.map(([to, seconds, failedAttempts = 0]) => {
     const workflow = to.includes('.') ? to.split('.')[0] : undefined;
     const from = states.get(workflow) ?? (workflow === undefined ? 'Pending' : `${workflow}.Idle`);
     states.set(workflow, to);
-    return { at: at(seconds), from, to, workflow, reason: '' };
+    return { at: at(seconds), from, to, ...(workflow && { workflow }), reason: '', failedAttempts };
   });
-  const machine = { version: 1, value: { Provisioning: states.get(undefined) ?? 'Pending' }, history };
   return {
     kind: kinds.find(({ declaration }) => declaration.kind === name)!,
-    cr: {
-      apiVersion: 'v1',
-      kind: name,
-      metadata: { name, creationTimestamp: at(created) },
-      status: { machine, outages },
-    },
+    cr: buildResourceWithRuns(`${name}/a`, { type: 'Deployment', startTime: at(created), transitions }),
   };
 }
 
@@ -56,7 +49,12 @@ describe('a waterfall', () => {
   ];
 
   it('attributes the time that a step waited to the dependency', () => {
-    const { criticalPath, longest, groups } = buildWaterfall(cloud, members, listRuns(cloud)[0]!, 500_000);
+    const { criticalPath, longest, groups } = buildWaterfall(
+      cloud,
+      members,
+      buildRun({ type: 'Deployment', endTime: at(100) }),
+      500_000,
+    );
     expect([...criticalPath].map(({ cr, state, start, end }) => [cr.kind, state, start / 1000, end / 1000])).toEqual([
       ['MariaDB', 'SecretsReady', 0, 1],
       ['MariaDB', 'Deployed', 1, 60],
@@ -65,31 +63,6 @@ describe('a waterfall', () => {
     ]);
     expect(longest).toMatchObject({ cr: { kind: 'MariaDB' }, state: 'Deployed' });
     expect(groups.at(-1)?.spans[1]).toMatchObject({ waitsFor: 'MariaDB', start: 12_000, end: 60_000 });
-  });
-
-  it('follows the creation of a resource back to its cause, although the creation time is rounded down', () => {
-    const late = [
-      resource('Memcached', 0, [
-        ['Deployed', 50.8],
-        ['Ready', 50.8],
-      ]),
-      resource('OVNNetwork', 50, [
-        ['Deployed', 100],
-        ['Ready', 100],
-      ]),
-    ];
-    const { criticalPath } = buildWaterfall(cloud, late, listRuns(cloud)[0]!, 500_000);
-    expect([...criticalPath].map(({ cr }) => cr.kind)).toEqual(['Memcached', 'OVNNetwork']);
-  });
-
-  it('does not add the rounding of the creation time to the first step', () => {
-    const mariadb = resource('MariaDB', 0, [
-      ['SecretsReady', 0.9],
-      ['Deployed', 1.5],
-      ['Ready', 1.5],
-    ]);
-    const { start, groups } = buildWaterfall(cloud, [mariadb], listRuns(cloud)[0]!, 500_000);
-    expect([start, groups[1]?.spans.map(({ state }) => state)]).toEqual([900, ['Deployed']]);
   });
 
   it('does not put a service on the critical path of an upgrade while it only waits for the upgraded service', () => {
@@ -112,52 +85,36 @@ describe('a waterfall', () => {
         ['Ready', 40.1],
       ]),
     ];
-    const { longest, groups } = buildWaterfall(owner, services, listRuns(owner).at(-1)!, 500_000);
+    const { longest, groups } = buildWaterfall(
+      owner,
+      services,
+      buildRun({ startTime: at(10), endTime: at(41) }),
+      500_000,
+    );
     expect(longest).toMatchObject({ cr: { kind: 'Keystone' }, state: 'Upgrade.MigratingSchema' });
     expect(groups.at(-1)?.spans[0]).toMatchObject({ waitsFor: 'Keystone', end: 40_000 });
   });
 
-  it('lists the bring-up, updates and workflows, but not an update that is part of a workflow', () => {
-    const keystone = resource('Keystone', 0, [
-      ['Ready', 10],
-      ['Progressing', 20],
-      ['Ready', 25],
-      ['Upgrade.MigratingSchema', 30],
-      ['Progressing', 30],
+  it('counts the failed attempts of a workflow state', () => {
+    const glance = resource('Glance', 0, [
+      ['Upgrade.MigratingSchema', 10],
+      ['Degraded', 15, 3],
+      ['Upgrade.UpgradingAPI', 60],
     ]);
-    expect(listRuns(keystone).map(({ name, start, end }) => [name, start, end])).toEqual([
-      ['Bring-up', 0, 10_000],
-      ['Update', 20_000, 25_000],
-      ['Upgrade', 30_000, undefined],
-    ]);
+    const { groups } = buildWaterfall(glance, [], buildRun({ startTime: at(10) }), 70_000);
+    expect(groups[0]?.spans.map(({ failedAttempts }) => failedAttempts)).toEqual([3, 0]);
   });
 });
 
 describe('a replay', () => {
-  const outage = (start: number, end: number): Outage => ({
-    startTime: at(start),
-    endTime: at(end),
-    kind: 'Pod',
-    name: 'a',
-    reason: '',
-    message: '',
-  });
-  const { cr } = resource(
-    'Memcached',
-    0,
-    [
+  const frames = listReplayFrames(
+    resource('Memcached', 0, [
       ['Deployed', 5],
       ['Ready', 5],
-      ['Pending', 50],
-      ['Ready', 70],
-    ],
-    [outage(20, 30), outage(55, 60)],
+      ['Degraded', 20],
+      ['Ready', 30],
+    ]).cr,
   );
-  const frames = listReplayFrames(cr);
-
-  it('includes the outages that occurred in the Ready state', () => {
-    expect(frames.map(({ to }) => to)).toEqual(['Deployed', 'Ready', 'Degraded', 'Ready', 'Pending', 'Ready']);
-  });
 
   it.each([
     [at(5), 0],

@@ -1,26 +1,16 @@
 import type { KubeObject } from '../kube/object.ts';
 import { goalState, type KindDefinition } from '../machines/engine/kind.ts';
+import { isOperatingState } from '../machines/engine/machine/state-value.ts';
 import { stateCategory } from '../machines/engine/workflow.ts';
 import { shortStateName } from '../diagram/geometry.ts';
-import { getTransitionHistory, listStateVisits, type StateVisit } from '../diagnosis/history/replay.ts';
+import { getTransitionHistory, type Run } from '../machines/engine/status/run.ts';
+import { toInterval } from '../diagnosis/history/disruptions.ts';
+import { listStateVisits, type StateVisit } from '../diagnosis/history/replay.ts';
 
 /** A custom resource with the definition of its kind. */
 export interface TracedResource {
   readonly kind: KindDefinition;
   readonly cr: KubeObject;
-}
-
-/**
- * A period in which the operator worked on a resource: the first deployment (bring-up), a later update, or a workflow
- * such as an upgrade. Times are in epoch milliseconds.
- */
-export interface Run {
-  /** `Bring-up`, `Update` or the name of the workflow. */
-  readonly name: string;
-  readonly workflow: string | undefined;
-  readonly start: number;
-  /** Undefined if the run is in progress. */
-  readonly end: number | undefined;
 }
 
 /** One bar of a waterfall chart. Times are in epoch milliseconds. */
@@ -31,6 +21,8 @@ export interface Span {
   readonly start: number;
   readonly end: number;
   readonly isRunning: boolean;
+  /** The number of Jobs that failed during the span. */
+  readonly failedAttempts: number;
   /** The kind of the dependency that the step waited for during this span. Undefined if the step was working. */
   readonly waitsFor?: string;
 }
@@ -46,43 +38,13 @@ export interface Waterfall {
   readonly longest: Span | undefined;
 }
 
-/** The precision of `metadata.creationTimestamp`, which Kubernetes rounds down to a whole second. */
-const creationTimePrecisionMs = 1000;
-
-/**
- * Returns the periods in which the operator worked on a resource, oldest first. An update that overlaps a workflow in
- * time counts as part of that workflow, so it is not listed separately.
- */
-export function listRuns(resource: TracedResource): Run[] {
-  const runs: Run[] = [];
-  const visits = listStateVisits(resource.cr, getTransitionHistory(resource.cr));
-  const createdAt = Date.parse(resource.cr.metadata.creationTimestamp ?? '');
-  for (const [workflow, ofRegion] of Map.groupBy(visits, (visit) => visit.workflow)) {
-    let isContinued = false;
-    for (const visit of ofRegion) {
-      const isWork = workDuring(resource.kind, visit) !== undefined;
-      const name = workflow ?? (visit.start === createdAt ? 'Bring-up' : 'Update');
-      const previous = isWork && isContinued ? runs.pop() : undefined;
-      if (isWork) runs.push({ name, workflow, start: visit.start, ...previous, end: visit.end });
-      isContinued = isWork;
-    }
-  }
-  const overlaps = (a: Run, b: Run): boolean => a.start < (b.end ?? Infinity) && b.start < (a.end ?? Infinity);
-  return runs
-    .filter((run) => run.end !== run.start)
-    .filter(
-      (run) => run.name !== 'Update' || !runs.some((other) => other.workflow !== undefined && overlaps(run, other)),
-    )
-    .sort((a, b) => a.start - b.start);
-}
-
 /**
  * Returns the step or workflow state that the operator worked on while the resource was in `state`, or undefined if the
  * operator was idle. A provisioning state is named after the last completed step, so the result is the next step.
  */
 function workDuring({ stepNames, plan }: KindDefinition, { state, workflow }: StateVisit): string | undefined {
   if (workflow === undefined) {
-    if (state === 'Progressing') return state;
+    if (['Progressing', 'Degraded', 'Paused'].includes(state)) return state;
     const chain = ['Pending', ...stepNames];
     return chain.includes(state) ? (chain[chain.indexOf(state) + 1] ?? goalState({ plan })) : undefined;
   }
@@ -97,24 +59,31 @@ export function buildWaterfall(
   run: Run,
   now: number,
 ): Waterfall {
-  const start = run.name === 'Bring-up' ? estimateCreationTime(run.start, [owner, ...members]) : run.start;
-  const end = Math.max(run.end ?? now, start + 1);
-  const spansOf = ({ kind, cr }: TracedResource, workflow: string | undefined): Span[] =>
-    listStateVisits(cr, getTransitionHistory(cr)).flatMap((visit) => {
-      const state = visit.workflow === workflow ? workDuring(kind, visit) : undefined;
+  const interval = toInterval(run, now);
+  const [start, end] = [interval.start, Math.max(interval.end, interval.start + 1)];
+  const spansOf = ({ kind, cr }: TracedResource): Span[] => {
+    const transitions = getTransitionHistory(cr);
+    const spans = listStateVisits(cr, transitions).flatMap((visit) => {
+      const state = workDuring(kind, visit);
       const span = { start: Math.max(visit.start, start), end: Math.min(visit.end ?? end, end) };
-      const isRunning = visit.end === undefined && run.end === undefined;
-      return state === undefined || span.end <= span.start ? [] : [{ cr, state, ...span, isRunning }];
+      if (state === undefined || span.end <= span.start) return [];
+      const isRunning = visit.end === undefined && run.endTime === undefined;
+      const failedAttempts = transitions
+        .filter(({ at }) => Date.parse(at) >= span.start && Date.parse(at) < span.end)
+        .reduce((sum, transition) => sum + (transition.failedAttempts ?? 0), 0);
+      return { cr, state, ...span, isRunning, failedAttempts, workflow: visit.workflow };
     });
-  const own = spansOf(owner, run.workflow);
+    // The states of a workflow say more than `Progressing`. A first deployment has its own steps.
+    const shown =
+      run.type === 'Deployment' ? undefined : spans.find(({ workflow }) => workflow !== undefined)?.workflow;
+    return spans.filter(({ workflow }) => workflow === shown);
+  };
+  const own = spansOf(owner);
   const memberGroups = members
-    .map((member) => {
-      // If the owned resource ran the same workflow as its owner, show the states of that workflow. Otherwise, show its
-      // provisioning steps.
-      const ofWorkflow = spansOf(member, run.workflow);
-      const spans = ofWorkflow.length > 0 ? ofWorkflow : spansOf(member, undefined);
-      return { cr: member.cr, spans: spans.flatMap((span) => splitWaiting(span, member, members, run)) };
-    })
+    .map((member) => ({
+      cr: member.cr,
+      spans: spansOf(member).flatMap((span) => splitWaiting(span, member, members, run)),
+    }))
     .filter(({ spans }) => spans.length > 0)
     .sort((a, b) => (a.spans[0]?.start ?? 0) - (b.spans[0]?.start ?? 0));
   // Compute the critical path from the owned resources, because the owner's steps mostly wait for them. Add a step of
@@ -135,49 +104,34 @@ export function buildWaterfall(
   };
 }
 
-/**
- * Estimates the exact creation time from `rounded`, a `creationTimestamp` in whole seconds. Returns the time of the
- * earliest transition within that second, or `rounded` if there is none. Using the rounded time would make the first
- * step appear up to one second longer.
- */
-function estimateCreationTime(rounded: number, resources: readonly TracedResource[]): number {
-  const times = resources
-    .flatMap(({ cr }) => getTransitionHistory(cr).map(({ at }) => Date.parse(at)))
-    .filter((at) => at >= rounded && at < rounded + creationTimePrecisionMs);
-  return times.length === 0 ? rounded : Math.min(...times);
-}
-
 export function durationOf({ start, end }: Pick<Span, 'start' | 'end'>): number {
   return end - start;
 }
 
 /** Splits a span into the time that the step waited for its dependencies and the time that it worked. */
-function splitWaiting(span: Span, { kind, cr }: TracedResource, members: readonly TracedResource[], run: Run): Span[] {
+function splitWaiting(span: Span, { kind }: TracedResource, members: readonly TracedResource[], run: Run): Span[] {
   const { steps, dependencies = {} } = kind.plan;
   // A resource reports `Progressing` while any dependency is being updated, so consider all dependencies in that state.
   // In a provisioning step, consider only the dependencies of that step.
-  const awaited = span.state === 'Progressing' ? Object.keys(dependencies) : (steps[span.state]?.dependsOn ?? []);
+  const awaited = isOperatingState(span.state) ? Object.keys(dependencies) : (steps[span.state]?.dependsOn ?? []);
   const kinds = awaited.map((name) => dependencies[name]?.kind);
   const readyTimes = members.flatMap(({ cr: other }) => {
     const times = getTransitionHistory(other).flatMap(({ to, at }) => (to === 'Ready' ? [Date.parse(at)] : []));
-    const isStillAwaited = span.isRunning && run.name === 'Bring-up' && times.length === 0;
+    const isStillAwaited = span.isRunning && run.type === 'Deployment' && times.length === 0;
     return (isStillAwaited ? [span.end] : times)
       .filter((at) => at > span.start && at <= span.end)
       .map((at) => ({ kind: other.kind, at }));
   });
-  // `creationTimestamp` is rounded down, so a resource's first span can start too early. If another resource became
-  // Ready within that second, assume that this triggered the creation, and start the span at that time.
-  const isFirst = span.start === Date.parse(cr.metadata.creationTimestamp ?? '');
-  const causes = readyTimes.filter(
-    ({ at }) => isFirst && at < Math.min(span.end, span.start + creationTimePrecisionMs),
-  );
-  const start = Math.max(span.start, ...causes.map(({ at }) => at));
-  const [last] = readyTimes
-    .filter((ready) => kinds.includes(ready.kind) && ready.at > start)
-    .sort((a, b) => b.at - a.at);
-  if (last === undefined) return [{ ...span, start }];
+  const [last] = readyTimes.filter((ready) => kinds.includes(ready.kind)).sort((a, b) => b.at - a.at);
+  if (last === undefined) return [span];
   return [
-    { ...span, start, end: last.at, waitsFor: last.kind, isRunning: span.isRunning && last.at === span.end },
+    {
+      ...span,
+      end: last.at,
+      failedAttempts: 0,
+      waitsFor: last.kind,
+      isRunning: span.isRunning && last.at === span.end,
+    },
     ...(last.at < span.end ? [{ ...span, start: last.at }] : []),
   ];
 }

@@ -128,7 +128,7 @@ describe('the HTTP API', () => {
   it('returns the history, children and diagrams of a resource', async () => {
     await startReadyKeystone();
     const { body } = await requestPath(`/api/v1${keystone}/history`);
-    expect((body['items'] as { to: string }[]).map(({ to }) => to)).toEqual([
+    expect((body['items'] as { transitions: { to: string }[] }[])[0]?.transitions.map(({ to }) => to)).toEqual([
       'SecretsReady',
       'DBCreated',
       'DBSynced',
@@ -435,7 +435,7 @@ describe('the web UI', () => {
 
   it('shows the latest activity on the overview, and filters all activity on its own page', async () => {
     await startReadyKeystone();
-    for (let round = 0; round < 4; round += 1) {
+    for (let round = 0; round < 8; round += 1) {
       for (const paused of ['true', null]) {
         const annotations = { 'openstack.k8s.io/paused': paused };
         const ref = { namespace: 'default', name: 'memcached' };
@@ -443,11 +443,10 @@ describe('the web UI', () => {
         await cloud.clock.advance(10_000);
       }
     }
-    const countEntries = async (path: string) =>
-      (await requestPath(path)).text.split('data-head="Transition"').length - 1;
+    const countEntries = async (path: string) => (await requestPath(path)).text.split('data-head="Run"').length - 1;
     expect(await countEntries('/')).toBe(10);
-    expect(await countEntries('/activity?hours=1')).toBeGreaterThan(20);
-    expect(await countEntries('/activity?q=memcached+paused')).toBeGreaterThanOrEqual(8);
+    expect(await countEntries('/activity?hours=1')).toBe(11);
+    expect(await countEntries('/activity?q=memcached+paused')).toBe(8);
     expect(await countEntries('/activity?q=keystone+paused')).toBe(0);
     expect(await countEntries('/activity?type=outages')).toBe(0);
     cloud.world.faults.inject('pod-crash:keystone-api');

@@ -125,7 +125,7 @@ describe('a workflow', () => {
       object: expect.stringMatching(object),
       change,
     });
-    expect(book.status()?.machine.history.filter(({ workflow }) => workflow === 'Upgrade')).toMatchObject([
+    expect(book.status()?.run?.transitions.filter(({ workflow }) => workflow === 'Upgrade')).toMatchObject([
       { from: 'Upgrade.Idle', to: 'Upgrade.Stopping', trigger: watch(/^Guestbook\/book$/, 'Modified') },
       { from: 'Upgrade.Stopping', to: 'Upgrade.Migrating', trigger: watch(/^Pod\/book-server/, 'Deleted') },
       { from: 'Upgrade.Migrating', to: 'Upgrade.Idle', trigger: watch(/^(Job|Pod)\/book-migrate/, 'Modified') },
@@ -141,7 +141,7 @@ describe('a workflow', () => {
       await book.restartWithoutStatus();
       await book.clock.advance(10_000);
       expect([book.status()?.machine.value, book.jobUid()]).toEqual([value, job]);
-      expect(book.status()?.machine.history.at(-1)).toMatchObject({ trigger: { type: 'Resync' } });
+      expect(book.status()?.run?.transitions.at(-1)).toMatchObject({ trigger: { type: 'Resync' } });
       await book.release[state]();
     }
     const job = book.jobUid();

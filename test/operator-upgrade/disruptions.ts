@@ -3,6 +3,7 @@ import type { KubeObject } from '../../src/kube/object.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { conditionStatusOf, qualifiedNameOf, statusOf } from './objects.ts';
 import { API_GROUP } from '../../src/machines/openstack/operator.ts';
+import { getTransitionHistory } from '../../src/machines/engine/status/run.ts';
 
 /**
  * Kinds that the disruption checks ignore. Every operator process creates such objects, and they hold no state that an
@@ -105,7 +106,8 @@ export function findRepeatedWork(events: readonly StoreEvent[]): string[] {
 export function getPersistedStates(crs: readonly KubeObject[]): Record<string, PersistedResourceState> {
   return Object.fromEntries(
     crs.map((cr) => {
-      const { since, history, checkpoint } = statusOf(cr).machine ?? {};
+      const { since, checkpoint } = statusOf(cr).machine ?? {};
+      const history = getTransitionHistory(cr);
       return [qualifiedNameOf(cr), { uid: cr.metadata.uid, since, history, checkpoint }];
     }),
   );

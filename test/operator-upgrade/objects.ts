@@ -31,7 +31,7 @@ export interface CustomResourceStatus {
   readonly conditions?: readonly { readonly type: string; readonly status: string }[];
   readonly waitingFor?: string;
   readonly cause?: { readonly reason: string };
-  readonly machine?: { readonly since: string; readonly history: readonly object[]; readonly checkpoint: object };
+  readonly machine?: { readonly since: string; readonly checkpoint: object };
 }
 
 export function statusOf(cr: KubeObject): CustomResourceStatus {

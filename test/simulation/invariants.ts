@@ -1,6 +1,7 @@
 import { createDataSafetyChecker } from './invariants/data.ts';
 import { createDatabaseLockChecker } from './invariants/database-lock.ts';
 import { createDeletionChecker } from './invariants/deletion.ts';
+import { createHistoryChecker } from './invariants/history.ts';
 import { createJobEffectChecker } from './invariants/job-effects.ts';
 import { createJobOrderChecker } from './invariants/jobs.ts';
 import { createLeadershipChecker } from './invariants/leadership.ts';
@@ -46,6 +47,7 @@ import type { InvariantChecker, InvariantContext } from './invariant-context.ts'
  * - I19 (status): The Progressing and Degraded conditions match the state. A planned change without faults never reports
  * Degraded or an outage, and never returns a deployed resource to the state of a step.
  * - I20 (database-lock): Nothing changes the databases, their server or their keys during a restore or a dump.
+ * - I21 (history): The recorded runs invent nothing, and omit no spec change and no period of `Available=False`.
  *
  * Liveness (L1, L3), the final state and the object counts are checked at the end of a run.
  */
@@ -64,6 +66,7 @@ export function createInvariantCheckers(ctx: InvariantContext, log: readonly str
     createPhaseOrderChecker(ctx),
     createUpgradeOrderChecker(ctx),
     createStatusChecker(ctx),
+    createHistoryChecker(ctx),
     createLeadershipChecker(ctx),
     trafficChecker,
     createSecretLeakChecker(ctx, log),

@@ -60,12 +60,11 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
     const { completed: _5, digests: _6, owner: _7, ...rest } = JSON.parse(checkpoint) as Record<string, unknown>;
     annotations[Annotation.record] = JSON.stringify(rest);
   }
-  // Omits the histories of states, outages and outcomes from the comparison. Injected faults and recoveries add entries
-  // to them.
+  // Omits the history and the outages from the comparison. Injected faults and recoveries add entries to them.
   const machine = getPath(copy, 'status', 'machine') as Record<string, unknown> | undefined;
-  if (machine !== undefined) delete machine['history'];
+  if (machine !== undefined) delete machine['recorder'];
   delete copy.status?.['outages'];
-  delete copy.status?.['outcomes'];
+  delete copy.status?.['run'];
   if (object.kind === 'Secret') decodeSecretData(copy, secrets);
   // Omits values that vary between runs. Deployment conditions contain the hashed name of a ReplicaSet, and cluster IPs
   // depend on the allocation order.

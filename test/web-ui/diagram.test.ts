@@ -10,6 +10,7 @@ import {
   waitUntilLive,
   WebUiHarness,
 } from './harness.ts';
+import { getTransitionHistory } from '../../src/machines/engine/status/run.ts';
 
 let browser: Browser;
 let harness: WebUiHarness;
@@ -53,7 +54,7 @@ async function bottomOf(page: Page, selector: string): Promise<number> {
 
 describe('the statechart of a service', () => {
   const keystone = '/resources/Keystone/openstack/keystone';
-  const history = () => readStoredStatus(harness.cr('Keystone')!)?.machine.history ?? [];
+  const history = () => getTransitionHistory(harness.cr('Keystone')!);
   const setPaused = (isPaused: boolean) =>
     harness.apply('Keystone', 'keystone', {}, { annotations: { 'openstack.k8s.io/paused': String(isPaused) } });
 

@@ -285,7 +285,6 @@ export function fakeViewWithMemcacheds(count: number): OperatorView {
           value: toMachineValue(state),
           since: '2026-01-01T00:00:00.000Z',
           checkpoint: {},
-          history: [],
         },
       },
     };

@@ -15,6 +15,7 @@ import {
   getMachineState,
   waitUntil,
 } from './harness.ts';
+import { getTransitionHistory } from '../../src/machines/engine/status/run.ts';
 
 let browser: Browser;
 let harness: WebUiHarness;
@@ -135,16 +136,15 @@ it('marks a recorded transition that the current state machine does not have', a
   const admin = harness.world.client({ manager: 'kubectl' });
   await harness.apply('Memcached', 'old');
   await waitUntil('Memcached is Ready', () => getMachineState(harness.cr('Memcached', 'old')) === 'Ready');
-  const { machine } = harness.cr('Memcached', 'old')!['status'] as { machine: { history: object[] } };
-  const history = [
-    ...machine.history,
+  const transitions = [
+    ...getTransitionHistory(harness.cr('Memcached', 'old')!),
     { at: '2026-01-01T00:00:00.000Z', from: 'Pending', to: 'Elsewhere', reason: 'an earlier operator version' },
   ];
   const type = harness.operator.view.kinds.find(({ declaration }) => declaration.kind === 'Memcached')!.type;
   await admin.mergePatch(
     type,
     { namespace: 'openstack', name: 'old' },
-    { status: { machine: { history } } },
+    { status: { run: { transitions } } },
     { subresource: 'status' },
   );
   await page.goto(`${harness.url}/resources/Memcached/openstack/old/timeline`);

@@ -111,7 +111,7 @@ async function captureUpgrade(spec: object): Promise<void> {
   await waitUntil('the migration fails', () => statusOf('Glance', 'cloud-glance')?.cause?.reason === 'JobFailed');
   await capture('diagram', glance);
   await capture('upgrade-blocked', `${cloud}/machine`);
-  await capture('replay', `${glance}?at=${statusOf('Glance', 'cloud-glance')?.machine.history[2]?.at}`);
+  await capture('replay', `${glance}?at=${statusOf('Glance', 'cloud-glance')?.run?.transitions[2]?.at}`);
 }
 
 async function captureMembership(): Promise<void> {

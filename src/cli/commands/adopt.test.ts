@@ -67,7 +67,6 @@ async function reportNameConflict(message: string): Promise<void> {
     value: { Provisioning: 'Pending' },
     since: '2026-01-01T00:00:00Z',
     checkpoint: {},
-    history: [],
   };
   await cloud.admin.mergePatch(
     cloud.typeOf('MariaDB'),

@@ -1,125 +1,57 @@
 import { describe, expect, it } from 'vitest';
-import type { Outage } from '../../machines/engine/status/stored-status.ts';
-import { mentioning } from '../../../test/support/messages.ts';
-import type { KubeObject } from '../../kube/object.ts';
+import { buildResourceWithRuns } from '../../../test/support/runs.ts';
 import { buildActivityTimeline } from './activity.ts';
+import { buildAvailabilitySpans } from './availability.ts';
 
-function resourceWithHistory(
-  name: string,
-  ...transitions: [at: string, from: string, to: string][]
-): { kind: string; cr: KubeObject } {
-  const history = transitions.map(([at, from, to]) => ({ at, from, to, reason: 'test transition' }));
-  const state = history.at(-1)?.to ?? 'Pending';
-  return {
-    kind: 'Memcached',
-    cr: {
-      apiVersion: 'openstack.k8s.io/v1alpha1',
-      kind: 'Memcached',
-      metadata: { name, namespace: 'openstack' },
-      status: {
-        state,
-        conditions: [],
-        machine: {
-          version: 1,
-          value: { Provisioning: state },
-          since: '2026-01-01T00:00:00.000Z',
-          checkpoint: {},
-          history,
-        },
-      },
-    },
-  };
+const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
+
+function outage(object: string, start: number, end?: number) {
+  const [kind = '', name = ''] = object.split('/');
+  const period = { startTime: at(start), ...(end !== undefined && { endTime: at(end) }) };
+  const cause = { kind, name, reason: 'X', message: `${object} is unhealthy` };
+  return { type: 'Outage' as const, ...period, disruptions: [{ ...period, available: false, planned: false, cause }] };
 }
 
-it('lists the transitions of all resources newest first, including those with equal timestamps', () => {
-  const [early, late] = ['2026-01-01T00:00:01.000Z', '2026-01-01T00:00:09.000Z'];
-  const entries = buildActivityTimeline([
-    resourceWithHistory('a', [early, 'Pending', 'Deployed'], [early, 'Deployed', 'Ready']),
-    resourceWithHistory('b', [early, 'Pending', 'Deployed'], [late, 'Deployed', 'Ready']),
-    resourceWithHistory('c'),
-  ]);
-  expect(entries.map(({ name, to }) => `${name} ${to}`)).toEqual(['b Ready', 'a Ready', 'a Deployed', 'b Deployed']);
-});
-
 describe('an outage', () => {
-  const resourceWithOutage = (
-    kind: string,
-    name: string,
-    cause: string,
-    ...periods: Partial<Outage>[]
-  ): { kind: string; cr: KubeObject } => {
-    const { cr } = resourceWithHistory(name, ['2026-01-01T00:00:01.000Z', 'Deployed', 'Ready']);
-    const [causeKind = '', causeName = ''] = cause.split('/');
-    const outages = periods.map((times) => ({
-      kind: causeKind,
-      name: causeName,
-      reason: 'X',
-      message: `${cause} is unhealthy`,
-      ...times,
-    }));
-    return { kind, cr: { ...cr, kind, status: { ...(cr['status'] as object), outages } } };
-  };
-  const night = { startTime: '2026-01-01T02:00:00Z', endTime: '2026-01-01T02:10:00Z' };
-  const database = resourceWithOutage('MariaDB', 'db', 'Pod/db-0', { ...night, count: 3 });
-  const dependent = resourceWithOutage('Keystone', 'k', 'MariaDB/db', {
-    startTime: '2026-01-01T02:00:04Z',
-    endTime: '2026-01-01T02:10:30Z',
-  });
-  const indirectDependent = resourceWithOutage('Nova', 'n', 'Keystone/k', {
-    startTime: '2026-01-01T02:00:09Z',
-    endTime: '2026-01-01T02:11:00Z',
-  });
-  const later = resourceWithOutage('Glance', 'g', 'MariaDB/db', { startTime: '2026-01-01T05:00:00Z' });
+  const database = buildResourceWithRuns('MariaDB/db', outage('Pod/db-0', 100, 700));
+  const dependent = buildResourceWithRuns('Keystone/k', outage('MariaDB/db', 104, 730));
+  const indirectDependent = buildResourceWithRuns('Nova/n', outage('Keystone/k', 109, 760));
+  const later = buildResourceWithRuns('Glance/g', outage('MariaDB/db', 9000));
   const all = [indirectDependent, dependent, database, later];
 
-  it('is listed once with all the resources that it affected', () => {
-    const outages = buildActivityTimeline(all).filter(({ outage }) => outage !== undefined);
-    expect(outages.map(({ name, blocked }) => [name, blocked])).toEqual([
-      ['g', undefined],
+  it('is listed once with all the resources that it affected, newest first', () => {
+    expect(buildActivityTimeline(all).map(({ name, affected }) => [name, affected])).toEqual([
+      ['g', []],
       ['db', ['Nova/n', 'Keystone/k']],
     ]);
-    expect(outages[1]).toMatchObject({
-      at: night.startTime,
-      blockedUntil: '2026-01-01T02:11:00Z',
-      reason: 'Pod/db-0 is unhealthy',
-      outage: { ...night, count: 3 },
-    });
   });
 
   it('is not blamed for a later outage that starts soon after the recovery', () => {
-    const startTime = '2026-01-01T02:10:20Z';
-    const outages = buildActivityTimeline([
-      resourceWithOutage('MariaDB', 'db', 'Pod/db-0', night, { startTime }),
-      resourceWithOutage('Keystone', 'k', 'MariaDB/db', { startTime }),
-    ]).filter(({ outage }) => outage !== undefined);
-    expect(outages.map(({ at, blocked }) => [at, blocked])).toEqual([
-      [startTime, ['Keystone/k']],
-      [night.startTime, undefined],
+    const entries = buildActivityTimeline([
+      buildResourceWithRuns('MariaDB/db', outage('Pod/db-0', 100, 700), outage('Pod/db-0', 720)),
+      buildResourceWithRuns('Keystone/k', outage('MariaDB/db', 720)),
     ]);
-  });
-
-  it('names the latest cause if it has recurred', () => {
-    const again = { startTime: '2026-01-01T02:15:00Z', name: 'db-1', message: 'Pod/db-1 is unhealthy' };
-    const merged = resourceWithOutage('Keystone', 'k', 'MariaDB/db', { startTime: night.startTime, count: 2 });
-    const [entry] = buildActivityTimeline(
-      [merged],
-      [merged, resourceWithOutage('MariaDB', 'db', 'Pod/db-0', night, again)],
-    );
-    expect(entry?.reason).toEqual(mentioning('Pod/db-1'));
+    expect(entries.map(({ id, affected }) => [id, affected])).toEqual([
+      [2, ['Keystone/k']],
+      [1, []],
+    ]);
   });
 
   it('names its root cause if only the affected resource is requested', () => {
-    expect(buildActivityTimeline([indirectDependent], all)[0]).toMatchObject({
-      name: 'n',
-      reason: mentioning('MariaDB/db', 'Degraded', 'Pod/db-0 is unhealthy'),
-      outage: { startTime: '2026-01-01T02:00:09Z' },
-    });
-  });
-
-  it('is listed at its end time if its start time is unknown', () => {
-    const [first] = buildActivityTimeline([
-      resourceWithOutage('MariaDB', 'x', 'Pod/x-0', { endTime: night.endTime, reason: 'Unobserved' }),
+    expect(buildActivityTimeline([indirectDependent], all)).toMatchObject([
+      { name: 'n', startTime: at(109), message: 'MariaDB/db: Pod/db-0 is unhealthy' },
     ]);
-    expect(first).toMatchObject({ at: night.endTime, outage: { endTime: night.endTime } });
   });
+});
+
+it('draws the time before the oldest run as unknown, and an outage across two runs as one', () => {
+  const cr = buildResourceWithRuns('MariaDB/db', outage('Pod/a', 100, 150), {
+    ...outage('Pod/b', 150, 200),
+    type: 'Change',
+  });
+  expect(buildAvailabilitySpans(cr, 300_000).map(({ phase, until }) => [phase, until / 1000])).toEqual([
+    ['unknown', 100],
+    ['unavailable', 200],
+    ['available', 300],
+  ]);
 });

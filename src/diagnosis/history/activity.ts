@@ -1,83 +1,82 @@
 import type { KubeObject } from '../../kube/object.ts';
-import type { TransitionRecord, Outage } from '../../machines/engine/status/stored-status.ts';
-import { listResourceOutages, findRootOutage, type ResourceOutage } from './outages.ts';
-import { getTransitionHistory } from './replay.ts';
+import { describeChange, listRuns, type Run } from '../../machines/engine/status/run.ts';
+import { getResourceIdentity } from '../keys.ts';
+import { findRootDisruption, type ResourceDisruption } from './disruptions.ts';
 
-/** A state transition or an outage of a resource. */
-export interface TimelineEntry extends TransitionRecord {
+/** A run with the resource that it belongs to. */
+export interface TimelineEntry extends Run {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
-  readonly outage?: Pick<Outage, 'startTime' | 'endTime' | 'count' | 'remainedAvailable'>;
-  /** The other resources that this outage affected, each as `Kind/name`. Only outage entries have this field. */
-  readonly blocked?: readonly string[];
-  /** The time when the last of the `blocked` resources recovered. Undefined if one of them has not recovered. */
-  readonly blockedUntil?: string | undefined;
-}
-
-interface ResourceWithKind {
-  readonly kind: string;
-  readonly cr: KubeObject;
+  /** The other resources that were disrupted because of this run, each as `Kind/name`. */
+  readonly affected: readonly string[];
 }
 
 /**
- * Returns the state transitions and outages of the resources in `entries`, newest first. This order also applies to
- * transitions with the same timestamp.
+ * Returns the runs of the resources in `selected`, newest first.
  *
- * If one outage caused another and both resources are in `entries`, only the causing outage is listed. The search for
- * root causes covers the resources in `all`.
+ * An outage is listed only for its root cause if that resource is selected too. The search for root causes covers the
+ * resources in `all`. If several resources are selected, runs that only waited for another resource are omitted.
  */
-export function buildActivityTimeline(
-  entries: readonly ResourceWithKind[],
-  all: readonly ResourceWithKind[] = entries,
-): TimelineEntry[] {
-  const requested = new Set(entries.map(({ cr }) => cr));
-  const allOutages = all.flatMap(({ kind, cr }) => listResourceOutages(kind, cr));
-  const findCauseOutages = ({ outage, cr }: ResourceOutage): ResourceOutage[] =>
-    allOutages.filter(
-      ({ kind, cr: { metadata } }) =>
-        kind === outage.kind && metadata.name === outage.name && metadata.namespace === cr.metadata.namespace,
-    );
-  const roots = new Map(allOutages.map((current) => [current, findRootOutage(current, findCauseOutages)]));
-  const outages = allOutages.flatMap((current): TimelineEntry[] => {
-    const root = roots.get(current) ?? current;
-    if (!requested.has(current.cr) || (root !== current && requested.has(root.cr))) return [];
-    const effects = allOutages.filter((other) => other !== current && roots.get(other) === current);
-    const blocked = effects.map(nameOf);
-    const ends = effects.flatMap((effect) => effect.outage.endTime ?? []).sort();
-    const blockedUntil = ends.length === effects.length ? ends.at(-1) : undefined;
-    const { cr, kind, outage } = current;
-    const { startTime, endTime, count, remainedAvailable } = outage;
-    return [
-      {
-        at: startTime ?? endTime ?? '',
-        from: 'Ready',
-        to: 'Degraded',
-        reason:
-          root === current
-            ? outage.message
-            : `${nameOf(root)} ${root.outage.endTime === undefined ? 'is' : 'was'} Degraded: ${root.outage.message}`,
-        kind,
-        namespace: cr.metadata.namespace ?? '',
-        name: cr.metadata.name,
-        outage: {
-          ...(startTime === undefined ? {} : { startTime }),
-          ...(endTime === undefined ? {} : { endTime }),
-          ...(count === undefined ? {} : { count }),
-          ...(remainedAvailable === undefined ? {} : { remainedAvailable }),
-        },
-        ...(blocked.length === 0 ? {} : { blocked: [...new Set(blocked)], blockedUntil }),
-      },
-    ];
-  });
-  const transitions = entries.flatMap(({ kind, cr }) =>
-    getTransitionHistory(cr)
-      .map((transition) => ({ ...transition, kind, namespace: cr.metadata.namespace ?? '', name: cr.metadata.name }))
-      .reverse(),
+export function buildActivityTimeline(selected: readonly KubeObject[], all = selected): TimelineEntry[] {
+  const byKey = new Map(all.map((cr) => [`${cr.metadata.namespace}/${nameOf(cr)}`, cr]));
+  const isSelected = new Set(selected);
+  const roots = new Map<Run, ResourceDisruption[]>();
+  const affected = new Map<Run, Set<string>>();
+  for (const cr of all)
+    for (const run of listRuns(cr)) {
+      const find = ({ kind, name }: { kind: string; name: string }) =>
+        byKey.get(`${cr.metadata.namespace}/${kind}/${name}`);
+      const found = run.disruptions.map((disruption) => findRootDisruption({ cr, run, disruption }, find));
+      roots.set(run, found);
+      for (const root of found)
+        if (root.cr !== cr) affected.set(root.run, (affected.get(root.run) ?? new Set<string>()).add(nameOf(cr)));
+    }
+  const entries = selected.flatMap((cr) =>
+    listRuns(cr).flatMap((run): TimelineEntry[] => {
+      const causes = roots.get(run) ?? [];
+      const isListedElsewhere = causes.every((root) => root.cr !== cr && isSelected.has(root.cr));
+      const isEffect = run.type === 'Wait' || (run.type === 'Outage' && causes.length > 0);
+      if (selected.length > 1 && isEffect && isListedElsewhere && run.changes.length === 0) return [];
+      const root = causes.find(({ disruption }) => !disruption.available) ?? causes[0];
+      const hasOtherCause = run.type === 'Outage' && root !== undefined && root.cr !== cr;
+      const message = hasOtherCause ? `${nameOf(root.cr)}: ${root.disruption.cause.message}` : run.message;
+      return [{ ...getResourceIdentity(cr), ...run, message, affected: [...(affected.get(run) ?? [])] }];
+    }),
   );
-  return [...outages, ...transitions].sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+  return entries.sort((a, b) => Date.parse(b.startTime) - Date.parse(a.startTime) || b.id - a.id);
 }
 
-function nameOf({ kind, cr }: ResourceWithKind): string {
-  return `${kind}/${cr.metadata.name}`;
+/** Returns true if something failed during the run. */
+export function hasOutage({ disruptions }: Run): boolean {
+  return disruptions.some(({ planned }) => !planned);
+}
+
+/** Returns true if the run lasted until `time` or longer. `time` is in epoch milliseconds. */
+export function isActiveSince({ endTime }: Run, time: number): boolean {
+  return endTime === undefined || Date.parse(endTime) >= time;
+}
+
+/** Returns the facts that the message of a run does not state: its edits, failures and effects. */
+export function listRunDetails({
+  type,
+  changes,
+  failedAttempts,
+  affected,
+  disruptions,
+  message,
+}: TimelineEntry): string[] {
+  const faults = disruptions.flatMap(({ planned, cause }) =>
+    planned || type === 'Outage' || cause.message === message ? [] : cause.message,
+  );
+  return [
+    ...changes.map(describeChange),
+    ...(failedAttempts > 0 ? [`Failed attempts: ${failedAttempts}`] : []),
+    ...[...new Set(faults)].map((fault) => `Failure: ${fault}`),
+    ...(affected.length > 0 ? [`Also affected: ${affected.join(', ')}`] : []),
+  ];
+}
+
+function nameOf({ kind, metadata }: KubeObject): string {
+  return `${kind}/${metadata.name}`;
 }

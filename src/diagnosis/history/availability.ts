@@ -1,15 +1,14 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
-import { readStoredStatus, type Outage } from '../../machines/engine/status/stored-status.ts';
-import { getRecordedOutages } from './outages.ts';
+import { listRuns, type Run } from '../../machines/engine/status/run.ts';
+import { listDisruptions, toInterval } from './disruptions.ts';
 
 /** A period during which the availability of a resource did not change. */
 export interface AvailabilitySpan {
   /**
    * The availability during the period. `degraded` means that the resource had a problem but remained available.
-   * `changing` means that it was being created, updated or deleted.
+   * `changing` means that it was being created, updated or deleted. `unknown` means that the period is not recorded.
    */
-  readonly phase: 'available' | 'degraded' | 'unavailable' | 'changing' | 'paused';
+  readonly phase: 'available' | 'degraded' | 'unavailable' | 'changing' | 'paused' | 'unknown';
   /** Start of the period, in epoch milliseconds. */
   readonly from: number;
   readonly until: number;
@@ -28,64 +27,55 @@ const dayMs = 86_400_000;
 export function getTimelineStartMs(crs: readonly KubeObject[], now: number): number {
   const createdAt = Math.min(...crs.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? '') || now));
   const lastOutageEnd = Math.max(
-    ...crs.flatMap(getRecordedOutages).map(({ endTime }) => (endTime === undefined ? now : Date.parse(endTime))),
+    ...crs.flatMap(listDisruptions).map(({ disruption }) => toInterval(disruption, now).end),
   );
   const windowMs = now - lastOutageEnd > dayMs && now - lastOutageEnd < 7 * dayMs ? 7 * dayMs : dayMs;
   return Math.min(Math.max(createdAt, now - windowMs), now - 60_000);
 }
 
-/**
- * Returns contiguous spans that cover the lifetime of a resource, oldest first. They are derived from the history and
- * outages in its status.
- */
+/** Returns contiguous spans that cover the lifetime of a resource, oldest first. */
 export function buildAvailabilitySpans(cr: KubeObject, now: number): AvailabilitySpan[] {
-  const status = readStoredStatus(cr);
-  if (status === undefined) return [];
-  const { state, machine } = status;
-  const history = machine.history.filter(({ workflow }) => workflow === undefined);
-  const transitions = history.map(({ at, to }) => ({ at: Date.parse(at), to }));
-  const createdAt = Date.parse(cr.metadata.creationTimestamp ?? machine.since);
-  const all = [
-    { at: Math.min(createdAt, transitions[0]?.at ?? createdAt), to: history[0]?.from ?? state },
-    ...transitions,
+  const runs = listRuns(cr);
+  const createdAt = new Date(cr.metadata.creationTimestamp ?? now).getTime();
+  const recordedSince = runs[0] === undefined ? now : Date.parse(runs[0].startTime);
+  const base: AvailabilitySpan[] = [
+    { ...(runs[0]?.type === 'Deployment' ? describeRun(runs[0]) : unknown), from: createdAt, until: recordedSince },
+    { phase: 'available', description: 'available', from: recordedSince, until: now },
   ];
-  let wasReady = false;
-  const lifecycleSpans = all.map(({ at, to }, index): AvailabilitySpan => {
-    const until = all[index + 1]?.at ?? now;
-    if (isOperatingState(to)) wasReady = true;
-    const [phase, description] =
-      to === 'Ready' || to === 'Degraded'
-        ? (['available', 'available'] as const)
-        : to === 'Paused'
-          ? (['paused', 'paused'] as const)
-          : ([
-              'changing',
-              `being ${to.startsWith('Deleting') ? 'deleted' : wasReady ? 'updated' : 'created'}`,
-            ] as const);
-    return { phase, description, from: at, until };
+  const ofRuns = runs.map((run): AvailabilitySpan => {
+    const { start, end } = toInterval(run, now);
+    return { ...describeRun(run), from: start, until: end };
   });
-  return mergeAdjacentSpans(
-    getRecordedOutages(cr).reduce((spans, outage) => withOutage(spans, outage, now), lifecycleSpans),
-  );
+  const ofDisruptions = listDisruptions(cr).map(({ disruption }): AvailabilitySpan => {
+    const { start, end } = toInterval(disruption, now);
+    const phase = disruption.available ? 'degraded' : 'unavailable';
+    // A period without a known length must still be visible.
+    return {
+      phase,
+      description: `${phase}: ${disruption.cause.message}`,
+      from: Math.min(start, end - 1),
+      until: end,
+      count: disruption.count,
+    };
+  });
+  return mergeAdjacentSpans([...ofRuns, ...ofDisruptions].reduce(overlay, base));
 }
 
-function withOutage(spans: readonly AvailabilitySpan[], outage: Outage, now: number): AvailabilitySpan[] {
-  const until = outage.endTime === undefined ? now : Date.parse(outage.endTime);
-  // An outage with an unknown start time is shown as lasting one second.
-  const from = outage.startTime === undefined ? until - 1000 : Date.parse(outage.startTime);
-  const [phase, description] =
-    outage.remainedAvailable === true ? (['degraded', 'degraded'] as const) : (['unavailable', 'unavailable'] as const);
+const unknown = { phase: 'unknown', description: 'not recorded' } as const;
+
+function describeRun({ type, id }: Run): Pick<AvailabilitySpan, 'phase' | 'description'> {
+  return { phase: type === 'Pause' ? 'paused' : 'changing', description: `run ${id} (${type})` };
+}
+
+function overlay(spans: readonly AvailabilitySpan[], top: AvailabilitySpan): AvailabilitySpan[] {
+  const { from, until } = top;
   const before = spans
     .filter((span) => span.from < from)
     .map((span) => ({ ...span, until: Math.min(span.until, from) }));
   const after = spans
     .filter((span) => span.until > until)
     .map((span) => ({ ...span, from: Math.max(span.from, until) }));
-  return [
-    ...before,
-    { phase, description: `${description}: ${outage.message}`, from, until, count: outage.count },
-    ...after,
-  ];
+  return [...before, top, ...after];
 }
 
 /** Drops empty spans and merges adjacent spans that have the same phase and description. */

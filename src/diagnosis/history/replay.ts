@@ -1,47 +1,22 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { readStoredStatus, type Outage, type TransitionRecord } from '../../machines/engine/status/stored-status.ts';
-import { getRecordedOutages } from './outages.ts';
+import { getTransitionHistory, listRuns, type RunTransition } from '../../machines/engine/status/run.ts';
 
 /** One recorded transition of a resource. The replay slider of the state diagram has one position for each frame. */
-export interface ReplayFrame extends TransitionRecord {
+export interface ReplayFrame extends RunTransition {
   /**
    * Identifies the frame in a URL. It is the time of the transition, followed by `_N` if `N` earlier frames have the
    * same time. Unlike an index, it stays valid when the operator drops old history entries.
    */
   readonly key: string;
-  /** The outage that began with this transition. Undefined for all other transitions. */
-  readonly outage?: Outage;
 }
 
-/** Returns the transitions recorded in the resource's status, oldest first. */
-export function getTransitionHistory(cr: KubeObject): readonly TransitionRecord[] {
-  return readStoredStatus(cr)?.machine.history ?? [];
-}
-
-/**
- * Returns the recorded transitions of a resource, oldest first. The status records the transitions between Ready and
- * Degraded as outages, so this function converts the outages back to transitions.
- */
+/** Returns the recorded transitions of a resource, oldest first. */
 export function listReplayFrames(cr: KubeObject): ReplayFrame[] {
-  const history = getTransitionHistory(cr);
-  const fromOutages = getRecordedOutages(cr).flatMap((outage): Omit<ReplayFrame, 'key'>[] => {
-    const { startTime, endTime, message } = outage;
-    return [
-      ...(startTime === undefined ? [] : [{ at: startTime, from: 'Ready', to: 'Degraded', reason: message, outage }]),
-      ...(endTime === undefined ? [] : [{ at: endTime, from: 'Degraded', to: 'Ready', reason: 'The outage ended' }]),
-    ];
+  let position = 0;
+  return getTransitionHistory(cr).map((transition, index, all) => {
+    position = all[index - 1]?.at === transition.at ? position + 1 : 0;
+    return { ...transition, key: position === 0 ? transition.at : `${transition.at}_${position}` };
   });
-  const frames: ReplayFrame[] = [];
-  let state = history.find(({ workflow }) => workflow === undefined)?.from ?? 'Ready';
-  for (const frame of [...history, ...fromOutages].sort((a, b) => Date.parse(a.at) - Date.parse(b.at))) {
-    // Skip a transition derived from an outage if the resource was not in its `from` state. This happens when an outage
-    // occurs in a provisioning step, and the history already has the transitions for that case.
-    if (fromOutages.includes(frame) && frame.from !== state) continue;
-    if (frame.workflow === undefined) state = frame.to;
-    const position = frames.filter(({ at }) => at === frame.at).length;
-    frames.push({ ...frame, key: position === 0 ? frame.at : `${frame.at}_${position}` });
-  }
-  return frames;
 }
 
 /**
@@ -79,22 +54,21 @@ export interface StateVisit {
   readonly next: string | undefined;
 }
 
-/**
- * Returns the periods between consecutive transitions of each region, oldest first. If the history reaches back to the
- * creation of the resource, the first period is the time in `Pending`.
- */
-export function listStateVisits(cr: KubeObject, transitions: readonly TransitionRecord[]): StateVisit[] {
-  const first = transitions.find(({ workflow }) => workflow === undefined);
-  const createdAt = cr.metadata.creationTimestamp;
-  const isComplete = createdAt !== undefined && (first?.from ?? readStoredStatus(cr)?.state) === 'Pending';
-  const entries: readonly Pick<TransitionRecord, 'at' | 'to' | 'workflow'>[] = [
-    ...(isComplete ? [{ at: createdAt, to: 'Pending' }] : []),
-    ...transitions,
-  ];
-  return entries.map(({ at, to, workflow }, index) => {
-    const next = entries.slice(index + 1).find((later) => later.workflow === workflow);
+/** Returns the period that follows each transition, until the next transition of the same region. */
+export function toStateVisits(transitions: readonly Pick<RunTransition, 'at' | 'to' | 'workflow'>[]): StateVisit[] {
+  return transitions.map(({ at, to, workflow }, index) => {
+    const next = transitions.find((later, position) => position > index && later.workflow === workflow);
     // The history records only the compound state `Deleting`. Replace it with its initial child state.
     const state = to === 'Deleting' ? 'Deleting.Requested' : to;
     return { state, workflow, start: Date.parse(at), end: next && Date.parse(next.at), next: next?.to };
   });
+}
+
+/** Like `toStateVisits`, but starts with the time in `Pending` if the history reaches back to the first deployment. */
+export function listStateVisits(cr: KubeObject, transitions: readonly RunTransition[] = getTransitionHistory(cr)) {
+  const runs = listRuns(cr);
+  const [first] = runs;
+  const isComplete =
+    (first?.type === 'Deployment' || first?.type === 'Operation') && runs.every(({ truncated }) => truncated !== true);
+  return toStateVisits([...(isComplete ? [{ at: first.startTime, to: 'Pending' }] : []), ...transitions]);
 }

@@ -307,7 +307,8 @@ function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function sortKeysDeep(value: unknown): unknown {
+/** Returns a copy whose JSON text does not depend on the order of the keys. */
+export function sortKeysDeep(value: unknown): unknown {
   if (!isObject(value)) return value;
   return Object.fromEntries(
     Object.keys(value)

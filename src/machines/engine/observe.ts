@@ -10,7 +10,7 @@ import {
   type PendingDiagnosis,
 } from './managed-resource.ts';
 import { planDeletion, type DeletionPlan } from './deletion.ts';
-import { namespacedDigest, unkeyedHash } from './digest.ts';
+import { namespacedDigest } from './digest.ts';
 import { observeWithImagePolicy, describeToleratedImage } from './images.ts';
 import { resolveIngressRules, type KindDefinition, type ConditionInput } from './kind.ts';
 import {
@@ -90,8 +90,9 @@ export interface ObservedState {
    * The IDs of the workflow states that the current spec skips, as `<workflow>.<state>`.
    */
   readonly skippedStates?: readonly string[];
-  /** The hash of the `request` of each workflow that declares one, and whether it is refused. */
-  readonly workflowRequests?: Readonly<Record<string, { readonly hash: string; readonly isRefused: boolean }>>;
+  /** The results of the workflow hooks with the same names. */
+  readonly targetVersion?: string | undefined;
+  readonly isRefused?: boolean;
 }
 
 /**
@@ -189,19 +190,10 @@ function claimLocks({ plan }: KindDefinition, scope: RenderContext<unknown>, ste
 }
 
 function describeWorkflows({ plan: { workflows = [] } }: KindDefinition, scope: RenderContext<unknown>) {
-  const requests = workflows.flatMap(({ name, request, isRefused }) =>
-    request === undefined
-      ? []
-      : [
-          [
-            name,
-            { hash: unkeyedHash(JSON.stringify([request(scope)])), isRefused: isRefused?.(scope) === true },
-          ] as const,
-        ],
-  );
   return {
     skippedStates: workflows.flatMap((workflow) => listSkippedStates(workflow, scope)),
-    workflowRequests: Object.fromEntries(requests),
+    targetVersion: workflows.find(({ targetVersion }) => targetVersion !== undefined)?.targetVersion?.(scope),
+    isRefused: workflows.some(({ isRefused }) => isRefused?.(scope) === true),
   };
 }
 

@@ -73,6 +73,8 @@ export interface PauseContext {
 }
 
 export interface PauseCause {
+  /** The type under which the history lists the pause. */
+  readonly runType?: 'Restore';
   /** Set if the pause ends only after an action of the user. */
   readonly stalled?: true;
   /** The time at which the cause must be determined again, in milliseconds since the epoch. */

@@ -63,6 +63,7 @@ export function definePasswordRotation<Spec>(
     name: 'PasswordRotation',
     description: 'Replaces a password whose old value stops working immediately, and restarts the Pods that use it.',
     activity: 'Progressing',
+    runType: 'Rotation',
     guards: {
       'rotation forced': when(({ isForced }) => isForced),
       'rotation requested': when(() => true),

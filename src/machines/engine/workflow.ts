@@ -31,12 +31,11 @@ export interface Workflow<Spec, State extends string = string, GuardName extends
    * image. All other actions of those resources, such as the repair of drift, run in any state.
    */
   readonly reserves?: Hold<Spec>;
-  /**
-   * Returns the setting that the workflow applies, such as the desired version. If a user reverts the setting during a
-   * run, the outcome of that run is `RolledBack` instead of `Completed`.
-   */
-  readonly request?: (scope: RenderContext<Spec>) => unknown;
-  /** Returns true while the operator rejects the `request`. The outcome of the run is then `Refused`. */
+  /** The type under which the history lists this workflow. Defaults to `Upgrade` or `Change`, depending on `activity`. */
+  readonly runType?: 'Rotation';
+  /** Returns the software version that an upgrade leads to, as the history shows it. */
+  readonly targetVersion?: (scope: RenderContext<Spec>) => string | undefined;
+  /** Returns true while the operator rejects the requested change. The outcome of the run is then `Refused`. */
   readonly isRefused?: (scope: RenderContext<Spec>) => boolean;
 }
 

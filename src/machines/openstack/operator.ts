@@ -99,7 +99,8 @@ export const openStackOperator = defineOperator({
     const name = metadata.annotations?.[annotations.restore];
     if (name === undefined || metadata.annotations?.[`${API_GROUP}/paused`] !== 'true') return undefined;
     const mariadb = scope.getCustomResource('MariaDB', spec?.mariadbRef ?? metadata.name);
-    return describeRestore(scope, name, mariadb?.metadata.annotations?.[annotations.restore] === undefined);
+    const isDataIntact = mariadb?.metadata.annotations?.[annotations.restore] === undefined;
+    return { ...describeRestore(scope, name, isDataIntact), runType: 'Restore' };
   },
 });
 

@@ -69,6 +69,7 @@ export function defineCARollover<Spec>(options: CARolloverOptions<Spec>): CARoll
     name: `${qualifier ?? ''}CARollover`,
     description: `Replaces the CA in the Secret <name>-${id}-ca without interrupting TLS connections.`,
     activity: 'Progressing',
+    runType: 'Rotation',
     guards: {
       [replaced]: (scope) => observe(scope) !== undefined,
       [trusted]: (scope) => observe(scope)?.isNewCATrusted === true,

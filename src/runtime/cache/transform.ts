@@ -23,6 +23,7 @@ import {
 } from '../../machines/engine/render-context.ts';
 import { isPem } from '../../machines/engine/secret-template.ts';
 import { canonicalIPAddress, certificateIDsByKey, parseTlsSecretData } from './certificates.ts';
+import { listFieldWriters } from '../history/changes.ts';
 import { truncateName, trimMetadata } from './trim-metadata.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 
@@ -105,11 +106,10 @@ export function ownershipSignatureVerifier(
   };
 }
 
-/**
- * The size limit for one cached managed object or custom resource status. The operator's own objects and statuses use
- * at most a third of it.
- */
+/** The size limit for one cached managed object. The operator's own objects use at most a third of it. */
 const maxObjectBytes = 65_536;
+/** The size limit for the status of a custom resource. The history uses at most two thirds of it. */
+const maxStatusBytes = 98_304;
 /**
  * The size limit for the spec of a custom resource. The API server bounds each string but not their sum. A large
  * spec is about 5 KB.
@@ -141,8 +141,10 @@ function trimCustomResource(operator: OperatorDefinition, resource: KubeObject):
   const { spec, status, ...rest } = trimMetadata(operator, resource);
   const fields = Object.entries(spec ?? {});
   const unreadBytes = jsonSize(spec);
+  const fieldWriters = listFieldWriters(operator, resource);
   return {
     ...rest,
+    ...(fieldWriters.length > 0 && { fieldWriters }),
     ...(spec === undefined
       ? {}
       : unreadBytes <= maxSpecBytes
@@ -151,7 +153,7 @@ function trimCustomResource(operator: OperatorDefinition, resource: KubeObject):
             spec: Object.fromEntries(fields.filter(([, value]) => jsonSize(value) <= maxSpecFieldBytes)),
             unreadBytes,
           }),
-    ...(status === undefined || jsonSize(status) > maxObjectBytes ? {} : { status }),
+    ...(status === undefined || jsonSize(status) > maxStatusBytes ? {} : { status }),
   };
 }
 

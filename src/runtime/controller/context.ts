@@ -34,10 +34,10 @@ export interface ReconcileContext {
    */
   readonly operatorNamespace: string;
   /**
-   * Called for every state transition. Exception: a switch between Ready and Degraded is skipped if the same reconcile
-   * reverts it.
+   * Called with the state transitions of each reconcile. A switch between Ready and Degraded is skipped if the same
+   * reconcile reverts it.
    */
-  readonly onTransition: (kind: KindDefinition, cr: KubeObject, transition: TransitionRecord) => void;
+  readonly onTransitions: (kind: KindDefinition, cr: KubeObject, transitions: readonly TransitionRecord[]) => void;
   /** Called for each Warning Event that a status change produces. */
   readonly onWarning: (cr: KubeObject, event: EventSpec) => void;
   /** Called for a custom resource that another operator manages. */

@@ -64,7 +64,7 @@ export async function executeActions(
   });
   // The finalizer was removed, so no status update follows. Report transitions and Events now.
   if (decision.effects.some((effect) => effect.verb === 'removeFinalizer') && state.lastError === undefined) {
-    state.transitions.forEach((transition) => context.onTransition(kind, cr, transition));
+    context.onTransitions(kind, cr, state.transitions);
     for (const event of state.events.values()) context.recorder.record(cr, event, 'Observe');
     return { result: 'done' };
   }

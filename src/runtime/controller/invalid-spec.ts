@@ -6,7 +6,14 @@ import {
   toMachineValue,
   type PersistedState,
 } from '../../machines/engine/machine/state-value.ts';
-import type { NotReadyCause, StoredResource } from '../../machines/engine/status/stored-status.ts';
+import {
+  readStoredStatus,
+  type NotReadyCause,
+  type StoredResource,
+} from '../../machines/engine/status/stored-status.ts';
+import { omitUndefined } from '../../kube/object.ts';
+import { withoutFieldWriters } from '../history/changes.ts';
+import { recordHistory } from '../history/runs.ts';
 import type { ReconcileContext } from './context.ts';
 import type { ReconcileResult } from './reconcile-state.ts';
 
@@ -60,10 +67,18 @@ export async function reportInvalidSpec(
       needs: 'UserAction',
     } satisfies NotReadyCause,
   };
+  const stored = readStoredStatus({ ...cr, status });
+  const transitions =
+    stored?.state === state
+      ? []
+      : [{ at: timestamp, from: state ?? '', to: 'Degraded', reason: 'The spec is invalid' }];
+  const { run, machine } = stored
+    ? recordHistory({ kind, cr, status: stored, transitions, now: context.clock.now() })
+    : {};
   try {
     const written = await context.effectContext.client.replace(
       kind.type,
-      { ...cr, status },
+      { ...withoutFieldWriters(cr), status: { ...status, ...omitUndefined({ run, machine }) } },
       { subresource: 'status', signal },
     );
     context.effectContext.updateCache(kind.type, written);

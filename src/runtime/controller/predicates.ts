@@ -93,6 +93,7 @@ const commonStatusFields: readonly string[] = [
   'waitingFor',
   'cause',
   'outages',
+  'run',
   'machine',
 ];
 

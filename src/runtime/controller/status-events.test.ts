@@ -27,7 +27,7 @@ function status({
   failures,
   outages,
 }: StatusOptions): CustomResourceStatus {
-  const machine = { version: 1, value: { Provisioning: state }, since: at, checkpoint: {} as never, history: [] };
+  const machine = { version: 1, value: { Provisioning: state }, since: at, checkpoint: {} as never };
   const lastTransitionTime = at;
   return {
     conditions: [

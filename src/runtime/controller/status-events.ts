@@ -1,8 +1,8 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { isOperatingState, provisioningState } from '../../machines/engine/machine/state-value.ts';
-import { isOutageTransition } from '../../machines/engine/status/status.ts';
+import { isOutageTransition, omitPassedStates } from '../../machines/engine/status/status.ts';
+import { describeChange } from '../../machines/engine/status/run.ts';
 import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
 
 /** The transitions and Kubernetes Events to report after one status update. */
@@ -24,7 +24,7 @@ export function eventsForStatusChange(
 ): StatusEvents {
   const recorded = takenTransitions.filter((transition) => !isOutageTransition(transition));
   const outages = outageEvents(before, after);
-  const regions = Map.groupBy(recorded, ({ workflow }) => workflow).values();
+  const regions = Map.groupBy(omitPassedStates(recorded), ({ workflow }) => workflow).values();
   const transitionEvents = [...regions].map((transitions) => transitionEvent(kind, after, transitions));
   const changeEvents = [...transitionEvents, ...outages.events, ...outcomeEvents(before, after)];
   const hasWarning = changeEvents.some(({ type }) => type === 'Warning');
@@ -34,12 +34,13 @@ export function eventsForStatusChange(
   };
 }
 
-/** Returns an Event, such as `UpgradeCompleted`, for each new outcome. A failure or refusal already has a Warning. */
-function outcomeEvents(before: CustomResourceStatus | undefined, { outcomes = [] }: CustomResourceStatus): EventSpec[] {
-  return outcomes
-    .filter(({ outcome }) => outcome === 'Completed' || outcome === 'RolledBack')
-    .filter((record) => before?.outcomes?.some((old) => isDeepStrictEqual(old, record)) !== true)
-    .map(({ workflow, outcome, message }) => ({ type: 'Normal', reason: workflow + outcome, message }));
+/** Returns an Event, such as `UpgradeCompleted`, if requested work has ended. A failure already has a Warning. */
+function outcomeEvents(before: CustomResourceStatus | undefined, { run }: CustomResourceStatus): EventSpec[] {
+  if (run?.endTime === undefined || (before?.run?.id === run.id && before.run.endTime !== undefined)) return [];
+  const { type, outcome, message, changes, transitions } = run;
+  const isRequested = ['Upgrade', 'Rotation', 'Restore'].includes(type) || (type === 'Change' && changes.length > 0);
+  if (!isRequested || transitions.length === 0) return [];
+  return [{ type: 'Normal', reason: type + outcome, message: [message, ...changes.map(describeChange)].join('. ') }];
 }
 
 /**
@@ -74,7 +75,7 @@ function transitionEvent(
 
 function outageEvents(
   before: CustomResourceStatus | undefined,
-  { outages = [], state, machine }: CustomResourceStatus,
+  { outages = [], state, machine, run }: CustomResourceStatus,
 ): StatusEvents {
   const [previous, latest] = [before?.outages?.at(-1), outages.at(-1)];
   const isUnchanged = (['startTime', 'endTime', 'count'] as const).every((key) => previous?.[key] === latest?.[key]);
@@ -84,7 +85,7 @@ function outageEvents(
   if (endTime === undefined) {
     // If the outage interrupted a change, the history already has the transition from Progressing to Degraded. Add a
     // transition only for an outage that started in Ready.
-    const last = machine.history.findLast(({ workflow }) => workflow === undefined);
+    const last = run?.transitions.findLast(({ workflow }) => workflow === undefined);
     const from =
       last?.from === 'Progressing' && last.to === 'Degraded' && last.at === machine.since ? last.from : 'Ready';
     const availabilityNote = latest.remainedAvailable === true ? ' (still available)' : '';

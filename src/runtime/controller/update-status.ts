@@ -5,6 +5,9 @@ import { signCompletedImages } from '../../machines/engine/completed-images.ts';
 import { nextOutageCheckTime, buildStatus } from '../../machines/engine/status/status.ts';
 import { readStoredStatus, type CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
 import { installCrdsCommand } from '../crd-check.ts';
+import { withoutFieldWriters } from '../history/changes.ts';
+import { recordHistory } from '../history/runs.ts';
+import { getControllerRef } from '../../machines/engine/ownership.ts';
 import { isCachedResourceCurrent } from './live-reads.ts';
 import type { ReconcileEvaluation } from './evaluate.ts';
 import { eventsForStatusChange } from './status-events.ts';
@@ -27,7 +30,7 @@ function maxSilentRetries(error: unknown): number {
  */
 export async function updateStatus(
   state: ReconcileState,
-  { cr, observed: evaluated, decision }: ReconcileEvaluation,
+  { cr, observed: evaluated, decision, snapshot }: ReconcileEvaluation,
 ): Promise<ReconcileResult> {
   const { context, kind, key, signal, transitions, failure, lastError } = state;
   const { clock, recorder, effectContext, statusRateLimiter } = context;
@@ -35,7 +38,10 @@ export async function updateStatus(
   const observed =
     state.fallbackCheckpoint === undefined ? evaluated : { ...evaluated, checkpoint: state.fallbackCheckpoint };
   const sign = (completed: Checkpoint['completed']): string => signCompletedImages(effectContext.digest, cr, completed);
-  const status = buildStatus(kind, cr, observed, decision, clock.now(), transitions, failure, sign);
+  const now = clock.now();
+  const current = buildStatus(kind, cr, observed, decision, now, transitions, failure, sign);
+  const childRun = findChildRun(snapshot, cr, current);
+  const status = recordHistory({ kind, cr, status: current, transitions, observed, childRun, now });
   const hasChanged = !isDeepStrictEqual(status, cr['status']);
   const outageRecordTime = nextOutageCheckTime(cr, observed, decision, status, clock.now(), failure);
   const isMessageOnly =
@@ -51,7 +57,7 @@ export async function updateStatus(
     if (hasChanged && delayMs === 0) {
       const written = await effectContext.client.replace(
         kind.type,
-        { ...cr, status },
+        { ...withoutFieldWriters(cr), status },
         { subresource: 'status', signal },
       );
       effectContext.updateCache(kind.type, written);
@@ -88,6 +94,17 @@ export async function updateStatus(
     : { result: 'done', requeueAfterMs: Math.min(...requeueDelaysMs) };
 }
 
+/** Returns the unfinished run of the child custom resource that keeps `cr` from being Ready. */
+function findChildRun(
+  snapshot: ReconcileEvaluation['snapshot'],
+  { metadata }: KubeObject,
+  { cause }: CustomResourceStatus,
+) {
+  const child = cause?.needs === 'Dependency' ? snapshot.getCustomResource(cause.kind, cause.name) : undefined;
+  const run = child && getControllerRef(child)?.uid === metadata.uid ? readStoredStatus(child)?.run : undefined;
+  return run?.endTime === undefined ? run : undefined;
+}
+
 /** Returns true if the API server pruned `status.locks`, which happens with the CRD of an older version. */
 function hasLostLocks(status: CustomResourceStatus, written: KubeObject): boolean {
   return status.locks !== undefined && readStoredStatus(written)?.locks === undefined;
@@ -100,7 +117,7 @@ function reportStatusChange(
   status: CustomResourceStatus,
 ): void {
   const statusEvents = eventsForStatusChange(kind, readStoredStatus(cr), status, transitions);
-  statusEvents.transitions.forEach((transition) => context.onTransition(kind, cr, transition));
+  context.onTransitions(kind, cr, statusEvents.transitions);
   for (const event of statusEvents.events) {
     context.recorder.record(cr, event, 'Transition');
     if (event.type === 'Warning') context.onWarning(cr, event);

@@ -10,6 +10,7 @@ import {
 import type { MachineTransition } from '../../machines/engine/machine/machine.ts';
 import type { ObservedState } from '../../machines/engine/observe.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
+import { getTransitionHistory } from '../../machines/engine/status/run.ts';
 import { isOutageTransition } from '../../machines/engine/status/status.ts';
 import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { firstPodStatusDelayMs } from '../../machines/resources/clustering/cluster-members.ts';
@@ -200,13 +201,12 @@ class PathReplayer {
           hasMachineTransitions() &&
           this.#isSettledIn(expectedState, (observedState) => hasTakenEffect(observedState, change)),
       );
-      const history =
-        readStoredStatus(this.#cr() ?? buildCustomResource(kind, '', ''))?.machine.history.map(transitionName) ?? [];
+      const history = getTransitionHistory(this.#cr() ?? buildCustomResource(kind, '', '')).map(transitionName);
       const unrecorded = transitions.filter(
         (transition) => !isOutageTransition(transition) && !includesTransition(history, transition),
       );
       if (unrecorded.length > 0)
-        throw new Error(`status.machine.history does not contain ${unrecorded.map(transitionName).join(', ')}`);
+        throw new Error(`The history does not contain ${unrecorded.map(transitionName).join(', ')}`);
     }
   }
 

@@ -24,7 +24,7 @@ import {
   currentMoment,
   buildResourceOverlay,
 } from '../../diagram/overlay.ts';
-import { getTransitionHistory } from '../../diagnosis/history/replay.ts';
+import { listRuns } from '../../machines/engine/status/run.ts';
 import { sendTextResponse } from '../send.ts';
 import { Plan, PlanError } from '../../plan/schema.ts';
 import { previewChange, PreviewRequest } from '../preview.ts';
@@ -35,7 +35,7 @@ import { HttpProblemError, sendProblemDetails } from './problem.ts';
 import type { ApiRequest, ApiRoute } from './route.ts';
 import {
   hiddenKindsSchema,
-  TransitionHistoryResponse,
+  HistoryResponse,
   ResourceResponse,
   ResourceListResponse,
   StateMachineResponse,
@@ -165,10 +165,10 @@ export const apiRoutes: readonly ApiRoute[] = [
   ),
   resourceRoute(
     '/history',
-    'List the recent transitions of a resource and their causes, oldest first.',
-    TransitionHistoryResponse,
+    'List the recorded runs of a resource, such as changes and outages, oldest first.',
+    HistoryResponse,
     ({ cr }) => ({
-      items: getTransitionHistory(cr),
+      items: [...listRuns(cr)],
     }),
   ),
   resourceRoute(

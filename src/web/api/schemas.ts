@@ -1,6 +1,7 @@
 /** Response schemas of the HTTP API. */
 import * as z from 'zod';
 import { ResourceSummary } from '../../diagnosis/summary.ts';
+import { Run } from '../../machines/engine/status/run.ts';
 
 export const StateMachineResponse = z.object({
   kind: z.string(),
@@ -17,25 +18,7 @@ export const StateMachineResponse = z.object({
     .describe('Transition coverage of the model-based tests'),
   counts: z.record(z.string(), z.int()).describe('Number of resources in each state'),
 });
-export const TransitionHistoryResponse = z.object({
-  items: z.array(
-    z.object({
-      at: z.string(),
-      from: z.string(),
-      to: z.string(),
-      workflow: z.string().optional().describe('Workflow that the states belong to. Omitted for provisioning states.'),
-      reason: z.string().describe('Observation that satisfied the guard'),
-      trigger: z
-        .object({
-          type: z.enum(['Watch', 'Timer', 'Resync']),
-          object: z.string().optional().describe('Object that changed, as Kind/name'),
-          change: z.enum(['Added', 'Modified', 'Deleted']).optional(),
-        })
-        .optional()
-        .describe('Event that started the reconciliation in which the transition occurred'),
-    }),
-  ),
-});
+export const HistoryResponse = z.object({ items: z.array(Run) });
 export const hiddenKindsSchema = z
   .array(z.string())
   .describe('Kinds that are omitted because you do not have permission to list them in this namespace');

@@ -1,7 +1,16 @@
 import * as z from 'zod';
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleResources, type WebContext } from '../context.ts';
-import { buildActivityTimeline, type TimelineEntry } from '../../diagnosis/history/activity.ts';
+import { formatDuration } from '../../diagnosis/duration.ts';
+import type { ResourceHealth } from '../../diagnosis/health.ts';
+import { describeRunDowntime } from '../../diagnosis/history/disruptions.ts';
+import {
+  buildActivityTimeline,
+  hasOutage,
+  isActiveSince,
+  listRunDetails,
+  type TimelineEntry,
+} from '../../diagnosis/history/activity.ts';
 import { html, type Html } from '../../markup/html.ts';
 import {
   renderEmptyState,
@@ -13,44 +22,44 @@ import {
   renderResourceLink,
   renderSearchField,
   renderSelect,
-  renderTimestamp,
-  renderUnavailableBadge,
+  resourcePagePath,
   withQuery,
 } from './components.ts';
 import { paginate, parsePageQuery } from './list.ts';
 import type { PageQuery, WebPage } from './page.ts';
-import { renderOutagePeriod } from './timeline.ts';
+import { renderPeriod } from './timeline.ts';
 
 const ActivityQuery = z.object({
   namespace: z.string().optional(),
   q: z.string().max(200).optional(),
-  type: z.enum(['outages', 'transitions']).optional(),
+  type: z.enum(['outages', 'changes']).optional(),
   hours: z.coerce.number().positive().optional(),
   page: z.coerce.number().int().min(1).default(1),
 });
 
-/** Renders the recorded state transitions and outages of all visible resources, newest first. */
+/** Renders the recorded runs of all visible resources, newest first. */
 export function renderActivityPage(context: WebContext, authorizer: Authorizer, query: PageQuery): WebPage {
   const { namespace, q = '', type, hours = Infinity, page } = parsePageQuery(ActivityQuery, query);
   const now = context.view.now();
   const words = q.toLowerCase().split(/\s+/);
   const found = listActivity(context, authorizer, namespace).filter((entry) => {
-    const { kind, name, from, to, reason, outage } = entry;
-    if (!isWithinHours(entry, hours, now)) return false;
-    if (type !== undefined && (type === 'outages') !== (outage !== undefined)) return false;
-    const text = `${kind}/${name} ${from} ${to} ${reason}`.toLowerCase();
+    if (!isActiveSince(entry, now - hours * 3_600_000)) return false;
+    if (type !== undefined && !(type === 'outages' ? hasOutage(entry) : entry.type !== 'Outage')) return false;
+    const text = [`${entry.kind}/${entry.name}`, entry.type, entry.outcome, entry.message, ...listRunDetails(entry)]
+      .join(' ')
+      .toLowerCase();
     return words.every((word) => text.includes(word));
   });
   const { items, pager } = paginate(found, page, (number) => withQuery('/activity', { ...query, page: number }));
-  const body = html`${renderPageHeader('Activity', 'State transitions and outages, newest first. Each resource keeps its most recent entries in its status.')}
+  const body = html`${renderPageHeader('Activity', 'Deployments, changes and outages, newest first.')}
     <div class="card">
       <div class="card-header">
         <form class="filter" method="get" action="/activity" role="search" aria-label="Filter" data-auto-submit>
-          ${renderHiddenFields({ namespace })} ${renderSearchField(q, 'Resource, state or message')}
+          ${renderHiddenFields({ namespace })} ${renderSearchField(q, 'Resource, field or message')}
           ${renderSelect('Type', 'type', type, [
             ['', 'All'],
             ['outages', 'Outages'],
-            ['transitions', 'Transitions'],
+            ['changes', 'Changes'],
           ])}
           ${renderSelect('Period', 'hours', query['hours'], [
             ['', 'All'],
@@ -63,16 +72,10 @@ export function renderActivityPage(context: WebContext, authorizer: Authorizer, 
         </form>
         <span class="note" id="count">${found.length} ${found.length === 1 ? 'entry' : 'entries'}</span>
       </div>
-      ${items.length === 0 ? renderEmptyState('history', 'No activity', 'No recorded transition or outage matches the filter.') : renderActivityTable(items, now)}
+      ${items.length === 0 ? renderEmptyState('history', 'No activity', 'No recorded run matches the filter.') : renderActivityTable(items, now)}
       ${pager}
     </div>`;
   return { title: 'Activity', path: '/activity', streamQuery: withQuery('', { namespace }), body };
-}
-
-/** Returns true if a transition, or any part of an outage, happened in the last `hours` hours. */
-export function isWithinHours({ at, outage }: TimelineEntry, hours: number, now: number): boolean {
-  const end = outage === undefined ? at : outage.endTime;
-  return end === undefined || now - Date.parse(end) <= hours * 3_600_000;
 }
 
 export function listActivity(
@@ -80,33 +83,43 @@ export function listActivity(
   authorizer: Authorizer,
   namespace: string | undefined,
 ): TimelineEntry[] {
-  return buildActivityTimeline(
-    listVisibleResources(context, authorizer, namespace).map((cr) => ({ kind: cr.kind, cr })),
-  );
+  return buildActivityTimeline(listVisibleResources(context, authorizer, namespace));
 }
 
-/** Renders the severity of an outage: a colored badge for an ongoing outage, or a neutral tag for a past one. */
-function renderOutageSeverity({ remainedAvailable, endTime }: NonNullable<TimelineEntry['outage']>): Html {
-  const severity = remainedAvailable === true ? 'degraded' : 'unavailable';
-  if (endTime !== undefined) return html`<span class="tag">Was ${severity}</span>`;
-  return remainedAvailable === true ? renderHealthBadge('waiting', severity) : renderUnavailableBadge();
-}
+const outcomeBadges: Readonly<Record<TimelineEntry['outcome'], readonly [ResourceHealth, string]>> = {
+  InProgress: ['active', 'In progress'],
+  Completed: ['done', 'Completed'],
+  Recovered: ['done', 'Recovered'],
+  RolledBack: ['waiting', 'Rolled back'],
+  Superseded: ['waiting', 'Superseded'],
+  Refused: ['actionRequired', 'Refused'],
+  Failed: ['failed', 'Failed'],
+};
 
-export function renderActivityTable(entries: readonly TimelineEntry[], now: number, id = 'activity'): Html {
+/** Renders a list of runs. Each links to its waterfall chart. */
+export function renderActivityTable(
+  entries: readonly TimelineEntry[],
+  now: number,
+  id = 'activity',
+  withResource = true,
+): Html {
   const rows = entries.map((entry) => {
-    const { at, from, to, reason, outage, blocked = [], blockedUntil } = entry;
-    const cells =
-      outage === undefined
-        ? [
-            html`<span class="mono transition">${from} → <strong>${to}</strong></span>`,
-            html`<span title="${reason}">${renderMessage(reason)}</span>`,
-          ]
-        : [
-            html`${renderOutageSeverity(outage)} <span class="note">${renderOutagePeriod(outage, now)}</span>`,
-            html`<span title="${reason}">${renderMessage(reason)}</span
-              >${blocked.length > 0 && html`<div class="note">Also affected${blockedUntil !== undefined && html` until ${renderTimestamp(blockedUntil)}`}: ${blocked.join(', ')}</div>`}`,
-          ];
-    return [renderTimestamp(at), renderResourceLink(entry), ...cells];
+    const [health, label] = outcomeBadges[entry.outcome];
+    return [
+      renderPeriod(entry, now),
+      ...(withResource ? [renderResourceLink(entry)] : []),
+      html`<a href="${withQuery(`${resourcePagePath(entry)}/timeline`, { run: String(entry.id) })}"
+        >${entry.id}&nbsp;${entry.type}</a
+      >`,
+      renderHealthBadge(entry.type === 'Outage' && health === 'active' ? 'failed' : health, label),
+      describeRunDowntime(entry, now, formatDuration),
+      html`<span title="${entry.message}">${renderMessage(entry.message)}</span>
+        ${listRunDetails(entry).map((detail) => html`<div class="note">${detail}</div>`)}`,
+    ];
   });
-  return renderHtmlTable(['Time', 'Resource', 'Transition', 'Message'], rows, { id });
+  return renderHtmlTable(
+    ['Time', ...(withResource ? ['Resource'] : []), 'Run', 'Outcome', 'Downtime', 'Message'],
+    rows,
+    { id },
+  );
 }

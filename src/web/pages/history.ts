@@ -1,22 +1,16 @@
-import type { Outage, ReconcileTrigger } from '../../machines/engine/status/stored-status.ts';
+import type { RunTransition } from '../../machines/engine/status/run.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { Authorizer } from '../access/access.ts';
 import type { WebContext } from '../context.ts';
 import type { DiagramLayout } from '../../diagram/geometry.ts';
-import { listResourceOutages, getRecordedOutages, findRootOutage } from '../../diagnosis/history/outages.ts';
+import { findRootDisruption, listDisruptions, type ResourceDisruption } from '../../diagnosis/history/disruptions.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { listReplayFrames } from '../../diagnosis/history/replay.ts';
-import { findEdge } from '../../diagram/overlay.ts';
 import { getResourceIdentity } from '../../diagnosis/keys.ts';
 import { findVisibleResource } from '../diagnosis.ts';
 import { linkifyResourceNames } from './linkify.ts';
 import { renderHtmlTable, renderTimestamp, resourcePagePath, withQuery } from './components.ts';
-import {
-  describeDowntime,
-  renderOutagePeriod,
-  renderAvailabilityTimeline,
-  describeOutageSeverity,
-} from './timeline.ts';
+import { describeDowntime, renderPeriod, renderAvailabilityTimeline, describeOutageSeverity } from './timeline.ts';
 
 /** Renders the availability timeline of a resource and its outages, newest first. */
 export function renderOutagesSection(
@@ -26,7 +20,7 @@ export function renderOutagesSection(
   members: readonly KubeObject[],
 ): Html {
   const now = context.view.now();
-  const outages = [...getRecordedOutages(cr)].reverse();
+  const outages = listDisruptions(cr).reverse();
   return html`<section aria-label="Outages" id="outages">
     <h2>Outages</h2>
     <p class="note">${describeDowntime(cr, now, members)}</p>
@@ -35,33 +29,33 @@ export function renderOutagesSection(
       outages.length === 0
         ? ''
         : html`<ul class="history">
-            ${outages.map((outage) => renderOutage(context, authorizer, cr, outage))}
+            ${outages.map((outage) => renderOutage(context, authorizer, outage))}
           </ul>`
     }
   </section>`;
 }
 
 /** Renders the period of an outage and the message of its root cause. */
-function renderOutage(context: WebContext, authorizer: Authorizer, cr: KubeObject, outage: Outage): Html {
+function renderOutage(context: WebContext, authorizer: Authorizer, effect: ResourceDisruption): Html {
   const now = context.view.now();
+  const { cr, disruption: outage } = effect;
   const { namespace = '' } = cr.metadata;
-  const resourceOutage = { kind: cr.kind, cr, outage };
-  const root = findRootOutage(resourceOutage, ({ outage: candidate }) => {
-    const found = findVisibleResource(context.view, authorizer, namespace, candidate);
-    return found === undefined ? [] : listResourceOutages(candidate.kind, found.cr);
-  });
-  const rootRef = { kind: root.kind, name: root.cr.metadata.name };
+  const root = findRootDisruption(
+    effect,
+    (cause) => findVisibleResource(context.view, authorizer, namespace, cause)?.cr,
+  );
+  const rootRef = { kind: root.cr.kind, name: root.cr.metadata.name };
   return html`<li id="outage-${outage.startTime ?? outage.endTime}">
     The resource
-    <strong class="${outage.remainedAvailable === true ? 'degraded' : 'no'}">${describeOutageSeverity(outage)}</strong>
-    ${renderOutagePeriod(outage, now)}:
-    ${root === resourceOutage ? '' : html`<a href="${resourcePagePath({ ...rootRef, namespace })}">${rootRef.kind}/${rootRef.name}</a>: `}${linkifyResourceNames(context, authorizer, cr, root.outage.message)}
+    <strong class="${outage.available ? 'degraded' : 'no'}">${describeOutageSeverity(outage)}</strong>
+    ${renderPeriod(outage, now)}${outage.planned && ', during a planned change'}:
+    ${root === effect ? '' : html`<a href="${resourcePagePath({ ...rootRef, namespace })}">${rootRef.kind}/${rootRef.name}</a>: `}${linkifyResourceNames(context, authorizer, cr, root.disruption.cause.message)}
     ${outage.startTime !== undefined && html`<a href="${withQuery(`${resourcePagePath(getResourceIdentity(cr))}/machine`, { at: outage.startTime })}">Replay</a>`}
   </li>`;
 }
 
-export function describeTrigger(trigger: ReconcileTrigger): string {
-  return trigger.type === 'Watch' ? `${trigger.object} ${trigger.change.toLowerCase()}` : trigger.type;
+export function describeTrigger({ type, object, change }: NonNullable<RunTransition['trigger']>): string {
+  return change === undefined ? type : `${object} ${change.toLowerCase()}`;
 }
 
 /** Renders the recorded transitions of a resource, newest first. Each links to the diagram at `diagramPath`. */
@@ -73,7 +67,7 @@ export function renderTransitionHistory(diagramPath: string, cr: KubeObject, geo
     frames.map((frame) => [
       renderTimestamp(frame.at),
       html`<a href="${withQuery(diagramPath, { at: frame.key })}">${frame.from} → ${frame.to}</a>
-        ${findEdge(geometry, frame) === undefined && html`<em class="note">(not in the current state machine)</em>`}`,
+        ${![frame.from, frame.to].every((state) => geometry.nodes.some(({ id }) => id === state)) && html`<em class="note">(not in the current state machine)</em>`}`,
       frame.reason,
       frame.trigger === undefined ? '' : describeTrigger(frame.trigger),
     ]),

@@ -11,7 +11,8 @@ import { formatResourceKey, getResourceIdentity } from '../../diagnosis/keys.ts'
 import { isControlPlaneKind } from '../../diagnosis/owned.ts';
 import { countReadyResources, getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
 import { collectUniqueWarnings } from '../../diagnosis/warnings.ts';
-import { isWithinHours, listActivity, renderActivityTable } from './activity.ts';
+import { hasOutage, isActiveSince } from '../../diagnosis/history/activity.ts';
+import { listActivity, renderActivityTable } from './activity.ts';
 import {
   isDown,
   renderOutageBadge,
@@ -59,7 +60,7 @@ export function renderOverviewPage(
   const changes = all.filter(({ health }) => isExpected(health));
   const byStatus = withQuery('/resources', { namespace, sort: 'Status' });
   const activity = listActivity(context, authorizer, namespace);
-  const outageCount = activity.filter((entry) => entry.outage !== undefined && isWithinHours(entry, 24, now)).length;
+  const outageCount = activity.filter((entry) => hasOutage(entry) && isActiveSince(entry, now - 86_400_000)).length;
   const body = html`${renderPageHeader(headline(controlPlanes, all, now))}
   ${renderHealthSummary(controlPlanes, all, incidents, outageCount, namespace)}
   ${renderSection(
@@ -100,7 +101,7 @@ export function renderOverviewPage(
   ${renderCard(
     'Recent activity',
     activity.length === 0
-      ? renderEmptyState('history', 'No activity yet', 'State transitions and outages appear here.')
+      ? renderEmptyState('history', 'No activity yet', 'Deployments, changes and outages appear here.')
       : renderActivityTable(activity.slice(0, maxShown.activity), now, 'recent-activity'),
     html`<a class="button small" href="${withQuery('/activity', { namespace })}"
       >View all ${renderIcon('arrow-right')}</a

@@ -1,4 +1,4 @@
-import type { Outage } from '../../machines/engine/status/stored-status.ts';
+import type { Disruption } from '../../machines/engine/status/run.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { getResourceIdentity } from '../../diagnosis/keys.ts';
@@ -44,6 +44,7 @@ const phaseLabels: Readonly<Record<AvailabilitySpan['phase'], string>> = {
   paused: 'Paused',
   degraded: 'Degraded',
   unavailable: 'Unavailable',
+  unknown: 'Unknown',
 };
 
 const width = 1000;
@@ -54,6 +55,7 @@ const heights: Readonly<Record<AvailabilitySpan['phase'], number>> = {
   paused: 10,
   degraded: 16,
   unavailable: 26,
+  unknown: 28,
 };
 
 function renderLane(cr: KubeObject, startMs: number, now: number): Html {
@@ -93,8 +95,9 @@ function laneAriaLabel(
   return `${kind}/${metadata.name}: ${describeSpans(spans, startMs, now)}`;
 }
 
-function describeSpans(spans: readonly AvailabilitySpan[], startMs: number, now: number): string {
-  if (spans.every(({ phase }) => phase === 'changing' || phase === 'paused')) return 'No uptime recorded yet.';
+function describeSpans(spans: readonly AvailabilitySpan[], windowStartMs: number, now: number): string {
+  if (!spans.some(({ phase }) => phase === 'available' || isOutage(phase))) return 'No uptime recorded yet.';
+  const startMs = spans.findLast(({ phase }) => phase === 'unknown')?.until ?? windowStartMs;
   const within = `in the last ${formatDuration(now - startMs)}`;
   const down = spans.filter(({ phase }) => phase === 'unavailable');
   const total = down.reduce((sum, { from, until }) => sum + until - Math.max(from, startMs), 0);
@@ -103,8 +106,7 @@ function describeSpans(spans: readonly AvailabilitySpan[], startMs: number, now:
   // resource was never available.
   const percent = Math.floor((100 * total) / (now - startMs));
   const times = down.reduce((sum, { count = 1 }) => sum + count, 0);
-  // The status merges outages that recur quickly and omits the uptime between them. In that case, `total` is only an
-  // upper bound.
+  // A run with many outages merges the oldest ones, and omits the uptime between them.
   if (times > down.length) return `Unavailable ${times} times, for at most ${formatDuration(total)} ${within}.`;
   return `Unavailable ${times === 1 ? 'once,' : `${times} times,`} for ${formatDuration(total)} ${within}${percent === 0 ? '' : ` (${percent}%)`}.`;
 }
@@ -123,16 +125,13 @@ export function describeDowntime(cr: KubeObject, now: number, others: readonly K
 }
 
 /** Returns a phrase such as "was degraded" or "has been unavailable". */
-export function describeOutageSeverity({
-  remainedAvailable,
-  endTime,
-}: Pick<Outage, 'remainedAvailable' | 'endTime'>): string {
-  return `${endTime === undefined ? 'has been' : 'was'} ${remainedAvailable === true ? 'degraded' : 'unavailable'}`;
+export function describeOutageSeverity({ available, endTime }: Disruption): string {
+  return `${endTime === undefined ? 'has been' : 'was'} ${available ? 'degraded' : 'unavailable'}`;
 }
 
-/** Renders the start, end and duration of an outage. */
-export function renderOutagePeriod(
-  { startTime, endTime, count }: Pick<Outage, 'startTime' | 'endTime' | 'count'>,
+/** Renders the start, end and duration of a run or a disruption. */
+export function renderPeriod(
+  { startTime, endTime, count }: Pick<Disruption, 'startTime' | 'endTime' | 'count'>,
   now: number,
 ): Html {
   const duration =

@@ -68,8 +68,8 @@ it('does not blame the current outage on a service that has recovered', async ()
   expect(latest).not.toContain('MariaDB');
 });
 
-it('counts each occurrence of a merged outage, and reports its duration as an upper bound', async () => {
-  expect(await textOf('/resources/MariaDB/default/cloud-mariadb/timeline', /<h2>Outages.*?<\/p>/s)).toContain(
-    'Unavailable 2 times, for at most',
+it('lists two consecutive outages separately', async () => {
+  expect(await textOf('/resources/MariaDB/default/cloud-mariadb/timeline', /<h2>Outages.*?<\/p>/s)).toMatch(
+    /Unavailable 2 times, for \d/,
   );
 });

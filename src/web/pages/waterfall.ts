@@ -1,16 +1,9 @@
 import { estimateTextWidth, fontSizesPx, shortStateName } from '../../diagram/geometry.ts';
 import { formatStepDuration } from '../../diagnosis/duration.ts';
-import {
-  buildWaterfall,
-  durationOf,
-  listRuns,
-  type Run,
-  type Span,
-  type TracedResource,
-  type Waterfall,
-} from '../waterfall.ts';
+import { buildWaterfall, durationOf, type Span, type TracedResource, type Waterfall } from '../waterfall.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { getResourceIdentity } from '../../diagnosis/keys.ts';
+import { listRuns, type Run } from '../../machines/engine/status/run.ts';
 import { renderLegend } from './canvas.ts';
 import {
   renderCard,
@@ -27,16 +20,15 @@ const minRowFraction = 0.005;
 const minLabeledWidth = 700;
 
 /**
- * Renders the waterfall chart of one run (a deployment, an update or a workflow), with links to the other runs.
- * `selected` identifies the run in the format of `keyOf`, and defaults to the latest run. `href` is the page's path.
+ * Renders the waterfall chart of one run. `selected` is the number of the run, and defaults to the latest run.
  */
 export function renderWaterfallCard(
   owner: TracedResource,
   members: readonly TracedResource[],
-  { now, selected, href }: { readonly now: number; readonly selected: string | undefined; readonly href: string },
+  { now, selected }: { readonly now: number; readonly selected: string | undefined },
 ): Html {
-  const runs = listRuns(owner);
-  const run = runs.find((candidate) => keyOf(candidate) === selected) ?? runs.at(-1);
+  const runs = listRuns(owner.cr);
+  const run = runs.find(({ id }) => String(id) === selected) ?? runs.at(-1);
   if (run === undefined)
     return renderCard(
       'Step durations',
@@ -51,11 +43,10 @@ export function renderWaterfallCard(
   return html`<section class="card" id="waterfall" aria-label="Step durations" data-in-place>
     <div class="card-header">
       <h2>Step durations</h2>
-      <div class="toolbar">
-        ${runs.map((each) => html`<a class="chip" href="${withQuery(href, { run: keyOf(each) })}" ${each === run && html`aria-current="true"`}>${each.name} <span class="note">at ${renderTimestamp(new Date(each.start).toISOString())}</span></a>`)}
-      </div>
+      <span class="note">Run ${run.id}, started at ${renderTimestamp(run.startTime)}</span>
     </div>
-    ${selected !== undefined && selected !== keyOf(run) && html`<p class="callout">The requested run is no longer in the recorded history. This is the latest run.</p>`}
+    ${selected !== undefined && selected !== String(run.id) && html`<p class="callout">The requested run is no longer in the recorded history. This is the latest run.</p>`}
+    ${run.truncated === true && html`<p class="callout">Some states of this run are no longer recorded.</p>`}
     ${renderHeadline(run, chart)}
     <div class="waterfall">
       <div class="waterfall-row" aria-hidden="true">
@@ -64,17 +55,13 @@ export function renderWaterfallCard(
       </div>
       ${chart.groups.map((group) => renderGroup(chart, run, group))}
     </div>
-    ${renderLegend({ critical: 'Critical path', work: 'Other work', wait: 'Waiting for a dependency' })}
+    ${renderLegend({ critical: 'Critical path', work: 'Other work', wait: 'Waiting for a dependency', failure: 'Failure' })}
   </section>`;
 }
 
-function keyOf({ name, start }: Run): string {
-  return `${name}_${new Date(start).toISOString()}`;
-}
-
 /** Returns the service that took longest in the first deployment. Returns undefined for an update or a workflow. */
-function findSlowestService({ name }: Run, { groups }: Waterfall): { kind: string; ms: number } | undefined {
-  if (name !== 'Bring-up') return undefined;
+function findSlowestService({ type }: Run, { groups }: Waterfall): { kind: string; ms: number } | undefined {
+  if (type !== 'Deployment') return undefined;
   return groups
     .slice(1)
     .map(({ cr, spans }) => ({ kind: cr.kind, ms: (spans.at(-1)?.end ?? 0) - (spans[0]?.start ?? 0) }))
@@ -82,11 +69,11 @@ function findSlowestService({ name }: Run, { groups }: Waterfall): { kind: strin
 }
 
 function renderHeadline(run: Run, chart: Waterfall): Html {
-  const { name, end } = run;
+  const { type, endTime } = run;
   const { longest } = chart;
   const slowest = findSlowestService(run, chart);
   return html`<p id="waterfall-headline">
-    ${name} ${end === undefined ? 'has been running for' : 'took'}
+    ${type} ${endTime === undefined ? 'has been running for' : 'took'}
     <strong>${formatStepDuration(durationOf(chart))}</strong>.
     ${slowest && html`The service that took longest is ${slowest.kind}, with <strong>${formatStepDuration(slowest.ms)}</strong>.`}
     ${
@@ -112,7 +99,7 @@ function renderGroup(chart: Waterfall, run: Run, { cr, spans }: Waterfall['group
   const isOpen =
     chart.groups.length === 1 || chart.longest?.cr === cr || findSlowestService(run, chart)?.kind === cr.kind;
   const rows = spans.filter((span) => span.isRunning || durationOf(span) >= durationOf(chart) * minRowFraction);
-  return html`<details id="waterfall-${run.start}-${cr.kind}" ${isOpen && html`open`}>
+  return html`<details id="waterfall-${run.id}-${cr.kind}" ${isOpen && html`open`}>
     <summary class="waterfall-row">
       <span class="waterfall-name">${renderIcon('chevron-right')}<strong>${cr.kind}</strong></span>
       ${renderBars(chart, spans, true)}
@@ -129,7 +116,8 @@ function renderGroup(chart: Waterfall, run: Run, { cr, spans }: Waterfall['group
   </details>`;
 }
 
-function describeSpan({ state, waitsFor }: Span): string {
+function describeSpan({ state, waitsFor, failedAttempts }: Span): string {
+  if (failedAttempts > 0) return `${shortStateName(state)} (${failedAttempts} failed)`;
   return waitsFor === undefined ? shortStateName(state) : `Waiting for ${waitsFor}`;
 }
 
@@ -142,8 +130,10 @@ function renderBars(chart: Waterfall, spans: readonly Span[], isLabeled: boolean
     aria-label="${isCritical ? 'On the critical path' : 'Not on the critical path'}"
   >
     ${spans.map((span) => {
-      const type = span.waitsFor === undefined ? (chart.criticalPath.has(span) ? 'critical' : 'work') : 'wait';
-      const height = { critical: 20, work: 16, wait: 4 }[type];
+      const hasFailed = span.failedAttempts > 0 || span.state === 'Degraded';
+      const work = hasFailed ? 'failure' : chart.criticalPath.has(span) ? 'critical' : 'work';
+      const type = span.waitsFor === undefined ? work : 'wait';
+      const height = { failure: 20, critical: 20, work: 16, wait: 4 }[type];
       const hasLabel =
         isLabeled &&
         type !== 'wait' &&

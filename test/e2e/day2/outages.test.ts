@@ -145,5 +145,5 @@ async function expectOutageInHistory(resource: string, object: string, since = '
     '-n',
     controlPlaneNamespace,
   );
-  expect(history).toMatch(new RegExp(`${resource} +Ready +Degraded .*${object}`, 'i'));
+  expect(history).toMatch(new RegExp(`${resource} +\\d+ Outage .*${object}`, 'i'));
 }

@@ -10,6 +10,7 @@ import {
   waitFor,
   kubectlTimeoutFlag,
 } from './kubectl.ts';
+import { getTransitionHistory } from '../../../src/machines/engine/status/run.ts';
 
 export const operatorNamespace = 'openstack-operator';
 const managedTypes = 'deployments,statefulsets,services,secrets,persistentvolumeclaims,jobs';
@@ -214,6 +215,7 @@ export async function getSecondsToEachState(
   start: number,
 ): Promise<Record<string, number>> {
   const found = await getObject(namespace, resource, name);
-  const { machine } = (found?.['status'] ?? {}) as { machine?: { history: { at: string; to: string }[] } };
-  return Object.fromEntries((machine?.history ?? []).map(({ at, to }) => [to, (Date.parse(at) - start) / 1000]));
+  return Object.fromEntries(
+    (found ? getTransitionHistory(found) : []).map(({ at, to }) => [to, (Date.parse(at) - start) / 1000]),
+  );
 }

@@ -25,6 +25,13 @@ const injections: Readonly<Record<string, BugInjection>> = {
       return client.replace(type, { ...object, ...(status === undefined ? {} : { status: rest }) } as never, options);
     },
   })),
+  'downtime is missing from the history': injectIntoClient((client) => ({
+    replace: (type, object, options) => {
+      const status = object['status'] as { run?: object } | undefined;
+      const changed = status?.run && { status: { ...status, run: { ...status.run, disruptions: [] } } };
+      return client.replace(type, { ...object, ...changed }, options);
+    },
+  })),
   'observedGeneration is updated before the change is reconciled': injectIntoClient((client) => {
     let isLeader = false;
     return {

@@ -19,6 +19,7 @@ import {
 } from '../invariant-context.ts';
 import { createReadinessVerifier } from './ready.ts';
 import { Annotation, API_GROUP } from '../../../src/machines/openstack/operator.ts';
+import type { Run, RunTransition } from '../../../src/machines/engine/status/run.ts';
 
 interface StatusCondition {
   type: string;
@@ -51,16 +52,23 @@ export function createStatusChecker(ctx: InvariantContext): InvariantChecker {
     const from = provisioningState(getPath(before, 'status', 'machine', 'value')) ?? 'Pending';
     const to = provisioningState(getPath(after, 'status', 'machine', 'value')) ?? 'Pending';
     let currentState = from;
+    const workflowStates = new Map<string, string>();
     for (const step of newHistoryEntries(before, after)) {
+      // An entry of a workflow can span several transitions, so it is compared with the states in the status.
+      if (step.workflow !== undefined) {
+        const state = workflowStates.get(step.workflow) ?? workflowStateOf(before, step.workflow) ?? step.from;
+        if (state !== step.from) report(`it was in ${state} and left ${step.from}`);
+        workflowStates.set(step.workflow, step.to);
+        continue;
+      }
       if (!transitionsOf(kind).has(`${step.from} → ${step.to}`))
         report(`the state machine has no transition ${step.from} → ${step.to}`);
-      if ('workflow' in step) continue;
-      if (!isSameOrNested(currentState, step.from) && !areReadyOrDegraded(currentState, step.from))
-        report(`it was in ${currentState} and left ${step.from}`);
+      if (!isSameOrNested(currentState, step.from)) report(`it was in ${currentState} and left ${step.from}`);
       currentState = step.to;
     }
-    if (!isSameOrNested(to, currentState) && !areReadyOrDegraded(to, currentState))
-      report(`it entered ${currentState} but reports ${to}`);
+    if (!isSameOrNested(to, currentState)) report(`it entered ${currentState} but reports ${to}`);
+    for (const [workflow, state] of workflowStates)
+      if (state !== workflowStateOf(after, workflow)) report(`it entered ${state} but does not report it`);
     for (const condition of conditionsOf(after)) {
       const old = conditionsOf(before).find((candidate) => candidate.type === condition.type);
       if (old?.status === condition.status && old.lastTransitionTime !== condition.lastTransitionTime)
@@ -148,33 +156,18 @@ function isSameOrNested(state: string, outer: string): boolean {
   return state === outer || state.startsWith(`${outer}.`) || outer.startsWith(`${state}.`);
 }
 
-/**
- * Returns true if each of the two states is Ready or Degraded. The status history can omit transitions between Ready
- * and Degraded. `status.outages` records lasting outages instead.
- */
-function areReadyOrDegraded(left: string, right: string): boolean {
-  return [left, right].every((state) => state === 'Ready' || state === 'Degraded');
+function workflowStateOf(cr: KubeObject, workflow: string): string | undefined {
+  const state = getPath(cr, 'status', 'machine', 'value', workflow);
+  return typeof state === 'string' ? `${workflow}.${state}` : undefined;
 }
 
-interface HistoryEntry {
-  readonly from: string;
-  readonly to: string;
-  readonly workflow?: string;
-}
-
-/**
- * Returns the history entries that were appended. The history of each region is bounded, so its oldest entries may have been dropped.
- */
-function newHistoryEntries(before: KubeObject, after: KubeObject): readonly HistoryEntry[] {
-  const [old = [], current = []] = [before, after].map(
-    (cr) => (getPath(cr, 'status', 'machine', 'history') ?? []) as HistoryEntry[],
-  );
-  return [...Map.groupBy(current, ({ workflow }) => workflow)].flatMap(([region, entries]) => {
-    const oldEntries = old.filter(({ workflow }) => workflow === region);
-    for (let dropped = 0; dropped < oldEntries.length; dropped++) {
-      const kept = oldEntries.slice(dropped);
-      if (isDeepStrictEqual(kept, entries.slice(0, kept.length))) return entries.slice(kept.length);
-    }
-    return entries;
-  });
+/** Returns the transitions that a status write has added to the history. */
+function newHistoryEntries(before: KubeObject, after: KubeObject): readonly RunTransition[] {
+  const [old, current] = [before, after].map((cr) => getPath(cr, 'status', 'run') as Run | undefined);
+  const [entries, oldEntries] = [current?.transitions ?? [], old?.id === current?.id ? (old?.transitions ?? []) : []];
+  const isSame = ({ at, from, to }: RunTransition, index: number): boolean =>
+    entries[index]?.at === at && entries[index].from === from && entries[index].to === to;
+  // A long run drops its oldest transitions.
+  const dropped = oldEntries.findIndex((_, index) => oldEntries.slice(index).every(isSame));
+  return dropped < 0 ? entries : entries.slice(oldEntries.length - dropped);
 }

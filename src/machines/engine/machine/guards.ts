@@ -109,7 +109,8 @@ export function stateNoLongerApplies({ name, states }: Workflow<never>, state: s
         return next === undefined ? from : follow(next.target);
       };
       const [value, continued] = [follow(initial), follow(state)];
-      const message = `The Kubernetes objects have changed, so the ${name} workflow moves from the state ${state} to the state ${value}`;
+      const message =
+        value === initial ? `The ${name} workflow has no more work` : `The ${name} workflow continues with ${value}`;
       return { satisfied: value !== continued, path: name, value, expected: `not ${continued}`, message };
     },
   };

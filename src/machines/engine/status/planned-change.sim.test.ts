@@ -73,7 +73,7 @@ it('reports a failed migration as Degraded, and holds back the rollout until a r
   expect(conditionOf(resource('Keystone'), 'Degraded')).toMatchObject({ status: 'True', reason: 'JobFailed' });
   expect(statusOf('Keystone').workflows).toMatchObject([{ name: 'Upgrade', category: 'planned' }]);
   expect(statusOf('OpenStackControlPlane').state).toBe('Degraded');
-  expect(statusOf('Keystone').machine?.history.filter(({ to }) => to === 'Degraded')).toHaveLength(1);
+  expect(statusOf('Keystone').run?.transitions.filter(({ to }) => to === 'Degraded')).toHaveLength(1);
   expect(warnings().map((event) => event['reason'])).toContain('JobFailed');
   expect(image()).toBe(before);
 

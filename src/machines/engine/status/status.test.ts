@@ -274,15 +274,6 @@ describe('timestamps', () => {
 });
 
 describe('history', () => {
-  it('keeps the last 20 transitions, oldest first', () => {
-    let status: CustomResourceStatus | undefined;
-    for (let count = 0; count < 30; count++)
-      status = statusOf(observedState(), status, now, [transitionRecord(`S${count}`)]);
-    expect(status?.machine.history.map((each) => each.to)).toEqual(
-      Array.from({ length: 20 }, (_, at) => `S${at + 10}`),
-    );
-  });
-
   it('records the cause of each transition from its guard', () => {
     const observed = observedState({ DBCreated: createStepStatus('done', 'Job/keystone-db-create has succeeded') });
     const transitions = [
@@ -352,12 +343,12 @@ describe('readStoredStatus', () => {
   it('keeps the valid fields of a corrupted status', () => {
     const corrupted = {
       conditions: 'x',
-      machine: { value: { Provisioning: 'Ready' }, version: 1, since: 5, history: {} },
+      machine: { value: { Provisioning: 'Ready' }, version: 1, since: 5 },
     };
     expect(readStoredStatus({ ...cr(), status: corrupted })).toMatchObject({
       conditions: [],
       observedGeneration: 0,
-      machine: { value: { Provisioning: 'Ready' }, version: 1, history: [] },
+      machine: { value: { Provisioning: 'Ready' }, version: 1 },
     });
   });
 

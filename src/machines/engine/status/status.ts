@@ -9,11 +9,9 @@ import { assessHealth, type HealthAssessment } from './health.ts';
 import type { ObservedState } from '../observe.ts';
 import { outageRecordingTime, updateOutages, type OutageInput } from './outages.ts';
 import { classifyBlocker } from './blocker-category.ts';
-import { updateOutcomes } from './workflow-outcomes.ts';
 import { truncateMessage } from './truncate.ts';
 import {
   type NotReadyCause,
-  type Outage,
   type ReconcileTrigger,
   type TransitionRecord,
   type CustomResourceStatus,
@@ -36,14 +34,8 @@ export function failureToStepStatus({ reason, message, terminal }: ActionFailure
 }
 
 /**
- * The number of transitions that `status.machine.history` keeps for each parallel region of the machine. The limit is
- * per region, so that a busy workflow cannot push out the history of the others.
- */
-const maxHistoryLength = 20;
-
-/**
- * Builds the complete status from the observed state and the machine's decision. Timestamps of unchanged values are
- * copied from the stored status, so an unchanged cluster causes no status write.
+ * Builds the status, except for the history, from the observed state and the machine's decision. Timestamps of
+ * unchanged values are copied from the stored status, so an unchanged cluster causes no status write.
  */
 export function buildStatus(
   kind: KindDefinition,
@@ -84,15 +76,6 @@ export function buildStatus(
     healthCondition(health, progress, blocker),
   );
   const outages = updateOutages(previous?.outages ?? [], outageInput);
-  const { outcomes, machine: outcomeFields } = updateOutcomes(kind.plan.workflows ?? [], {
-    previous,
-    observed,
-    value: decision.value,
-    transitions: takenTransitions,
-    problem: findLastingProblem(stalled, blocker, outages),
-    isReady: blocker === undefined,
-    time: toKubernetesTime(now),
-  });
   return {
     conditions: desiredConditions.map(({ requeueAt: _, ...condition }) => {
       const old = previous?.conditions.find((candidate) => candidate.type === condition.type);
@@ -112,7 +95,6 @@ export function buildStatus(
       cause,
       outages: omitIfEmpty(outages),
       workflows: omitIfEmpty(workflows),
-      outcomes: omitIfEmpty(outcomes),
       locks: omitIfEmpty(observed.locks ?? []),
     }),
     ...observed.kindStatus,
@@ -123,11 +105,6 @@ export function buildStatus(
       ...servingAndRetryFields(observed),
       checkpoint: observed.checkpoint,
       ...signatureField(observed.checkpoint, sign),
-      ...outcomeFields,
-      history: limitHistory([
-        ...(previous?.machine.history ?? []),
-        ...takenTransitions.filter((transition) => !isOutageTransition(transition)),
-      ]),
     },
   };
 }
@@ -136,21 +113,8 @@ function signatureField({ completed }: Checkpoint, sign: ((images: Checkpoint['c
   return sign === undefined || Object.keys(completed).length === 0 ? {} : { signature: sign(completed) };
 }
 
-function findLastingProblem(stalled: ConditionInput, blocker: Blocker | undefined, outages: readonly Outage[]) {
-  if (stalled.status === 'True') return stalled.message;
-  return blocker?.warning === true && outages.some(({ endTime }) => endTime === undefined)
-    ? blocker.message
-    : undefined;
-}
-
 function omitIfEmpty<T>(items: readonly T[]): readonly T[] | undefined {
   return items.length === 0 ? undefined : items;
-}
-
-function limitHistory(history: readonly TransitionRecord[]): TransitionRecord[] {
-  const regions = [...Map.groupBy(history, ({ workflow }) => workflow).values()];
-  const kept = new Set(regions.flatMap((entries) => entries.slice(-maxHistoryLength)));
-  return history.filter((entry) => kept.has(entry));
 }
 
 /** The progress of a planned change. `step` is the value of `status.step`, such as `2/5 Migrating`. */
@@ -207,7 +171,7 @@ function servingAndRetryFields({ availability: { available, since }, attempts, r
 }
 
 /**
- * Returns true for a transition between Ready and Degraded. These are recorded as outages instead of in the history.
+ * Returns true for a transition between Ready and Degraded. Events and logs report these only for a lasting outage.
  */
 export function isOutageTransition({ from, to }: Pick<TransitionRecord, 'from' | 'to'>): boolean {
   return (from === 'Ready' && to === 'Degraded') || (from === 'Degraded' && to === 'Ready');
@@ -411,8 +375,31 @@ export function buildTransitionRecords(
   trigger: ReconcileTrigger,
   now: number,
 ): TransitionRecord[] {
-  return transitions.map(({ guard, ...states }) => {
+  return transitions.map(({ guard, ...states }, index) => {
     const reason = guard === undefined ? 'All steps are complete' : evaluateGuard(kind, guard, machineInput).message;
-    return { at: new Date(now).toISOString(), ...states, reason: truncateMessage(reason, 200), trigger };
+    const { workflow } = states;
+    const isPassed = workflow !== undefined && transitions.slice(index + 1).some((next) => next.workflow === workflow);
+    return {
+      at: new Date(now).toISOString(),
+      ...states,
+      reason: truncateMessage(reason, 200),
+      trigger,
+      ...(isPassed && { isPassed }),
+    };
+  });
+}
+
+/**
+ * Joins the transitions around each workflow state that the machine only passed. Such a state had no work, so the guard
+ * that leaves it would claim something that did not happen, such as the upgrade of a service that is not installed.
+ */
+export function omitPassedStates(transitions: readonly TransitionRecord[]): TransitionRecord[] {
+  const starts = new Map<string | undefined, TransitionRecord>();
+  return transitions.flatMap(({ isPassed, ...transition }) => {
+    const { workflow, to } = transition;
+    const start = starts.get(workflow) ?? transition;
+    if (isPassed === true) starts.set(workflow, start);
+    else starts.delete(workflow);
+    return isPassed === true || start.from === to ? [] : { ...start, to };
   });
 }

@@ -2,10 +2,11 @@ import type { CommonSpec } from '../custom-resource.ts';
 import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { readCheckpoint, type Checkpoint } from '../checkpoint.ts';
 import { provisioningState, type PersistedState } from '../machine/state-value.ts';
-import type { OutcomeRecord, WorkflowStatus } from './workflow-status.ts';
+import type { RecorderState, Run } from './run.ts';
+import type { WorkflowStatus } from './workflow-status.ts';
 import type { BlockerCategory } from './blocker-category.ts';
 
-/** The field `status.machine`: the state that the machine resumes from, and its recent history. */
+/** The field `status.machine`: the state that the machine resumes from. */
 export interface MachineStatus extends PersistedState {
   readonly since: string;
   readonly attempts?: FailedJobAttempts;
@@ -18,11 +19,7 @@ export interface MachineStatus extends PersistedState {
    * those entries.
    */
   readonly signature?: string;
-  /** Maps a workflow to the hash of its `request` when it was last idle. See `trackRequests`. */
-  readonly requests?: Readonly<Record<string, string>>;
-  /** The results of finished runs, which move to `status.outcomes` when the resource is Ready. */
-  readonly pendingOutcomes?: readonly OutcomeRecord[];
-  readonly history: readonly TransitionRecord[];
+  readonly recorder?: RecorderState;
 }
 
 /** Maps a resource ID to its Job's serialized inputs and failure count. Only runs with those inputs count. */
@@ -45,7 +42,7 @@ export interface Outage {
   readonly remainedAvailable?: true;
 }
 
-/** A history entry for one transition, with its cause. */
+/** A transition that the machine has taken, with its cause. */
 export interface TransitionRecord {
   readonly at: string;
   readonly from: string;
@@ -58,6 +55,8 @@ export interface TransitionRecord {
   readonly reason: string;
   /** The trigger of the reconcile that took this transition. Omitted if the entry was rebuilt from an outage record. */
   readonly trigger?: ReconcileTrigger;
+  /** Set if the workflow left the state `to` at once, so that nothing happened in that state. */
+  readonly isPassed?: true;
 }
 
 /**
@@ -99,8 +98,8 @@ export interface CustomResourceStatus {
   readonly outages?: readonly Outage[];
   /** The workflows that are not idle. Omitted if all workflows are idle. */
   readonly workflows?: readonly WorkflowStatus[];
-  /** The outcomes of the latest workflow runs, oldest first. */
-  readonly outcomes?: readonly OutcomeRecord[];
+  /** The latest run. `listRuns` returns the whole history. */
+  readonly run?: Run;
   /** The locks that the resource holds or waits for. Omitted if there are none. */
   readonly locks?: readonly LockClaim[];
   readonly machine: MachineStatus;
@@ -161,7 +160,6 @@ export function readStoredStatus(cr: KubeObject): CustomResourceStatus | undefin
     machine: {
       ...machine,
       since: typeof machine.since === 'string' ? machine.since : new Date(0).toISOString(),
-      history: Array.isArray(machine.history) ? machine.history : [],
     },
   };
 }

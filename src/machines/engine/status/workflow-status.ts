@@ -22,16 +22,3 @@ export interface WorkflowStatus extends WorkflowProgress {
   readonly category: Exclude<WorkflowStateCategory, 'idle'>;
   readonly message: string;
 }
-
-export const workflowOutcomes = ['Completed', 'RolledBack', 'Refused', 'Failed'] as const;
-export type WorkflowOutcome = (typeof workflowOutcomes)[number];
-
-/** An entry of `status.outcomes`, which describes how a run of a workflow ended. */
-export interface OutcomeRecord {
-  readonly workflow: string;
-  readonly outcome: WorkflowOutcome;
-  /** The last state of the run. */
-  readonly state: string;
-  readonly time: string;
-  readonly message: string;
-}

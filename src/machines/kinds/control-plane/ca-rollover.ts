@@ -39,7 +39,7 @@ export function defineApiCARollover(serviceIds: readonly string[], getApis: (sco
     name: 'CARollover',
     description: 'Replaces the CA of the API certificates without interrupting requests.',
     activity: 'Progressing',
-    request: ({ cr }: Scope) => cr.spec.tls,
+    runType: 'Rotation',
     guards: {
       'CA replaced': (scope: Scope) => observe(scope).isReplaced,
       'all services trust new CA': (scope: Scope) => observe(scope).isNewCATrusted,

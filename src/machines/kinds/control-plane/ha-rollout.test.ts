@@ -6,6 +6,7 @@ import { Builtin } from '../../../kube/object.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { nova } from '../nova/index.ts';
 import { defineHaRollout, haRolloutOrder } from './ha-rollout.ts';
+import { getTransitionHistory } from '../../engine/status/run.ts';
 
 const kind = 'OpenStackControlPlane';
 
@@ -35,7 +36,7 @@ it('switches the components of a running control plane to HA in order, and stops
   clearFault();
   await waitUntilSettled();
   expect(machine()?.value).toMatchObject({ Provisioning: 'Ready', HARollout: 'Idle' });
-  expect(machine()?.history).toContainEqual(
+  expect(getTransitionHistory(cr()!)).toContainEqual(
     expect.objectContaining({ from: 'HARollout.SwitchingMariaDB', to: 'HARollout.SwitchingRabbitMQ' }),
   );
   // The expected restart order omits Neutron. Neutron restarts out of turn, as soon as the new OVN addresses exist.

@@ -86,7 +86,6 @@ export function defineTlsMigration(
     name: 'TLSMigration',
     description: 'Enables or disables TLS for the APIs of a running control plane without interrupting requests.',
     activity: 'Progressing',
-    request: ({ cr }: Scope) => cr.spec.tls.enabled,
     guards: {
       'TLS mode changed': when(({ change }) => change !== undefined),
       'ready to enable TLS': when(({ change, hasReached }) => change === 'enable' && hasReached(undefined)),

@@ -113,7 +113,7 @@ export function defineControlPlaneUpgrade(
     findHold: (scope, kind) => {
       const progress = listProgress(scope);
       const service = progress.find((each) => each.kind === kind);
-      if (service === undefined || service.isAtTarget) return undefined;
+      if (service?.pending === undefined || service.isAtTarget) return undefined;
       const [state, target] = [scope.workflowState(workflow), inputs.targetRelease(scope)];
       const isRollback = target < service.release;
       const ownState = (isRollback ? rollingBackState : upgradingState)(kind);
@@ -213,7 +213,10 @@ function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: Upgrad
     ? apiRelease > target || rejectsRollback || state?.startsWith(rollbackStatePrefix) === true
     : release > target;
   const isUpgrading = !isAtTarget || apiRelease < target || state !== undefined;
-  const pending = isRollingBack ? 'rollback' : isUpgrading ? 'upgrade' : undefined;
+  // A service that has refused another image still runs the target release, so only its spec must be corrected.
+  const hasRefused = state === releaseRejectedState || live.status?.cause?.reason === 'ImageNotAllowed';
+  const isUnchanged = hasRefused && apiRelease === target && schema === target;
+  const pending = isUnchanged ? undefined : isRollingBack ? 'rollback' : isUpgrading ? 'upgrade' : undefined;
   return {
     kind: live.kind,
     name,
@@ -278,7 +281,10 @@ function buildWorkflow(
     listProgress(scope).some(({ pending }) => pending === direction);
   const guards: Record<string, WorkflowGuard<ControlPlaneSpec>> = {
     'newer release requested': isPending('upgrade'),
-    'upgrade needs a backup': (scope) => listProgress(scope)[0]?.isAtTarget === false && isBackupMissing(scope),
+    'upgrade needs a backup': (scope) => {
+      const [first] = listProgress(scope);
+      return first?.pending !== undefined && !first.isAtTarget && isBackupMissing(scope);
+    },
     'older release requested': isPending('rollback'),
     'a service rejects the rollback': (scope) => listProgress(scope).some(({ rejectsRollback }) => rejectsRollback),
   };
@@ -325,7 +331,7 @@ function buildWorkflow(
     name: upgradeWorkflowName,
     description: 'Upgrades or rolls back the OpenStack services, one at a time.',
     activity: 'Upgrading',
-    request: targetRelease,
+    targetVersion: targetRelease,
     isRefused: (scope) =>
       listProgress(scope).some(({ state, isAtTarget }) => isAtTarget && state === releaseRejectedState),
     guards,

@@ -78,6 +78,7 @@ export function defineCredentialRotation<Spec>(
     description:
       'Creates, rotates and removes the dedicated credentials of the service. The old credential stays valid until all Pods have the new one.',
     activity: 'Progressing',
+    runType: 'Rotation',
     guards: {
       'credential outdated': when(
         ({ isRequested, pendingGrant, pendingRevoke }) => isRequested || (pendingGrant ?? pendingRevoke) !== undefined,

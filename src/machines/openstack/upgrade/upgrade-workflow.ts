@@ -16,6 +16,7 @@ import {
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
 import { workloadImage } from '../../resources/workloads/rollout.ts';
+import { versionInImageTag } from './releases.ts';
 import { getLiveWorkload, isRolledOut, runsNewerImage, runsOtherImage } from './workload-images.ts';
 
 type Predicate<Spec> = (scope: RenderContext<Spec>) => boolean;
@@ -199,7 +200,10 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<S
     guards,
     reserves: hold,
     isRefused: (scope): boolean => scope.workflowState(workflow) === releaseRejectedState,
-    request: (scope) => declared.map(({ desiredImage }) => desiredImage?.(scope)),
+    targetVersion: (scope) => {
+      const [image] = declared.flatMap(({ desiredImage }) => desiredImage?.(scope) ?? []);
+      return image && versionInImageTag(image);
+    },
     states: { Idle: { description: 'No upgrade or rollback is in progress.', transitions: entries }, ...states },
   });
   return workflow;

@@ -109,7 +109,6 @@ export function defineQuorumCluster<Spec>(options: QuorumClusterOptions<Spec>): 
     name: `${label}Membership`,
     description: 'Starts, scales and updates the cluster without losing its quorum.',
     activity: 'Progressing',
-    request: (scope) => observe(scope).desired,
     guards,
     states,
   });

@@ -1,0 +1,144 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { createReadyCluster, isReady, keystoneStack, namespace } from '../../../test/support/test-cluster.ts';
+import { startCloud } from '../../../test/support/backup-cloud.ts';
+import { Builtin } from '../../kube/object.ts';
+import { Annotation } from '../../machines/openstack/operator.ts';
+import { getTransitionHistory, listRuns } from '../../machines/engine/status/run.ts';
+
+async function startPlacement() {
+  const cloud = await createReadyCluster([...keystoneStack, ['Placement', 'placement', { release: '2025.2' }]], {
+    delays: 'realistic',
+  });
+  let operator = await cloud.start();
+  onTestFinished(() => {
+    operator.kill();
+    cloud.world.stop();
+  });
+  const placement = () => cloud.cr('Placement', 'placement');
+  const runs = () => listRuns(placement()!).slice(1);
+  const outcomes = () => runs().map(({ type, outcome }) => `${type} ${outcome}`);
+  const patch = (body: object) =>
+    cloud.admin.mergePatch(cloud.typeOf('Placement'), { namespace, name: 'placement' }, body);
+  return {
+    ...cloud,
+    runs,
+    outcomes,
+    restartAround: async (work: () => Promise<unknown>) => {
+      operator.kill();
+      await work();
+      operator = await cloud.start();
+    },
+    patch,
+    fail: (names: RegExp, behavior: object) =>
+      cloud.world.overridePodBehavior(({ metadata }) => names.test(metadata.name), behavior),
+    setRelease: (release: string) => patch({ spec: { release } }),
+    awaitState: (state: string) => cloud.clock.advanceUntil(() => placement()?.status?.workflows?.[0]?.state === state),
+    awaitOutcome: async (outcome: string) =>
+      expect(await cloud.clock.advanceUntil(() => placement()?.status?.run?.outcome === outcome, 3_600_000)).toBe(true),
+    settle: async () => {
+      await cloud.clock.advance(1000);
+      await cloud.clock.advanceUntil(() => isReady(placement()) && placement()?.status?.workflows === undefined);
+    },
+  };
+}
+
+describe('the history', () => {
+  it('lists a refused request, an upgrade and a rollback', async () => {
+    const { outcomes, setRelease, settle, awaitOutcome, world } = await startPlacement();
+    await setRelease('2026.2');
+    await awaitOutcome('Refused');
+    for (const release of ['2025.2', '2026.1', '2025.2']) {
+      await setRelease(release);
+      await settle();
+    }
+    expect(outcomes()).toEqual(['Upgrade Refused', 'Upgrade Completed', 'Upgrade RolledBack']);
+    expect(world.api.store.list(Builtin.Event).find(({ reason }) => reason === 'UpgradeCompleted')?.['note']).toBe(
+      'Upgraded from 2025.2 to 2026.1. kubectl changed spec.release',
+    );
+  });
+
+  it.each(['2025.1', '2026.2'])('lists only the refusal if a control plane is set to %s and back', async (release) => {
+    const { controlPlane, patch, until, clock } = await startCloud();
+    await patch('OpenStackControlPlane', 'c', { spec: { release } });
+    await clock.advance(300_000);
+    await patch('OpenStackControlPlane', 'c', { spec: { release: '2025.2' } });
+    await until(() => isReady(controlPlane()) && controlPlane()?.status?.workflows === undefined);
+    expect(listRuns(controlPlane()!).slice(1)).toMatchObject([{ type: 'Upgrade', outcome: 'Refused' }]);
+    expect(JSON.stringify(getTransitionHistory(controlPlane()!))).not.toMatch(/and Ready|PointOfNoReturn|Horizon/);
+  });
+
+  it('reports an upgrade that is withdrawn during its migration as failed and rolled back', async () => {
+    const { runs, outcomes, setRelease, settle, awaitOutcome, fail } = await startPlacement();
+    const repair = fail(/placement-db-sync/, { exitCode: 1 });
+    await setRelease('2026.1');
+    await awaitOutcome('Failed');
+    await setRelease('2025.2');
+    repair();
+    await settle();
+    expect(outcomes()).toEqual(['Upgrade RolledBack']);
+    expect(runs()[0]?.failedAttempts).toBe(1);
+  });
+
+  it('reports a failed rollout once, and its completion after a repair', async () => {
+    const { outcomes, setRelease, settle, awaitOutcome, fail, clock } = await startPlacement();
+    const repair = fail(/placement-api/, { crash: true });
+    await setRelease('2026.1');
+    await awaitOutcome('Failed');
+    await clock.advance(600_000);
+    repair();
+    await settle();
+    expect(outcomes()).toEqual(['Upgrade Completed']);
+  });
+
+  it('does not report a withdrawn password rotation as completed', async () => {
+    const { outcomes, patch, settle, awaitState, fail, clock } = await startPlacement();
+    const repair = fail(/placement-api/, { neverReady: true });
+    await clock.advance(60_000);
+    await patch({ metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } });
+    await awaitState('Pending');
+    await patch({ metadata: { annotations: { [Annotation.rotate]: null } } });
+    repair();
+    await settle();
+    expect(outcomes()).toEqual(['Rotation RolledBack']);
+  });
+
+  it('attributes edits to their field managers after a restart, and stores no values', async () => {
+    const { runs, restartAround, settle, world, typeOf, clock } = await startPlacement();
+    const edits = { flux: { replicas: 2 }, 'kubectl-edit': { podAnnotations: { note: 'confidential' } } };
+    await restartAround(async () => {
+      for (const [manager, spec] of Object.entries(edits)) {
+        await clock.advance(60_000);
+        await world.client({ manager }).mergePatch(typeOf('Placement'), { namespace, name: 'placement' }, { spec });
+      }
+      await clock.advance(60_000);
+    });
+    await settle();
+    expect(runs().flatMap(({ changes }) => changes)).toMatchObject([
+      { manager: 'flux', fields: ['spec.replicas'] },
+      { manager: 'kubectl-edit', fields: ['spec.podAnnotations'] },
+    ]);
+    expect(JSON.stringify(runs())).not.toContain('confidential');
+  });
+
+  it('keeps 60 runs with their states across restarts', async () => {
+    const { runs, restartAround, patch, settle } = await startPlacement();
+    for (let count = 0; count < 60; count++) {
+      const edit = () => patch({ spec: { podLabels: { count: `n${count}` } } });
+      await (count % 20 === 0 ? restartAround(edit) : edit());
+      await settle();
+    }
+    expect(runs().map(({ transitions }) => transitions.map(({ to }) => to).join())).toEqual(
+      Array(60).fill('Progressing,Ready'),
+    );
+  });
+
+  it('does not record a second deployment after the loss of the status', async () => {
+    const { restartAround, settle, admin, typeOf, cr, clock } = await startPlacement();
+    await clock.advance(60_000);
+    await restartAround(() =>
+      admin.replace(typeOf('Placement'), { ...cr('Placement', 'placement')!, status: {} }, { subresource: 'status' }),
+    );
+    await settle();
+    expect(listRuns(cr('Placement', 'placement')!)).toMatchObject([{ type: 'Resync' }]);
+  });
+});

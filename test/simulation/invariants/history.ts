@@ -1,0 +1,142 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Condition, KubeObject } from '../../../src/kube/object.ts';
+import { Label } from '../../../src/machines/engine/annotations.ts';
+import { listRuns, type Run } from '../../../src/machines/engine/status/run.ts';
+import {
+  firstContainerImage,
+  formatKindAndName,
+  getPath,
+  type InvariantChecker,
+  type InvariantContext,
+} from '../invariant-context.ts';
+
+/** What happened to one custom resource, according to the stored objects. Times are in epoch milliseconds. */
+interface Facts {
+  latest: KubeObject;
+  /** The history must be complete from this time. It moves when a client other than the operator replaces the status. */
+  since: number;
+  wasReady: boolean;
+  /** The periods with `Available=False`. `isRequired` is false during the first deployment. */
+  downtime: { start: number; end: number; isRequired: boolean }[];
+  readonly specs: unknown[];
+  /** The spec at the last status write of the operator. */
+  reconciledSpec?: unknown;
+}
+
+/** A condition rounds its time down to a second. */
+const toSeconds = (time: string | undefined, fallback: number): number =>
+  time === undefined ? fallback : Math.floor(Date.parse(time) / 1000) * 1000;
+
+const conditionOf = (cr: KubeObject, type: string): Condition | undefined =>
+  (getPath(cr, 'status', 'conditions') as Condition[] | undefined)?.find((condition) => condition.type === type);
+
+/** Checks invariant I21: the history invents nothing, and omits no downtime and no spec change. */
+export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
+  const factsByUid = new Map<string, Facts>();
+  /** The images of all workloads, and the UIDs of all Jobs that did not succeed, by the name of their custom resource. */
+  const [images, unsuccessfulJobs] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
+  const setOf = (sets: typeof images, key: string) => sets.get(key) ?? sets.set(key, new Set()).get(key)!;
+  const report = (cr: KubeObject, message: string) =>
+    ctx.reportViolation('I21', `The history of ${formatKindAndName(cr)} ${message}`);
+
+  function recordManagedObject(object: KubeObject): void {
+    const owner = object.metadata.labels?.[Label.instance] ?? '';
+    if (object.kind === 'Deployment' || object.kind === 'StatefulSet')
+      setOf(images, owner).add(firstContainerImage(object) ?? '');
+    if (object.kind !== 'Job') return;
+    setOf(unsuccessfulJobs, owner)[getPath(object, 'status', 'succeeded') === 1 ? 'delete' : 'add'](
+      object.metadata.uid ?? '',
+    );
+  }
+
+  function recordStatus(facts: Facts, cr: KubeObject): void {
+    const { status, lastTransitionTime } = conditionOf(cr, 'Available') ?? {};
+    const open = facts.downtime.find(({ end }) => end === Infinity);
+    const time = toSeconds(lastTransitionTime, 0);
+    if (status === 'False' && open === undefined)
+      facts.downtime.push({ start: time, end: Infinity, isRequired: facts.wasReady });
+    if (status === 'True' && open !== undefined) open.end = time;
+    facts.wasReady ||= conditionOf(cr, 'Ready')?.status === 'True' && getPath(cr, 'status', 'workflows') === undefined;
+  }
+
+  function checkSpecChange({ reconciledSpec, latest }: Facts, cr: KubeObject): void {
+    if (reconciledSpec === undefined || isDeepStrictEqual(reconciledSpec, cr['spec'])) return;
+    const [before, after] = [latest, cr].map((each) => listRuns(each).flatMap(({ changes }) => changes));
+    if (isDeepStrictEqual(before, after)) report(cr, `omits the change to generation ${cr.metadata.generation}`);
+  }
+
+  function checkDowntime({ latest, downtime, since }: Facts, runs: readonly Run[]): void {
+    const recorded = runs
+      .flatMap(({ disruptions }) => disruptions)
+      .filter(({ available, cause }) => !available && cause.reason !== 'Unobserved')
+      .map(({ startTime, endTime }) => ({ start: toSeconds(startTime, 0), end: toSeconds(endTime, Infinity) }));
+    const overlaps = (a: (typeof recorded)[0]) => (b: typeof a) => a.start <= b.end && b.start <= a.end;
+    for (const period of recorded)
+      if (period.start > since && !downtime.some(overlaps(period)))
+        report(latest, `invents downtime at ${new Date(period.start).toISOString()}`);
+    for (const { start, end, isRequired } of downtime) {
+      if (!isRequired || start < Math.max(since, toSeconds(runs[0]?.startTime, 0))) continue;
+      const covered = recorded.reduce(
+        (until, next) => (next.start <= Math.max(until, start) && next.end >= start ? next.end : until),
+        -1,
+      );
+      if (covered < end) report(latest, `omits downtime at ${new Date(start).toISOString()}`);
+    }
+  }
+
+  function checkClaims({ latest, specs }: Facts, { changes, transitions, message, failedAttempts }: Run): void {
+    const { name } = latest.metadata;
+    for (const field of changes.flatMap(({ fields }) => fields)) {
+      const [root, section = '', ...key] = field.split('.');
+      const values = specs.map((spec) => getPath(spec, section, ...(key.length > 0 ? [key.join('.')] : [])));
+      if (root === 'spec' && values.every((value) => isDeepStrictEqual(value, values[0])))
+        report(latest, `invents a change of ${field}`);
+    }
+    const ownImages = [...images].flatMap(([owner, each]) => (owner.startsWith(name) ? [...each] : []));
+    for (const version of /^(?:Upgraded|Rolled back) from (\S+) to (\S+)$/.exec(message)?.slice(1) ?? [])
+      if (!ownImages.some((image) => image.includes(`:${version}`)))
+        report(latest, `claims '${message}', but no workload had ${version}`);
+    for (const { reason } of latest.kind === 'OpenStackControlPlane' ? transitions : []) {
+      const [, service] = /^(\w+) (?:upgraded|rolled back) and Ready$/.exec(reason) ?? [];
+      if (service !== undefined && setOf(images, `${name}-${service.toLowerCase()}`).size < 2)
+        report(latest, `claims '${reason}', but the service never changed its image`);
+    }
+    if (failedAttempts > setOf(unsuccessfulJobs, name).size)
+      report(latest, `invents ${failedAttempts} failed attempts`);
+  }
+
+  return {
+    onObjectChanged: ({ type, object, previous }, request) => {
+      if (!ctx.kinds.some((kind) => kind.type.kind === object.kind)) return recordManagedObject(object);
+      if (type === 'DELETED') return;
+      const uid = object.metadata.uid ?? '';
+      const facts = factsByUid.get(uid) ?? {
+        latest: object,
+        since: 0,
+        wasReady: false,
+        downtime: [],
+        specs: [previous?.['spec'] ?? object['spec']],
+      };
+      factsByUid.set(uid, facts);
+      if (!isDeepStrictEqual(facts.specs.at(-1), object['spec'])) facts.specs.push(object['spec']);
+      const isStatusWrite = request?.verb === 'replace';
+      const expected = (isStatusWrite ? previous : object)?.['status'];
+      // A user or an etcd restore has replaced the status, and with it the history.
+      if (!isDeepStrictEqual(facts.latest['status'], expected))
+        Object.assign(facts, { since: ctx.clock.now(), wasReady: false, downtime: [], reconciledSpec: undefined });
+      if (isStatusWrite) {
+        checkSpecChange(facts, object);
+        facts.reconciledSpec = object['spec'];
+      }
+      recordStatus(facts, object);
+      facts.latest = object;
+    },
+    onRunEnd: () => {
+      for (const facts of factsByUid.values()) {
+        const runs = listRuns(facts.latest);
+        checkDowntime(facts, runs);
+        for (const run of runs) checkClaims(facts, run);
+      }
+    },
+  };
+}
