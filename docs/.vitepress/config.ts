@@ -132,6 +132,7 @@ export default defineConfig({
           page('Test a cloud with Tempest', '/operate/tempest'),
           page('Use the web UI', '/operate/web-ui'),
           page('Read the web UI diagrams', '/operate/web-ui-diagrams'),
+          page('Review the history', '/operate/history'),
           page('Pause reconciliation', '/operate/pause'),
           page('Adopt existing objects', '/operate/adopt'),
         ],

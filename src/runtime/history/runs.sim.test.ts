@@ -68,15 +68,16 @@ describe('the history', () => {
   });
 
   it('reports an upgrade that is withdrawn during its migration as failed and rolled back', async () => {
-    const { runs, outcomes, setRelease, settle, awaitOutcome, fail } = await startPlacement();
+    const { runs, outcomes, setRelease, settle, awaitOutcome, fail, clock } = await startPlacement();
     const repair = fail(/placement-db-sync/, { exitCode: 1 });
     await setRelease('2026.1');
     await awaitOutcome('Failed');
+    await clock.advanceUntil(() => runs()[0]?.failedAttempts === 2, 600_000);
     await setRelease('2025.2');
     repair();
     await settle();
     expect(outcomes()).toEqual(['Upgrade RolledBack']);
-    expect(runs()[0]?.failedAttempts).toBe(1);
+    expect(runs()[0]?.failedAttempts).toBe(2);
   });
 
   it('reports a failed rollout once, and its completion after a repair', async () => {

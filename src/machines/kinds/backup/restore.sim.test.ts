@@ -13,6 +13,7 @@ import {
 } from '../../../../test/support/backup-cloud.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
+import { listRuns } from '../../engine/status/run.ts';
 import { Annotation } from '../../openstack/operator.ts';
 
 const [kind, minute] = ['OpenStackRestore', 60_000];
@@ -145,6 +146,10 @@ describe('the keys of a restored cloud', () => {
 
     await restore(cloud, 'r', { backupRef: 'b' });
     expect(readKeys(cloud)).toEqual(original);
+    await cloud.until(() => isReady(cloud.controlPlane()));
+    expect(listRuns(cloud.controlPlane()!).filter(({ type }) => type === 'Restore' || type === 'Outage')).toMatchObject(
+      [{ type: 'Restore', outcome: 'Completed', disruptions: [{ available: false, planned: true }] }],
+    );
     const currentTokenKeys = Object.values(readSecret(cloud, 'c-keystone-fernet-keys'));
     expect(Object.values(tokenKeys).filter((key) => currentTokenKeys.includes(key))).toEqual([]);
     const { metadata, status } = cloud.cr(kind, 'r') ?? {};
