@@ -24,7 +24,8 @@ export interface Checkpoint {
   readonly completed: Readonly<Record<string, string>>;
   /**
    * Digests that detect changes. The key `<Secret ID>/<key>` holds the digest of a generated Secret value. The key
-   * `rollout:<workload ID>` holds the digest of the last manifest that the workload rolled out completely.
+   * `rollout:<workload ID>` holds the digest of the last manifest that the workload rolled out completely. The key
+   * `nodes:<workload ID>` identifies the nodes on which a DaemonSet was last ready.
    */
   readonly digests: Readonly<Record<string, string>>;
   /**

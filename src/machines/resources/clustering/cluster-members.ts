@@ -225,7 +225,7 @@ export function clusterRolloutStatus(
   const isMemberLeaving = Math.max(desired, publishedCount) < specReplicas(live) && remaining.length === publishedCount;
   return {
     ...state,
-    ...(isMemberLeaving && { isMemberLeaving }),
+    ...(isMemberLeaving && { isMembershipChanging: true }),
     complete: state.complete && !isScaling,
     rolling: !isGenerationObserved(live) || isScaling || replicas > desired || hasOutdatedPods || pods.some(isJoining),
     message: isScaling ? `${message}; scaling to ${desired}` : message,

@@ -9,6 +9,7 @@ import {
   type DaemonSetPods,
 } from './daemon-set-rollout.ts';
 import { isPodReady, isNodeUnreachable, findUnreadyPod, listWorkloadPods, findPodFailure } from '../pods/pods.ts';
+import { compareNodeSet } from './node-set.ts';
 import { workloadResource, type WorkloadOptions } from './workload.ts';
 
 /** The fields of a custom resource that apply to all of its DaemonSets. */
@@ -35,11 +36,13 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
   const resource = workloadResource(
     { ...options, pod: (scope) => withLostNodeTolerations(options.pod(scope)) },
     Builtin.DaemonSet,
-    (live, _, scope) =>
-      (isOnDelete(scope) ? onDeleteDaemonSetStatus : rollingDaemonSetStatus)(
-        live,
-        getDaemonSetPods(scope, options.id, live),
-      ),
+    (live, _, scope) => {
+      const pods = getDaemonSetPods(scope, options.id, live);
+      return {
+        ...(isOnDelete(scope) ? onDeleteDaemonSetStatus : rollingDaemonSetStatus)(live, pods),
+        ...compareNodeSet(scope.checkpoint, options.id, live, pods),
+      };
+    },
     (scope) => {
       if (isOnDelete(scope)) return { updateStrategy: { type: 'OnDelete' } };
       const name = managedResourceName(scope, options.suffix ?? options.id);

@@ -18,8 +18,10 @@ export interface RolloutStatus {
         readonly message: string;
         /** When admission started to reject new Pods, in milliseconds since the epoch. */ readonly deniedAt?: number;
       };
-  /** True if the only unready Pods are cluster members that are leaving during a scale-down. */
-  readonly isMemberLeaving?: true;
+  /** True if Pods are unready because members are leaving a cluster, or nodes are joining or leaving a DaemonSet. */
+  readonly isMembershipChanging?: true;
+  /** Additional entries for `checkpoint.digests`, which are recorded when the rollout is complete. */
+  readonly digests?: Readonly<Record<string, string | undefined>>;
 }
 
 /** Returns the image of the first container in the Pod template of a workload. */

@@ -285,7 +285,7 @@ function assessWorkloadHealth<Spec, T extends Workload>(
       message: `${workloadRef}: ${rollout.message}`,
       checkpointPatch: {
         completed: { [options.id]: image },
-        digests: { [rolloutKey(options.id)]: appliedDigest(scope, live) },
+        digests: { ...rollout.digests, [rolloutKey(options.id)]: appliedDigest(scope, live) },
       },
     };
   }
@@ -323,10 +323,10 @@ function isRolloutRequested<Spec>(
   scope: RenderContext<Spec>,
   id: string,
   live: WithPodTemplate & KubeObject,
-  { rolling: isRolling, isMemberLeaving }: RolloutStatus,
+  { rolling: isRolling, isMembershipChanging }: RolloutStatus,
   pods: readonly CachedPod[],
 ): boolean {
-  if (isMemberLeaving) return true;
+  if (isMembershipChanging) return true;
   const rolledOut = scope.checkpoint.digests[rolloutKey(id)];
   if (rolledOut === undefined) return isRolling;
   if (!isSameInputValue(rolledOut, appliedDigest(scope, live))) return true;
