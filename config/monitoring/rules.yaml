@@ -2,66 +2,6 @@
 groups:
   - name: openstack-operator
     rules:
-      - alert: OpenStackUnavailable
-        expr: |-
-          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Available"}) == 0
-          and max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Degraded"}) == 1
-        for: 2m
-        labels:
-          severity: critical
-        annotations:
-          summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} is unavailable"
-          description: A service does not handle requests because of a fault. The alert also fires for the custom resources that require this service. It does not fire during the first deployment, or if a planned change restarts the only Pod of a service.
-          runbook_url: docs/troubleshooting/alerts.md#openstackunavailable
-      - alert: OpenStackDegraded
-        expr: |-
-          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Degraded"}) == 1
-          unless max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Available"}) == 0
-        for: 10m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has a fault, but still handles requests"
-          description: A Pod, Job or dependency of a custom resource has failed. The service still handles requests, but it may have lost its redundancy. The alert also fires for the custom resources that require this service.
-          runbook_url: docs/troubleshooting/alerts.md#openstackdegraded
-      - alert: OpenStackStalled
-        expr: max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Stalled"}) == 1
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} requires manual intervention"
-          description: The operator cannot continue to reconcile a custom resource until an administrator fixes the cause.
-          runbook_url: docs/troubleshooting/alerts.md#openstackstalled
-      - alert: OpenStackNotReady
-        expr: |-
-          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Ready"}) == 0
-          unless max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Degraded|Progressing|Stalled"}) == 1
-        for: 1h
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has not become Ready"
-          description: A custom resource is not Ready, but it reports neither a fault nor a planned change. Typically, its first deployment has not finished.
-          runbook_url: docs/troubleshooting/alerts.md#openstacknotready
-      - alert: OpenStackChangeSlow
-        expr: max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Progressing"}) == 1
-        for: 4h
-        labels:
-          severity: warning
-        annotations:
-          summary: A planned change of {{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has not finished
-          description: An upgrade, rollout or rotation is still in progress, and nothing has failed. A rollout to many nodes or the migration of a large database can take this long.
-          runbook_url: docs/troubleshooting/alerts.md#openstackchangeslow
-      - alert: OpenStackNodeUnreachable
-        expr: max by (namespace, node) (openstack_operator_node_unreachable{job="openstack-operator/openstack-operator"})
-        for: 5m
-        labels:
-          severity: critical
-        annotations:
-          summary: Node {{ $labels.node }} of the cloud in {{ $labels.namespace }} is unreachable
-          description: Kubernetes has lost contact with a compute or network node. The instances on that node may be down. The control plane stays Ready.
-          runbook_url: docs/troubleshooting/alerts.md#openstacknodeunreachable
       - alert: OpenStackClusterMemberDown
         expr: max by (kind, namespace, name, workflow) (openstack_operator_workflow_step{job="openstack-operator/openstack-operator", state="MemberDown"})
         for: 10m
@@ -80,6 +20,75 @@ groups:
           summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has lost its quorum"
           description: Half or more of the members of a Galera, RabbitMQ or OVN database cluster are not ready. The cluster does not accept writes.
           runbook_url: docs/troubleshooting/alerts.md#openstackquorumlost
+      - alert: OpenStackUnavailable
+        expr: |-
+          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Available"}) == 0
+          unless max by (kind, namespace, name) (openstack_operator_resource_condition_inherited{job="openstack-operator/openstack-operator", condition="Available"})
+          and max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Degraded"}) == 1
+          unless on (kind, namespace, name) ALERTS{alertname=~"OpenStack(QuorumLost)", alertstate=~"firing"}
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} is unavailable"
+          description: A service does not handle requests because of a fault. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, or if a planned change restarts the only Pod of a service.
+          runbook_url: docs/troubleshooting/alerts.md#openstackunavailable
+      - alert: OpenStackStalled
+        expr: |-
+          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Stalled"}) == 1
+          unless max by (kind, namespace, name) (openstack_operator_resource_condition_inherited{job="openstack-operator/openstack-operator", condition="Stalled"})
+          unless on (kind, namespace, name) ALERTS{alertname=~"OpenStack(QuorumLost|ClusterMemberDown|Unavailable)", alertstate=~"pending|firing"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} requires manual intervention"
+          description: The operator cannot continue to reconcile a custom resource until an administrator fixes the cause.
+          runbook_url: docs/troubleshooting/alerts.md#openstackstalled
+      - alert: OpenStackDegraded
+        expr: |-
+          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Degraded"}) == 1
+          unless max by (kind, namespace, name) (openstack_operator_resource_condition_inherited{job="openstack-operator/openstack-operator", condition="Degraded"})
+          unless on (kind, namespace, name) ALERTS{alertname=~"OpenStack(QuorumLost|ClusterMemberDown|Unavailable|Stalled)", alertstate=~"firing"}
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has a fault"
+          description: A Pod or Job of a custom resource has failed, or an object that it needs is missing. The service may have lost its redundancy, or may be unavailable for short periods.
+          runbook_url: docs/troubleshooting/alerts.md#openstackdegraded
+      - alert: OpenStackNotReady
+        expr: |-
+          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Ready"}) == 0
+          unless max by (kind, namespace, name) (openstack_operator_resource_condition_inherited{job="openstack-operator/openstack-operator", condition="Ready"})
+          unless max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Degraded|Progressing|Stalled"}) == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has not become Ready"
+          description: A custom resource is not Ready, but it reports neither a fault nor a planned change. Typically, its first deployment has not finished.
+          runbook_url: docs/troubleshooting/alerts.md#openstacknotready
+      - alert: OpenStackChangeSlow
+        expr: |-
+          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Progressing"}) == 1
+          unless max by (kind, namespace, name) (openstack_operator_resource_condition_inherited{job="openstack-operator/openstack-operator", condition="Progressing"})
+        for: 4h
+        labels:
+          severity: warning
+        annotations:
+          summary: A planned change of {{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has not finished
+          description: An upgrade, rollout or rotation is still in progress, and nothing has failed. A rollout to many nodes or the migration of a large database can take this long.
+          runbook_url: docs/troubleshooting/alerts.md#openstackchangeslow
+      - alert: OpenStackNodeUnreachable
+        expr: max by (namespace, node) (openstack_operator_node_unreachable{job="openstack-operator/openstack-operator"})
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Node {{ $labels.node }} of the cloud in {{ $labels.namespace }} is unreachable
+          description: Kubernetes has lost contact with a compute or network node. The instances on that node may be down. The control plane stays Ready.
+          runbook_url: docs/troubleshooting/alerts.md#openstacknodeunreachable
       - alert: OpenStackBackupTooOld
         expr: max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition="BackedUp", kind="MariaDB"}) == 0
         for: 1h
@@ -99,12 +108,12 @@ groups:
           description: The audit after a restore has found differences that need a repair, or has not been able to finish.
           runbook_url: docs/troubleshooting/alerts.md#openstackdatainconsistent
       - alert: OpenStackCertificateExpiring
-        expr: max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"CertificateExpiring"}) == 1
+        expr: count by (namespace) (max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"CertificateExpiring"}) == 1)
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: The API certificate of {{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} expires soon or has expired
+          summary: "{{ $value }} API certificate(s) in {{ $labels.namespace }} expire soon or have expired"
           description: An API certificate, or a CA in its chain, has not been renewed in time. For a 90-day certificate, the alert starts 15 days before expiry. After expiry, clients cannot connect to the API.
           runbook_url: docs/troubleshooting/alerts.md#openstackcertificateexpiring
       - alert: OpenStackVolumeFillingUp

@@ -22,8 +22,12 @@ const perResource = (metric: string, matcher?: string, extraLabel?: string): str
   `max by (${[resourceLabels, extraLabel].filter(Boolean).join(', ')}) (openstack_operator_${metric}{${[job, matcher].filter(Boolean).join(', ')}})`;
 const condition = (types: string): string => perResource('resource_condition', `condition=~"${types}"`);
 const membershipState = (state: string): string => perResource('workflow_step', `state="${state}"`, 'workflow');
-const isUnavailable = `${condition('Available')} == 0`;
-const isDegraded = `${condition('Degraded')} == 1`;
+/** Selects the resources whose condition has this value, unless it only repeats the problem of another resource. */
+const ownCondition = (type: string, value: 0 | 1): string =>
+  `${condition(type)} == ${value}\nunless ${perResource('resource_condition_inherited', `condition="${type}"`)}`;
+/** Excludes the resources that have one of these more specific alerts. `names` omits the prefix `OpenStack`. */
+const unlessAlert = (names: string, states = 'firing'): string =>
+  `unless on (${resourceLabels}) ALERTS{alertname=~"OpenStack(${names})", alertstate=~"${states}"}`;
 const reconcileRate = (metric: string): string =>
   `sum by (job, controller) (rate(controller_runtime_reconcile_${metric}{${job}}[30m]))`;
 
@@ -43,73 +47,8 @@ const lookUpReason = 'Look up the reported reason in [Condition reasons](conditi
 const readOperatorLog =
   'Read the log with `kubectl logs -n openstack-operator -l app.kubernetes.io/name=openstack-operator --tail=100`.';
 
+/** Prometheus evaluates the rules in this order, so an alert must come after the alerts that suppress it. */
 const alerts: readonly AlertDefinition[] = [
-  {
-    name: 'OpenStackUnavailable',
-    severity: 'critical',
-    expr: `${isUnavailable}\nand ${isDegraded}`,
-    for: '2m',
-    summary: `${resource} is unavailable`,
-    meaning:
-      'A service does not handle requests because of a fault. The alert also fires for the custom resources that require this service. It does not fire during the first deployment, or if a planned change restarts the only Pod of a service.',
-    steps: [findCause, 'Follow [Troubleshoot a control plane](index.md).'],
-  },
-  {
-    name: 'OpenStackDegraded',
-    severity: 'warning',
-    expr: `${isDegraded}\nunless ${isUnavailable}`,
-    for: '10m',
-    summary: `${resource} has a fault, but still handles requests`,
-    meaning:
-      'A Pod, Job or dependency of a custom resource has failed. The service still handles requests, but it may have lost its redundancy. The alert also fires for the custom resources that require this service.',
-    steps: [findCause, lookUpReason],
-  },
-  {
-    name: 'OpenStackStalled',
-    severity: 'warning',
-    expr: `${condition('Stalled')} == 1`,
-    for: '5m',
-    summary: `${resource} requires manual intervention`,
-    meaning: 'The operator cannot continue to reconcile a custom resource until an administrator fixes the cause.',
-    steps: [findCause, lookUpReason],
-  },
-  {
-    name: 'OpenStackNotReady',
-    severity: 'warning',
-    expr: `${condition('Ready')} == 0\nunless ${condition('Degraded|Progressing|Stalled')} == 1`,
-    for: '1h',
-    summary: `${resource} has not become Ready`,
-    meaning:
-      'A custom resource is not Ready, but it reports neither a fault nor a planned change. Typically, its first deployment has not finished.',
-    steps: [findCause, lookUpReason],
-  },
-  {
-    name: 'OpenStackChangeSlow',
-    severity: 'warning',
-    expr: `${condition('Progressing')} == 1`,
-    for: '4h',
-    summary: `A planned change of ${resource} has not finished`,
-    meaning:
-      'An upgrade, rollout or rotation is still in progress, and nothing has failed. A rollout to many nodes or the migration of a large database can take this long.',
-    steps: [
-      'Run `kubectl get openstack -n NAMESPACE`, and check whether the `STEP` column advances.',
-      findCause,
-      'Do not interrupt a schema migration. See [Long-running database migrations](../operate/upgrade.md#long-running-database-migrations).',
-    ],
-  },
-  {
-    name: 'OpenStackNodeUnreachable',
-    severity: 'critical',
-    expr: `max by (namespace, node) (openstack_operator_node_unreachable{${job}})`,
-    for: '5m',
-    summary: 'Node {{ $labels.node }} of the cloud in {{ $labels.namespace }} is unreachable',
-    meaning:
-      'Kubernetes has lost contact with a compute or network node. The instances on that node may be down. The control plane stays Ready.',
-    steps: [
-      'Run `kubectl describe node NODE`, and check the power, the network and the kubelet of the node.',
-      'If you cannot restore the node, [evacuate its instances](../operate/node-maintenance.md#evacuate-a-failed-or-unreachable-node).',
-    ],
-  },
   {
     name: 'OpenStackClusterMemberDown',
     severity: 'warning',
@@ -134,6 +73,73 @@ const alerts: readonly AlertDefinition[] = [
     steps: [
       'Restore the nodes of the missing members, if possible. Do not delete their volumes.',
       'Follow [Recover a Galera, RabbitMQ or OVN cluster](clusters.md).',
+    ],
+  },
+  {
+    name: 'OpenStackUnavailable',
+    severity: 'critical',
+    expr: `${ownCondition('Available', 0)}\nand ${condition('Degraded')} == 1\n${unlessAlert('QuorumLost')}`,
+    for: '2m',
+    summary: `${resource} is unavailable`,
+    meaning:
+      'A service does not handle requests because of a fault. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, or if a planned change restarts the only Pod of a service.',
+    steps: [findCause, 'Follow [Troubleshoot a control plane](index.md).'],
+  },
+  {
+    name: 'OpenStackStalled',
+    severity: 'warning',
+    expr: `${ownCondition('Stalled', 1)}\n${unlessAlert('QuorumLost|ClusterMemberDown|Unavailable', 'pending|firing')}`,
+    for: '5m',
+    summary: `${resource} requires manual intervention`,
+    meaning: 'The operator cannot continue to reconcile a custom resource until an administrator fixes the cause.',
+    steps: [findCause, lookUpReason],
+  },
+  {
+    name: 'OpenStackDegraded',
+    severity: 'warning',
+    expr: `${ownCondition('Degraded', 1)}\n${unlessAlert('QuorumLost|ClusterMemberDown|Unavailable|Stalled')}`,
+    // A Pod failure is Stalled after five minutes, and OpenStackStalled fires five minutes later.
+    for: '15m',
+    summary: `${resource} has a fault`,
+    meaning:
+      'A Pod or Job of a custom resource has failed, or an object that it needs is missing. The service may have lost its redundancy, or may be unavailable for short periods.',
+    steps: [findCause, lookUpReason],
+  },
+  {
+    name: 'OpenStackNotReady',
+    severity: 'warning',
+    expr: `${ownCondition('Ready', 0)}\nunless ${condition('Degraded|Progressing|Stalled')} == 1`,
+    for: '1h',
+    summary: `${resource} has not become Ready`,
+    meaning:
+      'A custom resource is not Ready, but it reports neither a fault nor a planned change. Typically, its first deployment has not finished.',
+    steps: [findCause, lookUpReason],
+  },
+  {
+    name: 'OpenStackChangeSlow',
+    severity: 'warning',
+    expr: ownCondition('Progressing', 1),
+    for: '4h',
+    summary: `A planned change of ${resource} has not finished`,
+    meaning:
+      'An upgrade, rollout or rotation is still in progress, and nothing has failed. A rollout to many nodes or the migration of a large database can take this long.',
+    steps: [
+      'Run `kubectl get openstack -n NAMESPACE`, and check whether the `STEP` column advances.',
+      findCause,
+      'Do not interrupt a schema migration. See [Long-running database migrations](../operate/upgrade.md#long-running-database-migrations).',
+    ],
+  },
+  {
+    name: 'OpenStackNodeUnreachable',
+    severity: 'critical',
+    expr: `max by (namespace, node) (openstack_operator_node_unreachable{${job}})`,
+    for: '5m',
+    summary: 'Node {{ $labels.node }} of the cloud in {{ $labels.namespace }} is unreachable',
+    meaning:
+      'Kubernetes has lost contact with a compute or network node. The instances on that node may be down. The control plane stays Ready.',
+    steps: [
+      'Run `kubectl describe node NODE`, and check the power, the network and the kubelet of the node.',
+      'If you cannot restore the node, [evacuate its instances](../operate/node-maintenance.md#evacuate-a-failed-or-unreachable-node).',
     ],
   },
   {
@@ -163,13 +169,14 @@ const alerts: readonly AlertDefinition[] = [
   {
     name: 'OpenStackCertificateExpiring',
     severity: 'warning',
-    expr: `${condition('CertificateExpiring')} == 1`,
+    // The services of a cloud share one CA.
+    expr: `count by (namespace) (${condition('CertificateExpiring')} == 1)`,
     for: '10m',
-    summary: `The API certificate of ${resource} expires soon or has expired`,
+    summary: '{{ $value }} API certificate(s) in {{ $labels.namespace }} expire soon or have expired',
     meaning:
       'An API certificate, or a CA in its chain, has not been renewed in time. For a 90-day certificate, the alert starts 15 days before expiry. After expiry, clients cannot connect to the API.',
     steps: [
-      'Run `kubectl describe -n NAMESPACE KIND/NAME`. The condition `CertificateExpiring` names the certificate and its expiry time.',
+      'Run `kubectl describe openstack -n NAMESPACE`. The condition `CertificateExpiring` of each affected service names the certificate and its expiry time.',
       'If your CA expires, [replace it](../secure/tls.md#rotate-or-replace-a-ca). Otherwise, see [Troubleshoot certificates](../secure/tls.md#troubleshoot-certificates).',
     ],
   },
@@ -233,7 +240,7 @@ export function renderAlertRunbooks(): string {
   const page = [
     '# Alert runbooks',
     '<!-- Generated by `npm run generate` from scripts/monitoring/alerts.ts. Do not edit. -->',
-    'This page describes each Prometheus alert of the Helm chart and how to resolve it. To enable the alerts, see [Monitoring and alerts](../operate/monitoring.md). In the commands, replace `NAMESPACE`, `KIND`, `NAME` and `NODE` with the labels of the alert.',
+    'This page describes each Prometheus alert of the Helm chart and how to resolve it. To enable the alerts, see [Monitoring and alerts](../operate/monitoring.md). In the commands, replace `NAMESPACE` and `NODE` with the labels of the alert.',
     ['| Alert | Severity | Fires after |', '| --- | --- | --- |', ...rows].join('\n'),
     ...alerts.flatMap(({ name, meaning, steps }) => [
       `## ${name}`,

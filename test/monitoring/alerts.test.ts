@@ -37,7 +37,6 @@ const names: Labels = { OpenStackControlPlane: 'c', OVNNetwork: 'c-ovn' };
 const forKinds = (alertname: string, kinds: readonly string[], labels: Labels = {}): Labels[] =>
   kinds.map((kind) => ({ alertname, kind, namespace, name: names[kind] ?? `c-${kind.toLowerCase()}`, ...labels }));
 const controlPlane = 'OpenStackControlPlane';
-const services = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
 const highAvailability = { availability: 'HA' };
 
 const withFaults =
@@ -70,8 +69,34 @@ const scenarios: readonly Scenario[] = [
   { title: 'a planned upgrade with high availability', spec: highAvailability, run: upgradeSlowly, alerts: [] },
   {
     title: 'a crashing API',
-    run: withFaults(20, 'pod-crash:c-glance-api'),
-    alerts: ['OpenStackUnavailable', 'OpenStackStalled'].flatMap((alert) => forKinds(alert, ['Glance', controlPlane])),
+    run: withFaults(20, 'pod-crash:c-keystone-api'),
+    alerts: forKinds('OpenStackUnavailable', ['Keystone']),
+  },
+  {
+    title: 'a crashing database and an API that crashes with it',
+    run: withFaults(20, 'pod-crash:c-mariadb-server', 'pod-crash:c-keystone-api'),
+    alerts: forKinds('OpenStackUnavailable', ['MariaDB']),
+  },
+  {
+    title: 'a crashing API while the database has only lost its redundancy',
+    spec: highAvailability,
+    run: (cloud) => {
+      cloud.world.faults.inject('pod-crash:c-keystone-api');
+      return withUnreadyPods('c-mariadb-1')(cloud);
+    },
+    alerts: [
+      ...forKinds('OpenStackClusterMemberDown', ['MariaDB'], { workflow: 'Membership' }),
+      ...forKinds('OpenStackUnavailable', ['Keystone']),
+    ],
+  },
+  {
+    title: 'a crashing API whose custom resource is paused',
+    run: async (cloud) => {
+      const metadata = { annotations: { [Annotation.paused]: 'true' } };
+      await cloud.admin.mergePatch(cloud.typeOf('Glance'), { namespace, name: 'c-glance' }, { metadata });
+      await withFaults(5, 'pod-crash:c-glance-api')(cloud);
+    },
+    alerts: forKinds('OpenStackUnavailable', [controlPlane]),
   },
   {
     title: 'a missing Secret',
@@ -79,13 +104,13 @@ const scenarios: readonly Scenario[] = [
       await change({ keystone: { adminPasswordSecretName: 'missing' } });
       await recording.record(20);
     },
-    alerts: forKinds('OpenStackDegraded', [...services, controlPlane]),
+    alerts: forKinds('OpenStackDegraded', ['Keystone']),
   },
   {
     title: 'a first deployment that does not finish',
     initialFault: 'pod-not-ready:c-glance-api',
     run: withFaults(80),
-    alerts: forKinds('OpenStackNotReady', ['Glance', controlPlane]),
+    alerts: forKinds('OpenStackNotReady', ['Glance']),
   },
   {
     title: 'a schema migration that does not finish',
@@ -93,14 +118,26 @@ const scenarios: readonly Scenario[] = [
       await cloud.change({ release: '2026.1' });
       await withFaults(250, 'job-hang:c-glance-db-sync')(cloud);
     },
-    alerts: ['OpenStackDegraded', 'OpenStackStalled'].flatMap((alert) => forKinds(alert, ['Glance', controlPlane])),
+    // The second alert replaces the first one.
+    alerts: ['OpenStackDegraded', 'OpenStackStalled'].flatMap((alert) => forKinds(alert, ['Glance'])),
   },
   {
     title: 'an upgrade that waits for a backup',
     run: async ({ change, recording }) => {
       await recording.record(2);
       await change({ release: '2026.1', backupBeforeUpgrade: { maxAgeMinutes: 1 } });
-      await recording.record(250);
+      await recording.record(20);
+    },
+    alerts: forKinds('OpenStackDegraded', [controlPlane]),
+  },
+  {
+    title: 'a rollout that keeps starting again',
+    run: async ({ world, change, recording }) => {
+      world.overridePodBehavior(({ metadata }) => metadata.labels?.['round'] !== undefined, { neverReady: true });
+      for (let round = 0; round < 31; round++) {
+        await change({ keystone: { podLabels: { round: String(round) } } });
+        await recording.record(8);
+      }
     },
     alerts: forKinds('OpenStackChangeSlow', [controlPlane]),
   },
@@ -118,25 +155,19 @@ const scenarios: readonly Scenario[] = [
       );
       return recording.record(40);
     },
-    alerts: forKinds('OpenStackDegraded', ['Nova', controlPlane]),
+    alerts: forKinds('OpenStackDegraded', ['Nova']),
   },
   {
     title: 'one failed Galera member',
     spec: highAvailability,
     run: withUnreadyPods('c-mariadb-1'),
-    alerts: [
-      ...forKinds('OpenStackClusterMemberDown', ['MariaDB'], { workflow: 'Membership' }),
-      ...forKinds('OpenStackDegraded', ['MariaDB', ...services, controlPlane]),
-    ],
+    alerts: forKinds('OpenStackClusterMemberDown', ['MariaDB'], { workflow: 'Membership' }),
   },
   {
     title: 'two failed Galera members',
     spec: highAvailability,
     run: withUnreadyPods('c-mariadb-1', 'c-mariadb-2'),
-    alerts: [
-      ...forKinds('OpenStackQuorumLost', ['MariaDB'], { workflow: 'Membership' }),
-      ...forKinds('OpenStackUnavailable', ['MariaDB', ...services, controlPlane]),
-    ],
+    alerts: forKinds('OpenStackQuorumLost', ['MariaDB'], { workflow: 'Membership' }),
   },
   {
     title: 'an expired backup',
@@ -169,7 +200,7 @@ const scenarios: readonly Scenario[] = [
       await change({ tls: { enabled: true, caSecretName: 'ca' } });
       await recording.record(30);
     },
-    alerts: forKinds('OpenStackCertificateExpiring', services),
+    alerts: [{ alertname: 'OpenStackCertificateExpiring', namespace }],
   },
   {
     title: 'a nearly full volume, next to one of another application',
@@ -202,7 +233,7 @@ const scenarios: readonly Scenario[] = [
     },
     alerts: [
       { alertname: 'OpenStackOperatorReconcileErrors', job, controller: 'Glance' },
-      ...forKinds('OpenStackUnavailable', ['Glance', controlPlane]),
+      ...forKinds('OpenStackUnavailable', ['Glance']),
     ],
   },
 ];
@@ -267,7 +298,16 @@ function expectFiredAlerts(recording: MetricsRecording, alerts: readonly Labels[
     eval_time: `${recording.minutes - 1}m`,
     exp_samples: alerts.map((labels) => ({ labels: selector(labels), value: 1 })),
   };
-  const test = { interval: '1m', input_series: recording.toInputSeries(), promql_expr_test: [firedAlerts] };
+  const simultaneousAlerts = {
+    ...firedAlerts,
+    expr: 'max_over_time(count by (kind, name) (ALERTS{alertstate="firing", kind!=""})[1d:1m]) > 1',
+    exp_samples: [],
+  };
+  const test = {
+    interval: '1m',
+    input_series: recording.toInputSeries(),
+    promql_expr_test: [firedAlerts, simultaneousAlerts],
+  };
   writeFileSync(join(directory, 'rules.json'), JSON.stringify(ruleFile));
   writeFileSync(join(directory, 'test.json'), JSON.stringify({ rule_files: ['rules.json'], tests: [test] }));
   const result = spawnSync(promtool, ['test', 'rules', 'test.json'], { cwd: directory, encoding: 'utf8' });

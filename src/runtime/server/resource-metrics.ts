@@ -3,6 +3,7 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { nodesStatusSchema } from '../../machines/engine/status/nodes.ts';
 import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { type OperatorDefinition, getOperatorOf } from '../../machines/engine/operator-definition.ts';
+import { createInheritedConditionLister } from './inherited-conditions.ts';
 import { metricPrefix } from './metrics.ts';
 
 /** Returns the condition types that are exported as metrics, because they are useful for alerts. */
@@ -20,6 +21,10 @@ export const resourceMetricDefinitions = {
   },
   resource_condition: {
     help: 'Whether a status condition of a custom resource is True (1) or not (0).',
+    labelNames: [...resourceLabels, 'condition'],
+  },
+  resource_condition_inherited: {
+    help: 'Identifies the conditions with which a custom resource only repeats the problem of a dependency or component, or the planned change of its owner. The value is always 1.',
     labelNames: [...resourceLabels, 'condition'],
   },
   resource_unavailable_seconds: {
@@ -75,6 +80,7 @@ export function renderResourceMetrics(
   const lines: Record<keyof typeof resourceMetricDefinitions, string[]> = {
     resources: [],
     resource_condition: [],
+    resource_condition_inherited: inheritedConditionSeries(kinds, listResources),
     resource_unavailable_seconds: [],
     resource_job_failures: [],
     workflow_step: [],
@@ -124,6 +130,24 @@ export function renderResourceMetrics(
       return header + values.map((value) => `${metric}${value}\n`).join('');
     })
     .join('');
+}
+
+function inheritedConditionSeries(
+  kinds: readonly KindDefinition[],
+  listResources: (kind: KindDefinition) => readonly KubeObject[],
+): string[] {
+  const unready = kinds.flatMap((kind) =>
+    listResources(kind)
+      .filter((cr) => reportedState(cr) !== 'Ready')
+      .map((cr) => ({ kind, cr })),
+  );
+  const listInherited = createInheritedConditionLister(unready.map(({ cr }) => cr));
+  return unready.flatMap(({ kind, cr }) => {
+    const { namespace = '', name } = cr.metadata;
+    return listInherited(kind, cr).map(
+      (type) => `{kind="${cr.kind}",namespace="${namespace}",name="${name}",condition="${type}"} 1`,
+    );
+  });
 }
 
 function reportedState({ status }: StoredResource): string {
