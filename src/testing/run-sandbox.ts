@@ -41,7 +41,7 @@ export interface SandboxOptions {
   readonly once?: boolean;
   /** Prints no progress messages. */
   readonly quiet?: boolean;
-  /** Additional example commands to print at the start. */
+  /** Additional example commands to print with the URL of the web UI. */
   readonly commands?: readonly string[];
   /** Creates an additional page of the web UI. */
   readonly createExtension?: (world: SimulatedCluster) => WebUiExtension;
@@ -49,7 +49,7 @@ export interface SandboxOptions {
 
 /**
  * Starts a simulated cluster and runs the operator against its API server on the loopback interface. Applies the
- * manifests and prints each state transition. Ctrl+C removes all temporary files.
+ * manifests and prints their progress. Ctrl+C removes all temporary files.
  *
  * @returns The exit code of the process.
  */
@@ -79,10 +79,8 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
     try {
       const kubeconfig = join(tempDir, 'kubeconfig');
       writeFileSync(kubeconfig, renderKubeconfig(api.url, namespace), { mode: 0o600 });
-      printLine(`Started a simulated Kubernetes cluster at ${api.url} (local access only)`);
-      process.stdout.write(
-        usageHint([`export KUBECONFIG=${kubeconfig}`, `kubectl get ${category} -n ${namespace}`, ...commands]),
-      );
+      printProgress('Started a simulated Kubernetes cluster. Its delays are much shorter than real ones.');
+      const nextCommands = [`export KUBECONFIG=${kubeconfig}`, ...commands, `kubectl get ${category} -n ${namespace}`];
       const manifests = await prepareCluster(world, options, namespace);
       const shutdown = new AbortController();
       const settings = options.settings ?? operator.settings;
@@ -98,7 +96,7 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
         ownNamespace: operator.name,
         leaderElect: false,
         httpHost: '127.0.0.1',
-        logLevel: options.quiet ? 'error' : 'warn',
+        logLevel: 'error',
         logFormat: 'text',
         signal: shutdown.signal,
         // The web UI needs no authentication, because it listens only on loopback and the sandbox holds no real
@@ -115,23 +113,34 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
               extension: options.createExtension?.(world),
             }),
         },
-        // Transitions to Degraded are not printed, because the operator already logs them as warnings.
-        onTransition: (cr, { from, to, reason }) => {
-          if (to !== 'Degraded') printProgress(`${cr.kind}/${cr.metadata.name}  ${from} → ${to}: ${reason}`);
-        },
         onListening: (url) => {
-          printLine(`Web UI: ${url}`);
-          printProgress('All delays are simulated and much shorter than on a real cluster.');
+          const printUsage = (): void => void process.stdout.write(formatUsage(url, nextCommands));
+          printUsage();
+          printStateChanges(world, kinds, printProgress);
           applyAll(world, manifests, printProgress).then(
-            () =>
-              onAllReady(world, manifests, () => {
-                const count = kinds.flatMap(({ type }) => world.api.store.list(type)).length;
-                printProgress(
-                  `${count === 1 ? 'The resource is' : `All ${count} resources are`} Ready${options.once ? '' : '. Press Ctrl+C to stop the sandbox.'}`,
-                );
-                world.faults.warnings.forEach(printProgress);
-                if (options.once) shutdown.abort();
-              }),
+            () => {
+              onFirstMatch(
+                world,
+                manifests,
+                (crs) => crs.some(hasCondition('Stalled')),
+                () => {
+                  printProgress('A resource needs manual intervention');
+                  if (!options.quiet) printUsage();
+                },
+              );
+              onFirstMatch(
+                world,
+                manifests,
+                (crs) => crs.every(hasCondition('Ready')),
+                () => {
+                  const count = kinds.flatMap(({ type }) => world.api.store.list(type)).length;
+                  printProgress(`${count === 1 ? 'The resource is' : `All ${count} resources are`} Ready`);
+                  world.faults.warnings.forEach(printProgress);
+                  if (options.once) shutdown.abort();
+                  else if (!options.quiet) printUsage();
+                },
+              );
+            },
             (error: unknown) => {
               process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
               hasApplyFailed = true;
@@ -152,12 +161,29 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
   }
 }
 
-/**
- * Returns example commands for the user to paste into another terminal. They have no timestamp prefix, so whole lines
- * can be copied.
- */
-function usageHint(commands: readonly string[]): string {
-  return `\nTo inspect the cluster, run these commands in another terminal:\n\n${commands.map((command) => `  ${command}\n`).join('')}\n`;
+/** Returns the URL of the web UI and example commands. They have no timestamp, so whole lines can be copied. */
+function formatUsage(url: string, commands: readonly string[]): string {
+  const lines = commands.map((command) => `  ${command}\n`).join('');
+  return `\nWeb UI: ${url}\n\nTo inspect the cluster, run these commands in another terminal. To stop it, press Ctrl+C here.\n\n${lines}\n`;
+}
+
+/** Prints one short line when a custom resource changes its state or fails. The deployment steps count as one state. */
+function printStateChanges(
+  world: SimulatedCluster,
+  kinds: readonly KindDefinition[],
+  print: (line: string) => void,
+): void {
+  for (const { type, stepNames } of kinds) {
+    const describe = (cr: StoredResource | undefined): string => {
+      const { state = 'Pending', cause } = cr?.status ?? {};
+      const label = state === 'Pending' || stepNames.includes(state) ? 'In progress' : state;
+      return cause?.needs === 'Retry' || cause?.needs === 'UserAction' ? `${label} (${cause.reason})` : label;
+    };
+    world.api.store.subscribe(type, ({ type: change, object, previous }) => {
+      const state = change === 'DELETED' ? 'deleted' : describe(object);
+      if (state !== describe(previous)) print(`${object.kind}/${object.metadata.name}  ${state}`);
+    });
+  }
 }
 
 /**
@@ -220,22 +246,23 @@ async function applyAll(
   }
 }
 
-/** Calls `callback` once, when all custom resources in `manifests` are Ready for the first time. */
-function onAllReady(world: SimulatedCluster, manifests: readonly TypedManifest[], callback: () => void): void {
-  const isReady = ({ type, object: { metadata } }: TypedManifest): boolean => {
-    const live: StoredResource | undefined = world.api.find(type, {
-      namespace: metadata.namespace ?? '',
-      name: metadata.name,
-    });
-    const { conditions = [] } = live?.status ?? {};
-    return conditions.some(({ type: name, status }) => name === 'Ready' && status === 'True');
-  };
+function hasCondition(name: string): (cr: StoredResource | undefined) => boolean {
+  return (cr) => cr?.status?.conditions?.some(({ type, status }) => type === name && status === 'True') === true;
+}
+
+/** Calls `callback` once, when the live custom resources of `manifests` satisfy `matches` for the first time. */
+function onFirstMatch(
+  world: SimulatedCluster,
+  manifests: readonly TypedManifest[],
+  matches: (crs: readonly (StoredResource | undefined)[]) => boolean,
+  callback: () => void,
+): void {
   const crs = manifests.filter(({ type }) => type.group !== '');
   const unsubscribe = world.api.store.subscribe(undefined, () => {
-    if (!crs.every(isReady)) return;
+    if (!matches(crs.map(({ type, object }) => world.api.find(type, object.metadata)))) return;
     unsubscribe();
-    // Wait briefly, so that the last Ready transition is printed before `callback` runs.
-    systemClock.after(50, callback);
+    // Let the other subscribers print the same change first.
+    queueMicrotask(callback);
   });
 }
 

@@ -45,8 +45,10 @@ it('shows a control plane starting up, including which service blocks it and why
     });
     await sandbox.waitFor('all nine services are Ready', async () => / 9\/9\b/.test(await kubectl('get', 'oscp')));
     await sandbox.waitFor('the sandbox logs that all resources are Ready', () =>
-      /\d s {2}[^\d/\n]*\b10\b.*Ready/.test(sandbox.output),
+      /\d s {2}[^\d/\n]*\b10\b.*Ready\n[^]*Web UI: http[^]*export KUBECONFIG=/.test(sandbox.output),
     );
+    expect(new Set(sandbox.output.match(/http:\S+/g)).size).toBe(1);
+    expect(sandbox.output).not.toMatch(/\d s {2}.{90}/);
   } finally {
     rmSync(folder, { recursive: true });
     expect(await sandbox.stop()).toBe(0);

@@ -1,5 +1,5 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { apiVersionOf, type KubeObject } from '../../src/kube/object.ts';
@@ -66,9 +66,9 @@ export class SandboxProcess {
     return /KUBECONFIG=(\S+)/.exec(this.#output)?.[1] ?? '';
   }
 
-  /** The URL of the simulated API server, which is the first URL in the output. */
+  /** The URL of the simulated API server. */
   get url(): string {
-    return /http:\/\/[\d.]+:\d+/.exec(this.#output)?.[0] ?? '';
+    return /http:\/\/[\d.]+:\d+/.exec(readFileSync(this.kubeconfig, 'utf8'))?.[0] ?? '';
   }
 
   /** Runs kubectl and returns its standard output. If it fails, `error: ` and its standard error are appended. */
