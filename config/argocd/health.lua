@@ -14,12 +14,17 @@ end
 local order = {
   { "Paused", "Suspended" },
   { "Stalled", "Degraded" },
+  { "Degraded", "Degraded" },
   { "Progressing", "Progressing" },
   { "Ready", "Healthy" },
 }
 for _, entry in ipairs(order) do
   local condition = conditions[entry[1]]
   if condition ~= nil and condition.status == "True" then
+    if entry[2] == "Degraded" then
+      local command = "kubectl openstack why -n " .. obj.metadata.namespace
+      return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+    end
     return { status = entry[2], message = condition.message }
   end
 end

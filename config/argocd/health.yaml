@@ -22,12 +22,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -49,12 +54,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -76,12 +86,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -103,12 +118,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -130,12 +150,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -157,12 +182,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -184,12 +214,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -211,12 +246,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -238,12 +278,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -265,12 +310,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -292,12 +342,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -319,12 +374,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -346,12 +406,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -373,12 +438,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -400,12 +470,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -427,12 +502,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end
@@ -454,12 +534,17 @@ data:
     local order = {
       { "Paused", "Suspended" },
       { "Stalled", "Degraded" },
+      { "Degraded", "Degraded" },
       { "Progressing", "Progressing" },
       { "Ready", "Healthy" },
     }
     for _, entry in ipairs(order) do
       local condition = conditions[entry[1]]
       if condition ~= nil and condition.status == "True" then
+        if entry[2] == "Degraded" then
+          local command = "kubectl openstack why -n " .. obj.metadata.namespace
+          return { status = "Degraded", message = (status.diagnosis or condition.message) .. " (Details: " .. command .. ")" }
+        end
         return { status = entry[2], message = condition.message }
       end
     end

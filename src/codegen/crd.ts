@@ -102,7 +102,7 @@ const scaleStatus: Record<string, Schema> = {
     type: 'integer',
     format: 'int32',
     description:
-      'Desired number of Pods, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.',
+      'Observed number of Pods, including unready ones, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.',
   },
   selector: {
     type: 'string',

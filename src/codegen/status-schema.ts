@@ -271,6 +271,10 @@ export function buildStatusSchema(application: string, kindFields: Properties): 
         MAX_MESSAGE_LENGTH,
         'Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.',
       ),
+      diagnosis: text(
+        MAX_MESSAGE_LENGTH,
+        'Cause of the current fault of this custom resource or of one of its components, and the suggested action.',
+      ),
       cause: {
         ...cause,
         description:

@@ -1,5 +1,5 @@
 import type { FailedJobAttempts, LockClaim } from './status/stored-status.ts';
-import { type KubeObject, type WithPodTemplate, Builtin } from '../../kube/object.ts';
+import { type KubeObject, asWorkload, Builtin } from '../../kube/object.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
 import {
   expandInstances,
@@ -308,13 +308,14 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
 function scaleStatus(kind: KindDefinition, scope: RenderContext<unknown>): { replicas?: number; selector?: string } {
   const workload = kind.managedResources.find(({ id }) => id === kind.plan.scaleTarget);
   if (workload === undefined) return {};
-  const live: WithPodTemplate | undefined = scope.lookup.get(workload.type, {
+  const object = scope.lookup.get(workload.type, {
     namespace: scope.namespace,
     name: workload.name(scope),
   });
+  const live = asWorkload(object);
   const labels = Object.entries(selectorLabels(scope, workload.id));
   return {
-    replicas: live?.spec?.replicas ?? 0,
+    replicas: live?.kind === 'DaemonSet' ? 0 : (live?.status?.replicas ?? 0),
     selector: labels.map(([name, value]) => `${name}=${value}`).join(','),
   };
 }

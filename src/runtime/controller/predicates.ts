@@ -83,13 +83,15 @@ export function serializeSecretDigests(object: Partial<CachedSecret> | undefined
   return JSON.stringify(object?.digests ?? {});
 }
 
-/** The status fields that every kind has. All other status fields are outputs that other resources read. */
+/** The status fields that the engine writes. All other status fields are outputs that other resources read. */
 const commonStatusFields: readonly string[] = [
   'conditions',
   'observedGeneration',
   'state',
   'step',
   'workflows',
+  'replicas',
+  'diagnosis',
   'waitingFor',
   'cause',
   'outages',
@@ -155,8 +157,8 @@ function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string
   ]);
 }
 
-/** Serializes the state and the Ready message, which owners and dependents copy into their own status. */
+/** Serializes the state and the messages, which owners and dependents copy into their own status. */
 function messageFingerprint(cr: StoredResource): string {
-  const { state, step, conditions = [] } = cr.status ?? {};
-  return JSON.stringify([state, step, conditions.find(({ type }) => type === 'Ready')?.message]);
+  const { state, step, diagnosis, conditions = [] } = cr.status ?? {};
+  return JSON.stringify([state, step, diagnosis, conditions.find(({ type }) => type === 'Ready')?.message]);
 }

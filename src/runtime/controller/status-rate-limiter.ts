@@ -39,7 +39,7 @@ export class StatusRateLimiter {
 /**
  * Returns true if a status change is minor enough to be written later. A minor change affects only:
  * - messages and reasons
- * - fields that summarize other resources (`aggregatedFields`)
+ * - fields that summarize other resources (`replicas` and `aggregatedFields`)
  * - the first completion of a managed object such as a Job (the next reconcile detects it again)
  */
 export function isMessageOnlyChange(
@@ -59,7 +59,7 @@ export function isMessageOnlyChange(
  * Changes to these status fields can be written later. `signature` qualifies because the next reconcile recomputes the
  * signed list of completed work.
  */
-const messageFields: readonly string[] = ['message', 'reason', 'waitingFor', 'cause', 'signature'];
+const messageFields: readonly string[] = ['message', 'reason', 'waitingFor', 'diagnosis', 'cause', 'signature'];
 
 /**
  * Copies a status and removes the fields that need no immediate write, such as messages. The JSON round trip makes
@@ -69,7 +69,7 @@ function stripMessages(status: unknown, aggregatedFields: readonly string[], pre
   const stripped = JSON.parse(
     JSON.stringify(status, (key, value: unknown) => (messageFields.includes(key) ? undefined : value)),
   );
-  for (const name of aggregatedFields) delete stripped[name];
+  for (const name of ['replicas', ...aggregatedFields]) delete stripped[name];
   const completed = completedResources(stripped);
   for (const resourceId of Object.keys(completed))
     if (!(resourceId in previouslyCompleted)) delete completed[resourceId];

@@ -113,3 +113,19 @@ it('reports a scale-up as Progressing until its Pods have been unready for 10 mi
   recover();
   await waitFor(() => isReady(resource('OpenStackControlPlane')));
 });
+
+it('reports scaling by an autoscaler as Progressing, and only existing Pods in status.replicas', async () => {
+  const scale = (replicas: number) =>
+    cloud.admin.mergePatch(cloud.typeOf('Keystone'), resource('Keystone')!.metadata, { spec: { replicas } });
+  for (const replicas of [3, 1, 4, 2]) {
+    await scale(replicas);
+    await waitFor(() => statusOf('Keystone')['replicas'] === replicas);
+  }
+  await waitForState('OpenStackControlPlane', 'Ready');
+  expect([...statesOf()].toSorted()).toEqual(['Progressing', 'Ready']);
+
+  cloud.world.faults.inject('quota-exceeded:pods');
+  await scale(5);
+  await waitForState('Keystone', 'Degraded');
+  expect(statusOf('Keystone')['replicas']).toBe(2);
+});

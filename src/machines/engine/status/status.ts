@@ -5,6 +5,7 @@ import { type Checkpoint } from '../checkpoint.ts';
 import { evaluateGuard, type MachineDecision } from '../machine/next-state.ts';
 import { findFault, findUnhealthyStep, type MachineInput, type StepStatus } from '../machine/machine-input.ts';
 import { findLeadingWorkflow } from '../workflow.ts';
+import { diagnoseOwnFault } from './diagnosis.ts';
 import { assessHealth, type HealthAssessment } from './health.ts';
 import type { ObservedState } from '../observe.ts';
 import { outageRecordingTime, updateOutages, type OutageInput } from './outages.ts';
@@ -108,6 +109,7 @@ export function buildStatus(
     state: health.label,
     ...omitUndefined({
       step: progress?.step,
+      diagnosis: diagnoseOwnFault(kind.operator.runbook, desiredConditions),
       waitingFor: blocker && truncateMessage(blocker.message),
       cause,
       outages: omitIfEmpty(outages),
@@ -259,7 +261,10 @@ function buildOutageInput(
   };
 }
 
-/** Builds `status.cause`. It keeps the previous `since` while the object and the reason are unchanged. */
+/**
+ * Builds `status.cause`. It keeps the previous `since` while the object and the reason are unchanged. The reason of a
+ * Pod is ignored, because it alternates during one failure, for example between Error and CrashLoopBackOff.
+ */
 function buildCause(
   { operator }: KindDefinition,
   cr: KubeObject,
@@ -269,7 +274,7 @@ function buildCause(
 ): NotReadyCause {
   const { kind, name } = blocker.involvedObject ?? { kind: cr.kind, name: cr.metadata.name };
   const { reason } = blocker;
-  const isSame = previous?.kind === kind && previous.name === name && previous.reason === reason;
+  const isSame = previous?.kind === kind && previous.name === name && (kind === 'Pod' || previous.reason === reason);
   const since = isSame ? previous.since : toKubernetesTime(blocker.since ?? now);
   return { kind, name, reason, since, needs: classifyBlocker(operator.runbook, blocker) };
 }

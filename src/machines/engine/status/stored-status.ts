@@ -94,6 +94,8 @@ export interface CustomResourceStatus {
    * A human-readable description of what prevents the resource from being Ready. `cause` is the machine-readable form.
    */
   readonly waitingFor?: string;
+  /** The cause of a fault of the resource or of one of its components, and the suggested action. */
+  readonly diagnosis?: string;
   readonly cause?: NotReadyCause;
   /** The periods in which the previously Ready resource was not Ready, oldest first. */
   readonly outages?: readonly Outage[];

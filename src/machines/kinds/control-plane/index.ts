@@ -7,6 +7,7 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { defineKind, type ConditionInput, type KindDefinition, type ReconcileStep } from '../../engine/kind.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
+import { diagnoseComponents } from '../../engine/status/diagnosis.ts';
 import { isPrivilegeMissing } from '../../engine/status/nodes.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { auditConditionType } from '../../openstack/service/audit.ts';
@@ -224,7 +225,9 @@ function buildStatus(scope: RenderContext<Spec>, enabled: readonly ControlPlaneC
   const { publicEndpoint } = getComponent(scope, keystone, 'keystone')?.status ?? {};
   const services = enabled.map((component) => getComponentStatus(scope, component));
   const firstPending = enabled.find(({ id }) => scope.checkpoint.completed[id] !== 'Ready');
+  const diagnosis = diagnoseComponents(enabled.flatMap(({ kind, id }) => getComponent(scope, kind, id) ?? []));
   return {
+    ...(diagnosis === undefined ? {} : { diagnosis }),
     phase: firstPending === undefined ? 'Ready' : phaseOf(firstPending),
     ...(computes === undefined ? {} : { computes }),
     ...(publicEndpoint === undefined ? {} : { publicEndpoint }),
