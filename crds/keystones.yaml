@@ -231,7 +231,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                       message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                  description: Additional labels of the Pods.
+                  description: Additional labels of the Pods. A change restarts the Pods.
                   type: object
                   additionalProperties:
                     type: string
@@ -241,7 +241,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                       message: keys must not start with openstack.k8s.io/ or select a security profile
-                  description: Additional annotations of the Pods.
+                  description: Additional annotations of the Pods. A change restarts the Pods.
                   type: object
                   additionalProperties:
                     type: string
@@ -572,7 +572,7 @@ spec:
                         description: Account with which Keystone searches the directory.
                       bindPasswordSecretRef:
                         type: object
-                        description: Secret that contains its password in the key `bindPassword`.
+                        description: Secret that contains the password of the bindDN account in the key `bindPassword`.
                         properties:
                           name:
                             type: string
@@ -863,7 +863,7 @@ spec:
                         properties:
                           claim:
                             default: groups
-                            description: Name of the claim. Defaults to groups.
+                            description: Name of the OpenID Connect claim that must contain `value` for this entry to apply to a user. Defaults to groups.
                             type: string
                             maxLength: 128
                             pattern: ^[A-Za-z][A-Za-z0-9_:/.-]*$
@@ -1138,6 +1138,10 @@ spec:
                   type: string
                   maxLength: 32768
                   description: Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.
+                diagnosis:
+                  type: string
+                  maxLength: 32768
+                  description: Cause of the current fault of this custom resource or of one of its components, and the suggested action.
                 cause:
                   type: object
                   properties:
@@ -1323,7 +1327,7 @@ spec:
                 replicas:
                   type: integer
                   format: int32
-                  description: Desired number of Pods, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.
+                  description: Observed number of Pods, including unready ones, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.
                 selector:
                   type: string
                   maxLength: 1024

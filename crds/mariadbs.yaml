@@ -222,7 +222,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                       message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                  description: Additional labels of the Pods.
+                  description: Additional labels of the Pods. A change restarts the Pods.
                   type: object
                   additionalProperties:
                     type: string
@@ -232,7 +232,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                       message: keys must not start with openstack.k8s.io/ or select a security profile
-                  description: Additional annotations of the Pods.
+                  description: Additional annotations of the Pods. A change restarts the Pods.
                   type: object
                   additionalProperties:
                     type: string
@@ -441,6 +441,10 @@ spec:
                   type: string
                   maxLength: 32768
                   description: Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.
+                diagnosis:
+                  type: string
+                  maxLength: 32768
+                  description: Cause of the current fault of this custom resource or of one of its components, and the suggested action.
                 cause:
                   type: object
                   properties:
@@ -604,7 +608,7 @@ spec:
                 replicas:
                   type: integer
                   format: int32
-                  description: Desired number of Pods, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.
+                  description: Observed number of Pods, including unready ones, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.
                 selector:
                   type: string
                   maxLength: 1024

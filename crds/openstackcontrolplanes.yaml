@@ -638,7 +638,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                  description: Labels that a node must have to run the Pods of the control plane. Does not apply to node agents, such as nova-compute and ovn-controller. A component that sets the same field uses its own value instead.
+                  description: Labels that a node must have to run the Pods of the control plane. Does not apply to node agents, such as nova-compute and ovn-controller. A change restarts the Pods, which interrupts each component that has only one replica. A component that sets the same field uses its own value instead.
                   type: object
                   additionalProperties:
                     type: string
@@ -648,7 +648,7 @@ spec:
                       - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                         message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
                 tolerations:
-                  description: Tolerations of all Pods, including the node agents. A component that sets the same field uses its own value instead.
+                  description: Tolerations of all Pods, including the node agents. A change restarts the Pods, which interrupts each component that has only one replica. A component that sets the same field uses its own value instead.
                   maxItems: 16
                   type: array
                   items:
@@ -702,7 +702,7 @@ spec:
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                     - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                       message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                  description: Additional labels of all Pods. A component can add keys and override values in its field of the same name, up to 16 keys in total.
+                  description: Additional labels of all Pods. A change restarts the Pods, which interrupts each component that has only one replica. A component can add keys and override values in its field of the same name, up to 16 keys in total.
                   type: object
                   additionalProperties:
                     type: string
@@ -718,7 +718,7 @@ spec:
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                     - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                       message: keys must not start with openstack.k8s.io/ or select a security profile
-                  description: Additional annotations of all Pods. A component can add keys and override values in its field of the same name, up to 16 keys in total.
+                  description: Additional annotations of all Pods. A change restarts the Pods, which interrupts each component that has only one replica. A component can add keys and override values in its field of the same name, up to 16 keys in total.
                   type: object
                   additionalProperties:
                     type: string
@@ -1086,7 +1086,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1096,7 +1096,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1362,7 +1362,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1372,7 +1372,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1625,7 +1625,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1635,7 +1635,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1825,7 +1825,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1835,7 +1835,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1861,12 +1861,12 @@ spec:
                         type: string
                         maxLength: 1024
                     northboundDBReplicas:
-                      description: Number of Pods that run the OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
+                      description: Number of Pods that run the OVN northbound database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
                       type: integer
                       minimum: 0
                       maximum: 5
                     southboundDBReplicas:
-                      description: Number of Pods that run the OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
+                      description: Number of Pods that run the OVN southbound database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -2115,7 +2115,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -2125,7 +2125,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -2244,7 +2244,7 @@ spec:
                             description: Account with which Keystone searches the directory.
                           bindPasswordSecretRef:
                             type: object
-                            description: Secret that contains its password in the key `bindPassword`.
+                            description: Secret that contains the password of the bindDN account in the key `bindPassword`.
                             properties:
                               name:
                                 type: string
@@ -2535,7 +2535,7 @@ spec:
                             properties:
                               claim:
                                 default: groups
-                                description: Name of the claim. Defaults to groups.
+                                description: Name of the OpenID Connect claim that must contain `value` for this entry to apply to a user. Defaults to groups.
                                 type: string
                                 maxLength: 128
                                 pattern: ^[A-Za-z][A-Za-z0-9_:/.-]*$
@@ -2883,7 +2883,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -2893,7 +2893,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -3268,7 +3268,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -3278,7 +3278,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -3709,7 +3709,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -3719,7 +3719,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -4025,7 +4025,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -4035,7 +4035,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -4486,7 +4486,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -4496,7 +4496,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -4913,7 +4913,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -4923,7 +4923,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -5220,7 +5220,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -5230,7 +5230,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -5569,7 +5569,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -5579,7 +5579,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -5721,6 +5721,10 @@ spec:
                   type: string
                   maxLength: 32768
                   description: Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.
+                diagnosis:
+                  type: string
+                  maxLength: 32768
+                  description: Cause of the current fault of this custom resource or of one of its components, and the suggested action.
                 cause:
                   type: object
                   properties:

@@ -60,6 +60,8 @@ export interface ResourceDiagnosis {
   /** Other resources with the same root cause, as `Kind/name`. */
   readonly sameCause: readonly string[];
   readonly advice?: SuggestedAction;
+  /** Whether and how the running upgrade of the resource, or of its control plane, can be rolled back. */
+  readonly rollback?: string;
 }
 
 /** Builds the diagnosis of `entry`. `entries` is used to follow blocked dependencies to the root cause. */
@@ -87,7 +89,7 @@ export function diagnoseResource(
     name,
     health,
     state,
-    ...omitUndefined({ since, activity, step: summary.step, workflows }),
+    ...omitUndefined({ since, activity, step: summary.step, workflows, rollback: findRollback(entry, entries) }),
     available,
     message: getStatusMessage(summary),
     steps: kind.stepNames.flatMap((step) => {
@@ -108,6 +110,13 @@ export function diagnoseResource(
     sameCause: [],
     ...(advice === undefined || summary.ready === 'True' ? {} : { advice }),
   };
+}
+
+function findRollback(entry: ResourceEntry, entries: readonly ResourceEntry[]): string | undefined {
+  const { namespace, owner } = entry.summary;
+  const { cr } = (owner && findEntry(entries, namespace, owner)) ?? entry;
+  const rollback = readStoredStatus(cr)?.['rollback'];
+  return typeof rollback === 'string' ? rollback : undefined;
 }
 
 /**

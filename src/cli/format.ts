@@ -161,6 +161,7 @@ function formatDiagnosisDetails(diagnosis: ResourceDiagnosis, now: number): stri
         ? undefined
         : recoveryMessages[root.needs === 'Wait' && diagnosis.health === 'failed' ? 'Retry' : root.needs],
     ],
+    ['Rollback:', diagnosis.rollback],
     ['Same cause:', sameCause.length === 0 ? undefined : sameCause.join(', ')],
     ['Blocks:', blocks.length === 0 ? undefined : blocks.join(', ')],
   ];

@@ -356,8 +356,8 @@ describe('kubectl openstack', () => {
     const annotations = () => cliTestCluster.cr('Keystone', 'keystone')?.metadata.annotations;
     expect(await runCliCommand('rotate', 'keystone/keystone', 'db-password')).toBe(0);
     expect(annotations()?.[Annotation.rotate]).toMatch(/^db-password=\d{4}-/);
-    expect(await runCliCommand('rotate', 'keystone')).toBe(3);
-    expect(capturedStderr).toMatch(mentions('Keystone/keystone', 'db-password', 'admin-password', 'fernet-keys'));
+    expect(await runCliCommand('rotate', 'keystone')).toBe(0);
+    expect(capturedStdout).toMatch(mentions('Keystone/keystone', 'db-password', 'admin-password', 'fernet-keys'));
     expectOutputSnapshot();
   });
 

@@ -1,3 +1,4 @@
+import { isControlledBy } from '../../diagnosis/owned.ts';
 import { ExitCode, type CommandDefinition } from '../command.ts';
 import { annotateResource, resourceDisplayName, loadResource, resourceArgument } from '../resources.ts';
 import { Annotation } from '../../machines/openstack/operator.ts';
@@ -11,12 +12,19 @@ export const pauseCommand: CommandDefinition = {
   arguments: [resourceArgument],
   examples: { 'Pause Nova before you edit its Deployments manually': 'pause -n openstack nova/cloud-nova' },
   async run(context) {
-    const { entry } = await loadResource(context, 'text');
+    const { entry, all } = await loadResource(context, 'text');
     await annotateResource(context, entry, { [Annotation.paused]: 'true' });
     const resourceName = resourceDisplayName(entry);
     context.cli.print(
       `${resourceName} is now paused. The operator does not change the Kubernetes objects of this custom resource until you run kubectl openstack resume.\n`,
     );
+    const components = all.filter(
+      ({ cr }) => isControlledBy(cr, entry.cr) && cr.metadata.annotations?.[Annotation.paused] !== 'true',
+    );
+    if (components.length > 0) {
+      const names = components.map((component) => `  ${resourceDisplayName(component)}\n`).join('');
+      context.cli.print(`The operator still reconciles these components, unless you pause each of them:\n${names}`);
+    }
     return ExitCode.success;
   },
 };

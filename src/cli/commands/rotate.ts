@@ -2,6 +2,7 @@ import { Argument, Option } from 'commander';
 import { listRotationTargets } from '../../machines/engine/request-annotations.ts';
 import { FORCE_ROTATION_SUFFIX, ROTATION_PENDING } from '../../machines/engine/password-rotation.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import { isControlledBy } from '../../diagnosis/owned.ts';
 import { UsageError } from '../../usage-error.ts';
 import { selectResourceByArgs, type ResourceEntry } from '../resource-entries.ts';
 import { CommandError, ExitCode, type CommandDefinition } from '../command.ts';
@@ -32,8 +33,21 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
     const [resource = '', credential = ''] = args;
     const { all } = await loadResources(context, 'text');
     const entry = selectResourceByArgs(cli.kinds, all, [resource]);
-    if (!listRotationTargets(entry.kind).includes(credential)) throw new UsageError(describeChoices(entry, all));
     const resourceName = resourceDisplayName(entry);
+    if (credential === '') {
+      cli.print(`${describeChoices(entry, all)}\n`);
+      return ExitCode.success;
+    }
+    if (!listRotationTargets(entry.kind).includes(credential)) {
+      const owners = all.filter(({ kind }) => listRotationTargets(kind).includes(credential));
+      const commands = owners.map(
+        ({ summary: { namespace, kind, name } }) =>
+          `\n  kubectl openstack rotate -n ${namespace} ${kind.toLowerCase()}/${name} ${credential}`,
+      );
+      const hint =
+        owners.length === 0 ? describeChoices(entry, all) : `Specify the resource that owns it:${commands.join('')}`;
+      throw new UsageError(`${resourceName} has no credential '${credential}'. ${hint}`);
+    }
     const pending = readStoredStatus(entry.cr)?.conditions.find(({ type }) => type === ROTATION_PENDING);
     const previous = entry.cr.metadata.annotations?.[Annotation.rotate];
     // Refuse the request while another credential awaits rotation. The rotate annotation holds only one request, so the
@@ -52,15 +66,13 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
   },
 };
 
+/** Lists the credentials of a resource and of its components. */
 function describeChoices(entry: ResourceEntry, all: readonly ResourceEntry[]): string {
-  const resourceName = resourceDisplayName(entry);
-  const listCredentials = ({ kind }: ResourceEntry): string => listRotationTargets(kind).join(', ');
-  if (listCredentials(entry) !== '') return `Specify a credential of ${resourceName}: ${listCredentials(entry)}.`;
-  const others = all
-    .filter((other) => listCredentials(other) !== '')
-    .map((other) => `\n  ${resourceDisplayName(other)}: ${listCredentials(other)}`);
-  const message = `${resourceName} has no credentials to rotate.`;
-  if (others.length === 0) return message;
-  const credentialsByResource = others.join('');
-  return [message, `These custom resources have credentials that you can rotate:${credentialsByResource}`].join(' ');
+  const lines = [entry, ...all.filter(({ cr }) => isControlledBy(cr, entry.cr))].flatMap((each) => {
+    const credentials = listRotationTargets(each.kind);
+    return credentials.length === 0 ? [] : [`\n  ${resourceDisplayName(each)}: ${credentials.join(', ')}`];
+  });
+  return lines.length === 0
+    ? `${resourceDisplayName(entry)} has no credentials to rotate.`
+    : `You can rotate these credentials:${lines.join('')}`;
 }

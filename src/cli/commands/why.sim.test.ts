@@ -1,5 +1,11 @@
 import { afterEach, expect, it } from 'vitest';
-import { capturedStdout, cliTestCluster, runCliCommand, startCliFixture } from '../../../test/support/terminal.ts';
+import {
+  capturedStderr,
+  capturedStdout,
+  cliTestCluster,
+  runCliCommand,
+  startCliFixture,
+} from '../../../test/support/terminal.ts';
 import { conditionOf, isReady, keystoneStack, namespace } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
 import type { ResourceDiagnosis } from '../diagnosis.ts';
@@ -31,6 +37,34 @@ it('reports that an upgrade needs a backup, and does not blame Keystone', async 
     advice: {},
   });
   expect(conditionOf(cliTestCluster.cr(controlPlane, 'c'), 'Stalled')?.status).not.toBe('True');
+});
+
+it('shows the rollback option while an upgrade is blocked', async () => {
+  await startCliFixture([[controlPlane, 'c', fakeCloud]]);
+  expect((await why('oscp/c')).rollback).toBeUndefined();
+  cliTestCluster.world.faults.inject('job-fail:c-keystone-db-sync');
+  await patch(controlPlane, 'c', { spec: { release: '2026.1' } });
+  await waitFor(() => cliTestCluster.cr(controlPlane, 'c')?.status?.state === 'Degraded');
+  await runCliCommand('why');
+  expect(capturedStdout).toMatch(/Rollback: .*"2025\.2"/);
+});
+
+it('names the components of a control plane in the output of rotate and pause', async () => {
+  await startCliFixture([[controlPlane, 'c', fakeCloud]]);
+  expect(await runCliCommand('rotate', 'oscp/c', 'admin-password')).toBe(3);
+  expect(capturedStderr).toContain(`rotate -n ${namespace} keystone/c-keystone admin-password`);
+  for (const command of ['rotate', 'pause']) {
+    expect(await runCliCommand(command, 'oscp/c')).toBe(0);
+    expect(capturedStdout).toContain('Keystone/c-keystone');
+  }
+});
+
+it('reports one start time throughout a crash loop', async () => {
+  await startCliFixture(keystoneStack);
+  cliTestCluster.world.faults.inject('pod-crash:keystone-api');
+  await cliTestCluster.clock.advance(200_000);
+  const { since = '', root } = await why('keystone/keystone');
+  expect(Math.abs(Date.parse(root?.since ?? '') - Date.parse(since))).toBeLessThan(2000);
 });
 
 it.each([

@@ -6,15 +6,18 @@ import { extraMetadataFields, schedulingFields } from '../../openstack/config/sp
 
 const { labels, annotations } = extraMetadataFields('apiServer');
 const replaced = 'A component that sets the same field uses its own value instead.';
+const restarts = 'A change restarts the Pods, which interrupts each component that has only one replica.';
 const merged = 'A component can add keys and override values in its field of the same name, up to 16 keys in total.';
 
 export const cloudPodSettingsFields = {
   nodeSelector: schedulingFields.nodeSelector.describe(
-    `Labels that a node must have to run the Pods of the control plane. Does not apply to node agents, such as nova-compute and ovn-controller. ${replaced}`,
+    `Labels that a node must have to run the Pods of the control plane. Does not apply to node agents, such as nova-compute and ovn-controller. ${restarts} ${replaced}`,
   ),
-  tolerations: schedulingFields.tolerations.describe(`Tolerations of all Pods, including the node agents. ${replaced}`),
-  podLabels: labels.describe(`Additional labels of all Pods. ${merged}`),
-  podAnnotations: annotations.describe(`Additional annotations of all Pods. ${merged}`),
+  tolerations: schedulingFields.tolerations.describe(
+    `Tolerations of all Pods, including the node agents. ${restarts} ${replaced}`,
+  ),
+  podLabels: labels.describe(`Additional labels of all Pods. ${restarts} ${merged}`),
+  podAnnotations: annotations.describe(`Additional annotations of all Pods. ${restarts} ${merged}`),
   serviceLabels: labels.describe(`Additional labels of all Services. ${merged}`),
   serviceAnnotations: annotations.describe(`Additional annotations of all Services. ${merged}`),
 };

@@ -176,8 +176,8 @@ function withoutDefault(field: z.ZodType, description: string | undefined): z.Zo
 const optionalServiceDeletionPolicy =
   'Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.';
 
-const ovnReplicasDescription =
-  'Number of Pods that run the OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
+const describeOvnReplicas = (database: string): string =>
+  `Number of Pods that run the OVN ${database} database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.`;
 
 /**
  * Returns descriptions for the component fields whose value the control plane chooses. These fields have no schema
@@ -189,8 +189,8 @@ const describeFieldsWithoutDefault = (services: readonly OpenStackServiceKind[])
   release:
     'OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.',
   replicas: describeReplicasField(services),
-  northboundDBReplicas: ovnReplicasDescription,
-  southboundDBReplicas: ovnReplicasDescription,
+  northboundDBReplicas: describeOvnReplicas('northbound'),
+  southboundDBReplicas: describeOvnReplicas('southbound'),
   northdReplicas:
     'Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 2 if spec.availability is HA, and to 1 otherwise.',
 });

@@ -62,7 +62,9 @@ const ldapDomain = z
         "Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.",
       ),
     bindDN: singleLineField('bindDN', 255).describe('Account with which Keystone searches the directory.'),
-    bindPasswordSecretRef: secretRefField.describe('Secret that contains its password in the key `bindPassword`.'),
+    bindPasswordSecretRef: secretRefField.describe(
+      'Secret that contains the password of the bindDN account in the key `bindPassword`.',
+    ),
     users: z
       .strictObject({
         ...searchFields('inetOrgPerson', 'uid'),

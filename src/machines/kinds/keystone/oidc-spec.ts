@@ -60,7 +60,11 @@ export const oidcField = z
     mapping: z
       .array(
         z.strictObject({
-          claim: claimField('claim').default('groups').describe('Name of the claim. Defaults to groups.'),
+          claim: claimField('claim')
+            .default('groups')
+            .describe(
+              'Name of the OpenID Connect claim that must contain `value` for this entry to apply to a user. Defaults to groups.',
+            ),
           value: patternStringField(
             255,
             /^[^\x00-\x20;]([^\x00-\x1f;]*[^\x00-\x20;])?$/,

@@ -210,8 +210,10 @@ export const schedulingFields = {
     .describe(
       'Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across failure domains as well as across nodes.',
     ),
-  podLabels: componentMetadata.labels.describe('Additional labels of the Pods.'),
-  podAnnotations: componentMetadata.annotations.describe('Additional annotations of the Pods.'),
+  podLabels: componentMetadata.labels.describe('Additional labels of the Pods. A change restarts the Pods.'),
+  podAnnotations: componentMetadata.annotations.describe(
+    'Additional annotations of the Pods. A change restarts the Pods.',
+  ),
 };
 
 function requestWithinLimitRule(resourceName: 'cpu' | 'memory'): CelValidationRule {

@@ -127,7 +127,7 @@ export const runbook: Runbook = {
   IncompatibleRelease: {
     requiresUserAction: true,
     description:
-      'The operator cannot deploy the requested OpenStack release. The release is unknown, older than the current release, or too many releases ahead. Alternatively, the previous upgrade is still in progress. Set `spec.release` to the release that the condition message recommends.',
+      'The operator cannot deploy the requested OpenStack release. The condition message explains why. Set `spec.release` to the release that the message recommends.',
     docsPage: 'operate/upgrade.md',
     commands: [editSpecCommand],
   },

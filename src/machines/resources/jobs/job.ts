@@ -435,7 +435,8 @@ function supersedesRecordedRun<Spec>(job: JobState<Spec>, live: CachedJob): bool
 function describeRunReason<Spec>({ recorded, desired }: JobState<Spec>): string {
   if (recorded === undefined) return 'no successful run of the Job is recorded';
   const changed = changedJobInputs(stripInvalidationMarker(recorded), desired);
-  if (changed.length > 0) return `its inputs have changed (${changed.join(', ')})`;
+  if (changed.length > 0)
+    return `it last ran with a different value for ${changed.map((name) => `'${name}'`).join(' and ')}`;
   return isInvalidatedForNewData(recorded)
     ? 'the database or data volume was replaced or restored after the Job last ran'
     : 'the most recent run of the Job may have used outdated settings';
