@@ -59,10 +59,12 @@ it('names the components of a control plane in the output of rotate and pause', 
   }
 });
 
-it('reports one start time throughout a crash loop', async () => {
+it('reports one start time for a crash loop whose reason changes', async () => {
   await startCliFixture(keystoneStack);
   cliTestCluster.world.faults.inject('pod-crash:keystone-api');
-  await cliTestCluster.clock.advance(200_000);
+  await cliTestCluster.clock.advance(60_000);
+  cliTestCluster.world.faults.inject('pod-oom:keystone-api');
+  await waitFor(() => keystone()?.status?.cause?.reason === 'OOMKilled');
   const { since = '', root } = await why('keystone/keystone');
   expect(Math.abs(Date.parse(root?.since ?? '') - Date.parse(since))).toBeLessThan(2000);
 });
