@@ -1,5 +1,5 @@
+import { ignoreApiError } from '../kube/errors.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { isApiError } from '../kube/errors.ts';
 import { Builtin, type ResourceType, type Workload, type Pod, omitUndefined } from '../kube/object.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
 import { hasTerminalPhase } from '../machines/resources/pods/pods.ts';
@@ -64,8 +64,11 @@ export async function fetchPodReport(
 async function findProbeFailure(client: KubeClient, namespace: string, pod: Pod): Promise<PodReport['probe']> {
   const { uid = '' } = pod.metadata;
   const events =
-    (await ignoreMissingOrForbidden(listEventsForObject(client, { uid, namespace }, new AbortController().signal))) ??
-    [];
+    (await ignoreApiError(
+      listEventsForObject(client, { uid, namespace }, new AbortController().signal),
+      'NotFound',
+      'Forbidden',
+    )) ?? [];
   const unreadySince = Date.parse(
     pod.status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? '',
   );
@@ -81,13 +84,15 @@ async function findAffectedPod(
   namespace: string,
   { kind, name }: ResourceRef,
 ): Promise<Pod | undefined> {
-  if (kind === 'Pod') return ignoreMissingOrForbidden(client.get(Builtin.Pod, { namespace, name }));
+  if (kind === 'Pod') return ignoreApiError(client.get(Builtin.Pod, { namespace, name }), 'NotFound', 'Forbidden');
   const type = workloadTypes.find((candidate) => candidate.kind === kind);
-  const workload = type && (await ignoreMissingOrForbidden(client.get(type, { namespace, name })));
+  const workload = type && (await ignoreApiError(client.get(type, { namespace, name }), 'NotFound', 'Forbidden'));
   const labels = Object.entries(workload?.spec?.selector.matchLabels ?? {}).map((pair) => pair.join('='));
   if (labels.length === 0) return undefined;
-  const list = await ignoreMissingOrForbidden(
+  const list = await ignoreApiError(
     client.list(Builtin.Pod, { namespace, labelSelector: labels.join(','), limit: 100 }),
+    'NotFound',
+    'Forbidden',
   );
   return list?.items.find((pod) => !isPodReady(pod) && !hasTerminalPhase(pod));
 }
@@ -104,18 +109,10 @@ async function findUnreachableNode(
   client: KubeClient,
   name: string | undefined,
 ): Promise<PodReport['unreachableNode']> {
-  const node = name === undefined ? undefined : await ignoreMissingOrForbidden(client.get(Builtin.Node, { name }));
+  const node =
+    name === undefined ? undefined : await ignoreApiError(client.get(Builtin.Node, { name }), 'NotFound', 'Forbidden');
   const { conditions = [] } = node?.status ?? {};
   const ready = conditions.find(({ type }) => type === 'Ready');
   if (name === undefined || ready === undefined || ready.status === 'True') return undefined;
   return { name, since: ready.lastTransitionTime ?? '' };
-}
-
-async function ignoreMissingOrForbidden<T>(request: Promise<T>): Promise<T | undefined> {
-  try {
-    return await request;
-  } catch (error) {
-    if (isApiError(error, 'NotFound', 'Forbidden')) return undefined;
-    throw error;
-  }
 }

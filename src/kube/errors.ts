@@ -61,6 +61,19 @@ export function isApiError(error: unknown, ...reasons: ApiErrorReason[]): error 
   return error instanceof ApiError && (reasons.length === 0 || reasons.includes(error.reason));
 }
 
+/** Resolves to the result of `request`, or to undefined if it fails with one of the given reasons. */
+export async function ignoreApiError<T>(
+  request: Promise<T>,
+  ...reasons: [ApiErrorReason, ...ApiErrorReason[]]
+): Promise<T | undefined> {
+  try {
+    return await request;
+  } catch (error) {
+    if (isApiError(error, ...reasons)) return undefined;
+    throw error;
+  }
+}
+
 /** Returns true if a request was rejected because its namespace is terminating. Retrying cannot succeed. */
 export function isNamespaceTerminatingError(error: unknown): boolean {
   return isApiError(error, 'Forbidden') && error.causes.some(({ reason }) => reason === 'NamespaceTerminating');

@@ -1,9 +1,9 @@
 /** Reads the manifests and the operator's settings for a simulation. */
 import { readFileSync } from 'node:fs';
 import { Option } from 'commander';
+import { ignoreApiError } from '../../../kube/errors.ts';
 import { operatorConfigFromFlags, parseOperatorFlags } from '../../../flags.ts';
 import type { KubeClient } from '../../../kube/client.ts';
-import { isApiError } from '../../../kube/errors.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { OperatorConfig } from '../../../machines/engine/operator-definition.ts';
 import { Annotation, defaultOperatorConfig, openStackOperator } from '../../../machines/openstack/operator.ts';
@@ -64,10 +64,16 @@ export async function findOperator(
   namespace: string,
   override: OperatorConfig | undefined,
 ): Promise<{ operatorNamespace: string; settings: OperatorConfig; warnings: string[] }> {
-  const lists = await Promise.all(cli.kinds.map(({ type }) => ifReadable(client.list(type, { namespace, limit: 1 }))));
+  const lists = await Promise.all(
+    cli.kinds.map(({ type }) => ignoreApiError(client.list(type, { namespace, limit: 1 }), 'NotFound', 'Forbidden')),
+  );
   const [recorded] = lists.flatMap((list) => list?.items[0]?.metadata.annotations?.[Annotation.operator] ?? []);
   const operatorNamespace = recorded ?? (await findLeaseNamespace(client)) ?? defaultOperatorNamespace;
-  const lease = await ifReadable(client.get(Builtin.Lease, { namespace: operatorNamespace, name: operatorName }));
+  const lease = await ignoreApiError(
+    client.get(Builtin.Lease, { namespace: operatorNamespace, name: operatorName }),
+    'NotFound',
+    'Forbidden',
+  );
   const leader = readLeaderInfo(openStackOperator, lease);
   const warning =
     leader === undefined
@@ -79,15 +85,10 @@ export async function findOperator(
 
 async function findLeaseNamespace(client: KubeClient): Promise<string | undefined> {
   const { items = [] } =
-    (await ifReadable(client.list(Builtin.Lease, { fieldSelector: `metadata.name=${operatorName}` }))) ?? {};
+    (await ignoreApiError(
+      client.list(Builtin.Lease, { fieldSelector: `metadata.name=${operatorName}` }),
+      'NotFound',
+      'Forbidden',
+    )) ?? {};
   return items.length === 1 ? items[0]?.metadata.namespace : undefined;
-}
-
-async function ifReadable<T>(request: Promise<T>): Promise<T | undefined> {
-  try {
-    return await request;
-  } catch (error) {
-    if (isApiError(error, 'NotFound', 'Forbidden')) return undefined;
-    throw error;
-  }
 }

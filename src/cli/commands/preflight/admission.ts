@@ -1,11 +1,11 @@
 /** Checks the Pod Security level of the namespace, and submits the Pods of a cloud to the API server in a dry run. */
 import type { KubeClient } from '../../../kube/client.ts';
-import { isApiError } from '../../../kube/errors.ts';
+import { ignoreApiError, isApiError } from '../../../kube/errors.ts';
 import { asWorkload, Builtin, refOf, type KubeObject, type Workload } from '../../../kube/object.ts';
 import { KubernetesLabel } from '../../../machines/engine/annotations.ts';
 import { isCreateAllowed } from './installation.ts';
 import { isHypervisorRequired } from './node-requirements.ts';
-import { failed, formatNames, ignoreNotFound, orPassed, unknown, warning, type Finding } from './result.ts';
+import { failed, formatNames, orPassed, unknown, warning, type Finding } from './result.ts';
 
 const levelLabel = KubernetesLabel.podSecurity;
 const podName = 'openstack-preflight';
@@ -15,7 +15,7 @@ export async function checkAdmission(
   namespace: string,
   objects: readonly KubeObject[],
 ): Promise<readonly Finding[]> {
-  const live = await ignoreNotFound(client.get(Builtin.Namespace, { name: namespace }));
+  const live = await ignoreApiError(client.get(Builtin.Namespace, { name: namespace }), 'NotFound');
   const needsPrivileges = isHypervisorRequired(objects);
   if (live === undefined) {
     const label = needsPrivileges ? ` with the label ${levelLabel}=privileged` : '';
@@ -78,7 +78,7 @@ async function submitPod(client: KubeClient, workload: Workload) {
   } catch (error) {
     // An unreachable admission webhook causes a server error.
     if (!isApiError(error, 'Forbidden', 'Invalid', 'BadRequest', 'ServerError')) throw error;
-    const live = await ignoreNotFound(client.get<Workload>(Builtin[workload.kind], refOf(workload)));
+    const live = await ignoreApiError(client.get<Workload>(Builtin[workload.kind], refOf(workload)), 'NotFound');
     return [
       { name, message: error.message.replace(`create pods ${namespace}/${podName}: `, ''), exists: live !== undefined },
     ];

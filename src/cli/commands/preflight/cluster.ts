@@ -1,3 +1,4 @@
+import { ignoreApiError } from '../../../kube/errors.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import {
   apiVersionOf,
@@ -13,7 +14,7 @@ import { checkAdmission } from './admission.ts';
 import { checkCapacity } from './capacity.ts';
 import { checkGateways, checkIngressClasses } from './exposure.ts';
 import { renderCloud } from './render.ts';
-import { failed, ignoreNotFound, passed, runChecks, type CheckResult, type Finding } from './result.ts';
+import { failed, passed, runChecks, type CheckResult, type Finding } from './result.ts';
 import { checkStorage } from './storage.ts';
 
 /**
@@ -52,7 +53,10 @@ export function checkObjects(
 
 /** The Service of the API server always has the primary IP family of the cluster. */
 async function checkIPFamily(client: KubeClient): Promise<Finding[]> {
-  const service = await ignoreNotFound(client.get(Builtin.Service, { namespace: 'default', name: 'kubernetes' }));
+  const service = await ignoreApiError(
+    client.get(Builtin.Service, { namespace: 'default', name: 'kubernetes' }),
+    'NotFound',
+  );
   const family = service?.spec?.ipFamilies?.[0];
   // The sandbox has no such Service.
   if (family === undefined) return [];
@@ -76,7 +80,7 @@ function checkOptionalApis(client: KubeClient, namespace: string, objects: reado
   return Promise.all(
     needed.map(async ({ type, remedy }) => {
       const name = `${type.kind} (${apiVersionOf(type)})`;
-      const list = await ignoreNotFound(client.list<KubeObject>(type, { namespace, limit: 1 }));
+      const list = await ignoreApiError(client.list<KubeObject>(type, { namespace, limit: 1 }), 'NotFound');
       return list === undefined ? failed(`${name} is not installed.`, remedy) : passed(`${name} is installed.`);
     }),
   );

@@ -1,5 +1,6 @@
 /** Checks the Gateway or IngressClass that the routes of a cloud refer to. */
 import type { V1LabelSelector } from '@kubernetes/client-node';
+import { ignoreApiError } from '../../../kube/errors.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import {
   Builtin,
@@ -10,7 +11,7 @@ import {
   type ResourceType,
 } from '../../../kube/object.ts';
 import { matchesLabelSelector } from './objects.ts';
-import { failed, formatNames, ignoreNotFound, passed, warning, type Finding } from './result.ts';
+import { failed, formatNames, passed, warning, type Finding } from './result.ts';
 
 interface Listener {
   name: string;
@@ -52,7 +53,7 @@ async function checkGateway(
 ): Promise<Finding> {
   const { name = '', namespace = routeNamespace, sectionName } = routes[0]?.parentRefs?.[0] ?? {};
   const subject = `Gateway/${name} in namespace ${namespace}`;
-  const gateway = await ignoreNotFound(client.get(Gateway, { namespace, name }));
+  const gateway = await ignoreApiError(client.get(Gateway, { namespace, name }), 'NotFound');
   if (gateway === undefined)
     return failed(`${subject} does not exist.`, 'Create the Gateway, or correct spec.endpoints.public.gateway.');
   const listeners = (gateway.spec?.listeners ?? []).filter(
@@ -63,7 +64,7 @@ async function checkGateway(
       `${subject} has no HTTP or HTTPS listener${sectionName === undefined ? '' : ` named ${sectionName}`}.`,
       'Add the listener, or correct spec.endpoints.public.gateway.',
     );
-  const live = await ignoreNotFound(client.get(Builtin.Namespace, { name: routeNamespace }));
+  const live = await ignoreApiError(client.get(Builtin.Namespace, { name: routeNamespace }), 'NotFound');
   const labels = { ...live?.metadata.labels, 'kubernetes.io/metadata.name': routeNamespace };
   const allowed = listeners.filter(({ allowedRoutes }) => {
     const { from = 'Same', selector = {} } = allowedRoutes?.namespaces ?? {};

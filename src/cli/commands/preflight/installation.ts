@@ -1,8 +1,9 @@
 /** Checks whether the current user can install the operator in the cluster. */
+import { ignoreApiError } from '../../../kube/errors.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import { apiVersionOf, qualifiedResourceName, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import type { CommandContext } from '../../command.ts';
-import { failed, ignoreNotFound, passed, unknown, type Finding } from './result.ts';
+import { failed, passed, unknown, type Finding } from './result.ts';
 
 /** The oldest supported minor version of Kubernetes 1. */
 const minMinorVersion = 31;
@@ -32,7 +33,9 @@ export async function isCreateAllowed(client: KubeClient, name: string, namespac
   const [resource, ...group] = name.split('.');
   const spec = { resourceAttributes: { verb: 'create', group: group.join('.'), resource, namespace } };
   const review = { apiVersion: apiVersionOf(AccessReview), kind: AccessReview.kind, metadata: { name: '' }, spec };
-  return (await ignoreNotFound(client.create(AccessReview, review, { dryRun: true })))?.status?.allowed === true;
+  return (
+    (await ignoreApiError(client.create(AccessReview, review, { dryRun: true }), 'NotFound'))?.status?.allowed === true
+  );
 }
 
 /** The cluster-scoped resources of a default installation. */
@@ -66,7 +69,9 @@ export async function checkPermissions(
   const denied = await listDenied(installedResources);
   if (denied === '')
     return [passed('You can create the cluster-scoped objects of the operator, and its custom resources.')];
-  const lists = await Promise.all(types.map((type) => ignoreNotFound(client.list(type, { namespace, limit: 1 }))));
+  const lists = await Promise.all(
+    types.map((type) => ignoreApiError(client.list(type, { namespace, limit: 1 }), 'NotFound')),
+  );
   if (!lists.includes(undefined)) return [passed('The CRDs are installed, and you can create the custom resources.')];
   return [
     failed(

@@ -1,6 +1,7 @@
 /** Runs one short-lived Pod on each node to collect its facts. */
 import { randomBytes } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
+import { ignoreApiError } from '../../../kube/errors.ts';
 import { sleep } from '../../../kube/clock.ts';
 import { Builtin, ofType, refOf, type KubeObject, type Pod } from '../../../kube/object.ts';
 import { KubernetesLabel } from '../../../machines/engine/annotations.ts';
@@ -10,7 +11,7 @@ import { pluralize } from '../../format.ts';
 import { buildInspectCommand, evaluateNode, type NodeFacts } from './node-checks.ts';
 import { selectNodeTargets, type NodeTarget } from './node-requirements.ts';
 import { isNodeReady } from './objects.ts';
-import { ignoreNotFound, unknown, warning, type CheckResult } from './result.ts';
+import { unknown, warning, type CheckResult } from './result.ts';
 
 interface NodePodOptions {
   readonly namespace: string;
@@ -92,7 +93,7 @@ async function runPods(
 ): Promise<Pod[]> {
   const run = `${appName}-${randomBytes(3).toString('hex')}`;
   const labels = { 'app.kubernetes.io/name': appName, 'app.kubernetes.io/instance': run };
-  const live = await ignoreNotFound(client.get(Builtin.Namespace, { name: options.namespace }));
+  const live = await ignoreApiError(client.get(Builtin.Namespace, { name: options.namespace }), 'NotFound');
   const namespace = live?.metadata.labels?.[KubernetesLabel.podSecurity] === 'privileged' ? options.namespace : run;
   const isTemporary = namespace === run;
   const listPods = async () =>
@@ -133,7 +134,7 @@ async function runPods(
     }
   } finally {
     if (isTemporary) await client.delete(Builtin.Namespace, { name: run });
-    else for (const pod of await listPods()) await ignoreNotFound(client.delete(Builtin.Pod, refOf(pod)));
+    else for (const pod of await listPods()) await ignoreApiError(client.delete(Builtin.Pod, refOf(pod)), 'NotFound');
   }
 }
 

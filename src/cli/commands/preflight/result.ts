@@ -33,14 +33,6 @@ export async function runChecks(checks: Record<string, () => Promise<readonly Fi
   return results;
 }
 
-/** Resolves to undefined if the requested object or its resource type does not exist. */
-export function ignoreNotFound<T>(request: Promise<T>): Promise<T | undefined> {
-  return request.catch((error: unknown) => {
-    if (isApiError(error, 'NotFound')) return undefined;
-    throw error;
-  });
-}
-
 /** Lists the first names and counts the others. */
 export function formatNames(names: readonly string[]): string {
   return (names.slice(0, 3).join(', ') || 'none') + (names.length > 3 ? ` and ${names.length - 3} more` : '');
