@@ -31,12 +31,15 @@ describe('the operator bundle', () => {
     expect(bundled.filter((folder) => packages[folder]?.dev === true)).toEqual([]);
   });
 
-  it('contains only KubeConfig of @kubernetes/client-node', () => {
+  it('contains only KubeConfig and Log of @kubernetes/client-node', () => {
     const library = 'node_modules/@kubernetes/client-node/';
     const importers = Object.entries(metafile.inputs).filter(
       ([file, { imports }]) => !file.startsWith(library) && imports.some(({ path }) => path.startsWith(library)),
     );
-    expect(importers.map(([path]) => path)).toEqual(['src/runtime/client/kubeconfig.ts']);
+    expect(importers.map(([path]) => path).sort()).toEqual([
+      'src/runtime/client/kubeconfig.ts',
+      'src/runtime/client/pod-log.ts',
+    ]);
     expect(readFileSync(join(outdir, 'bundle.js'), 'utf8').includes('listNamespacedPod')).toBe(false);
   });
 

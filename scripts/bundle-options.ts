@@ -4,7 +4,7 @@ import type { BuildOptions, Plugin } from 'esbuild';
 import { inlineAssets } from './inline-assets.ts';
 
 /**
- * Reduces @kubernetes/client-node to `KubeConfig`, without the generated API classes. It has the same effect as
+ * Reduces @kubernetes/client-node to the classes in use, such as `KubeConfig`. It has the same effect as
  * `sideEffects: false` in the package.json of the library. It works only if the library is imported statically.
  */
 const keepOnlyKubeConfig: Plugin = {

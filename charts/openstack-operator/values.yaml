@@ -84,6 +84,27 @@ networkPolicy: true
 # Additional command-line flags for the operator, such as `--log-level=debug`.
 extraArgs: []
 
+# Access to the web UI through a proxy that terminates TLS. `kubectl openstack ui` needs none of these values.
+webUI:
+  # How to expose the web UI: `None`, `Service` (for your own proxy), `Ingress` or `HTTPRoute`.
+  expose: None
+  # Host name of the Ingress or HTTPRoute.
+  hostname: ''
+  # NetworkPolicy peers that select the Pods of the proxy. Required if `networkPolicy` is true.
+  allowFrom: []
+  # Confirms that the proxy sends all requests of a browser to the same Pod. Required if `replicas` is greater than 1.
+  proxyHasStickySessions: false
+  # Annotations for the Ingress or HTTPRoute.
+  annotations: {}
+  # Annotations for the Service.
+  serviceAnnotations: {}
+  # Class of the Ingress. If empty, the default class of the cluster applies.
+  ingressClassName: ''
+  # Name of the Secret with the TLS certificate of the Ingress.
+  tlsSecretName: ''
+  # Gateways of the HTTPRoute. Each entry must select an HTTPS listener with `sectionName`.
+  parentRefs: []
+
 # Objects for the Prometheus Operator and Grafana. The monitors and the rule require the Prometheus Operator's CRDs.
 monitoring:
   # Whether to create a Service and a ServiceMonitor for the metrics of the operator.

@@ -131,6 +131,7 @@ export default defineConfig({
           page('Monitoring and alerts', '/operate/monitoring'),
           page('Test a cloud with Tempest', '/operate/tempest'),
           page('Use the web UI', '/operate/web-ui'),
+          page('Read logs and run the client', '/operate/logs-and-shell'),
           page('Read the web UI diagrams', '/operate/web-ui-diagrams'),
           page('Pause reconciliation', '/operate/pause'),
           page('Adopt existing objects', '/operate/adopt'),

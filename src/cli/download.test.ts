@@ -3,7 +3,7 @@ import { createWriteStream, mkdtempSync, readFileSync, rmSync, writeFileSync, ty
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { runAttached, streamCommandOutput } from './download.ts';
+import { streamCommandOutput } from './download.ts';
 
 async function openFile(flags: string): Promise<WriteStream & { fd: number }> {
   const folder = mkdtempSync(join(tmpdir(), 'download-'));
@@ -31,9 +31,4 @@ it('reports a failure if a signal terminates the command', async () => {
 
 it('rejects if the output cannot be written', async () => {
   await expect(streamCommandOutput('seq', ['100000'], await openFile('r'))).rejects.toMatchObject({ code: 'EBADF' });
-});
-
-it('does not report success when an attached command, such as a port-forward, is killed', async () => {
-  expect(await runAttached('sh', ['-c', 'kill $$'])).toBe(1);
-  expect(await runAttached('true', [])).toBe(0);
 });

@@ -5,13 +5,6 @@ import type { Writable } from 'node:stream';
 
 const tailBytes = 1024;
 
-/** Runs a command with the standard streams of this process. Returns its exit code, or 1 if a signal terminated it. */
-export async function runAttached(command: string, args: readonly string[]): Promise<number> {
-  const child = spawn(command, args, { stdio: 'inherit' });
-  await once(child, 'exit');
-  return child.exitCode ?? 1;
-}
-
 /**
  * Runs a command and copies its standard output to `output`. If `output` is a regular file, it is flushed to disk.
  *

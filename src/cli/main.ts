@@ -1,11 +1,14 @@
 import { execFile } from 'node:child_process';
 import { createInterface } from 'node:readline/promises';
+import { createLogReader } from '../runtime/client/pod-log.ts';
 import { kinds } from '../machines/index.ts';
 import { HttpKubeClient } from '../runtime/client/client.ts';
 import { loadKubeConfig } from '../runtime/client/kubeconfig.ts';
 import { disableWasmOptimizer, systemClock } from '../runtime/system.ts';
 import { ExitCode } from './command.ts';
-import { runAttached, streamCommandOutput } from './download.ts';
+import { openBrowser, trapSignals } from './desktop.ts';
+import { connectToPod, execAttached } from './pod-streams.ts';
+import { streamCommandOutput } from './download.ts';
 import { runCli } from './run.ts';
 import { MANAGED_BY } from '../machines/openstack/operator.ts';
 
@@ -32,13 +35,20 @@ void runCli(process.argv.slice(2), {
     });
     return { client, namespace: access.namespace ?? 'default' };
   },
-  kubectl: (args) => runAttached('kubectl', args),
+  readLog: (...args) => createLogReader(client!.access)(...args),
+  exec: (...args) => execAttached(client!.access, ...args),
+  connectToPod: (...args) => connectToPod(client!.access, ...args),
+  getBearerToken: async () => {
+    const { headers } = await client!.access.credentials.get();
+    return 'Impersonate-User' in headers ? undefined : /^Bearer (.+)$/.exec(headers['Authorization'] ?? '')?.[1];
+  },
   download: (args, output = process.stdout) => streamCommandOutput('kubectl', args, output),
   captureKubectl: (args) =>
     new Promise((resolve) => {
       const options = { maxBuffer: 2 ** 28, timeout: 60_000 };
       execFile('kubectl', args, options, (error, stdout, stderr) => {
-        resolve(stdout + (stderr || (error === null ? '' : `${error.message}\n`)));
+        const errors = stderr || (error === null ? '' : `${error.message}\n`);
+        resolve(/[^\n]$/.test(stdout) ? `${stdout}\n${errors}` : stdout + errors);
       });
     }),
   prompt: async (question) => {
@@ -48,11 +58,8 @@ void runCli(process.argv.slice(2), {
     terminal.close();
     return /^y(es)?$/i.test(answer.trim());
   },
-  isWebUiReachable: (url) =>
-    fetch(url, { redirect: 'manual' }).then(
-      ({ headers }) => headers.has('content-security-policy'),
-      () => false,
-    ),
+  openBrowser,
+  trapSignals,
   clock: systemClock,
   isTerminal: process.stdout.isTTY,
   print: (text) => void process.stdout.write(text),

@@ -7,6 +7,7 @@ import { Annotation } from '../machines/openstack/operator.ts';
 
 /** The name of the operator's Deployment and its Lease. */
 export const operatorName = 'openstack-operator';
+export const operatorPodSelector = `app.kubernetes.io/name=${operatorName}`;
 export const defaultOperatorNamespace = 'openstack-operator';
 
 /** Whether the operator is running, according to its leader Lease. */

@@ -26,7 +26,9 @@ import { statusCommand } from './commands/status.ts';
 import { supportBundleCommand } from './commands/support-bundle.ts';
 import { teardownCommand } from './commands/teardown/teardown.ts';
 import { traceCommand } from './commands/trace.ts';
-import { uiCommand } from './commands/ui.ts';
+import { logsCommand } from './commands/logs/logs.ts';
+import { shellCommand } from './commands/shell.ts';
+import { uiCommand } from './commands/ui/ui.ts';
 import { evacuateCommand } from './commands/evacuate/evacuate.ts';
 import { verifyCommand } from './commands/verify/verify.ts';
 import { versionCommand } from './commands/version.ts';
@@ -36,6 +38,7 @@ const commandGroups: Readonly<Record<string, readonly CommandDefinition[]>> = {
   'Inspect and troubleshoot:': [
     statusCommand,
     whyCommand,
+    logsCommand,
     traceCommand,
     historyCommand,
     graphCommand,
@@ -45,6 +48,7 @@ const commandGroups: Readonly<Record<string, readonly CommandDefinition[]>> = {
   ],
   'Check before you apply:': [preflightCommand, planCommand],
   'Operate:': [
+    shellCommand,
     cloudsYamlCommand,
     rotateCommand,
     evacuateCommand,

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { fakeLogReader } from '../../test/support/pod-log.ts';
 import { conditionOf, namespace, withClientOverrides } from '../../test/support/test-cluster.ts';
 import { stableText } from '../../test/support/messages.ts';
 import {
@@ -93,7 +94,7 @@ it('from a running cloud to its removal', async () => {
 
   const step = (ok: boolean): string => JSON.stringify({ step: 'token', ok, seconds: 1.5, message: 'details' });
   for (const [situation, log] of Object.entries({ passed: step(true), failed: step(false), 'no steps': 'a crash' })) {
-    overrideCliDependencies({ captureKubectl: () => Promise.resolve(`${log}\n`) });
+    overrideCliDependencies({ readLog: fakeLogReader(() => log) });
     await expectTranscript('verify', situation);
   }
 

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { logsCommand, previousLogsCommand } from '../machines/engine/status/runbook-entry.ts';
 import type { ResourceRef } from './root-cause.ts';
 import type { ResourceSummary } from './summary.ts';
 import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
@@ -31,7 +32,10 @@ export function buildSuggestedAction(
   };
   const expandPlaceholders = (command: string): string =>
     command.replaceAll(/\$[A-Z]+/g, (placeholder) => placeholders[placeholder] ?? placeholder);
-  return { description: runbookEntry.description, commands: runbookEntry.commands.map(expandPlaceholders) };
+  const { description, commands } = runbookEntry;
+  const readsLog = commands.includes(logsCommand) || commands.includes(previousLogsCommand);
+  const allCommands = readsLog ? commands.concat(definition.resourceLogsCommand ?? []) : commands;
+  return { description, commands: allCommands.map(expandPlaceholders) };
 }
 
 /** Formats a reference as kubectl expects it, such as `job/keystone-db-sync`. */

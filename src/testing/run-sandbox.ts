@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
+import { createLogReader } from '../runtime/client/pod-log.ts';
 import type { StoredResource } from '../machines/engine/status/stored-status.ts';
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import type { Clock } from '../kube/clock.ts';
@@ -110,6 +111,7 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
               clock,
               authenticate: loopbackAuthenticator,
               planner: createPlan,
+              logReaderFor: () => createLogReader(client.access),
               dryRunFor: () => createDryRunPatch(client),
               epoch: createEpoch(clock),
               extension: options.createExtension?.(world),

@@ -80,6 +80,20 @@ describe('a user with permission to list Keystones but not all of their owned ob
     expect(mentionedObjects.filter((object) => !resourceJson.includes(object))).toEqual([]);
   });
 
+  it('sees each Pod below its workload, and the logs of only these Pods', async () => {
+    authorizer = viewer('Deployment', 'Pod');
+    expect(await textOf(`${keystone}/resources`)).toMatch(
+      / Deployment (?:(?! Pod ).)* keystone-api-\S+ Pod .*? ready \S+ 0 Logs/,
+    );
+    expect((await pages.request(`${keystone}/resources`)).text).toContain('data-depth="1">keystone-api-');
+    expect(await textOf(`${keystone}/logs`)).toMatch(/;b&\S+;log of keystone-api-\S+ second line/);
+    expect(await textOf(`${keystone}/logs?q=SECOND`)).toContain('second line Lines shown: 1.');
+    for (const query of ['container=mariadb-0/mariadb', 'run=previous'])
+      expect(await textOf(`${keystone}/logs?${query}`)).toContain('no such run');
+    authorizer = viewer('Deployment');
+    expect(await textOf(`${keystone}/logs`)).toContain('permission to list Pods');
+  });
+
   it('sees an explanation instead of Events without permission to list them', async () => {
     authorizer = viewer('Pod');
     expect((await pages.request(`/api/v1${keystone}/events`)).body).toEqual({ items: [], hidden: ['Event'] });

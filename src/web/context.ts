@@ -1,4 +1,5 @@
 import type { Request } from 'express';
+import type { LogReader } from '../kube/pod-log.ts';
 import type { StoredResource } from '../machines/engine/status/stored-status.ts';
 import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
@@ -26,6 +27,7 @@ export interface WebContext {
   readonly limiter: ConcurrencyLimiter;
   readonly planner: Planner;
   readonly dryRunFor: (request: Request) => DryRunPatch;
+  readonly logReaderFor: (request: Request) => LogReader;
 }
 
 export interface KindWithDiagram {

@@ -336,7 +336,7 @@ describe('the web UI', () => {
     '/help',
     keystone,
     `${keystone}?at=2100-01-01T00:00:00Z`,
-    ...['summary', 'timeline', 'resources', 'events', 'yaml', 'whatif'].map((tab) => `${keystone}/${tab}`),
+    ...['summary', 'timeline', 'resources', 'logs', 'events', 'yaml', 'whatif'].map((tab) => `${keystone}/${tab}`),
   ])('renders %s without inline scripts or styles', async (path) => {
     await startReadyKeystone();
     const { status, text, headers } = await requestPath(path);

@@ -1,4 +1,5 @@
 import type { Express, NextFunction, Request, Response } from 'express';
+import type { LogReader } from '../kube/pod-log.ts';
 import type { Clock } from '../kube/clock.ts';
 import type { OperatorView } from '../runtime/server/operator-view.ts';
 import type { RequestAuthenticator, DryRunPatch, Authorizer } from './access/access.ts';
@@ -41,6 +42,8 @@ export interface WebUiOptions {
   readonly authenticate: RequestAuthenticator;
   /** Returns a dry-run function that uses the permissions of the requesting user. */
   readonly dryRunFor: (request: Request) => DryRunPatch;
+  /** Returns a log reader that uses the permissions of the requesting user. */
+  readonly logReaderFor: (request: Request) => LogReader;
   readonly planner: Planner;
   /** Whether to mount the sign-in page and accept session cookies. */
   readonly requiresSignIn?: boolean;
@@ -51,10 +54,10 @@ export interface WebUiOptions {
 
 /** Mounts the web UI and the HTTP API on an Express application. `close` closes all open event streams. */
 export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: () => void } {
-  const { view, clock, authenticate, dryRunFor, planner, epoch, extension } = options;
+  const { view, clock, authenticate, dryRunFor, logReaderFor, planner, epoch, extension } = options;
   const stream = new ResourceChangeStream({ view, clock, epoch });
   const limiter = new ConcurrencyLimiter();
-  const context: WebContext = { view, authenticate, limiter, dryRunFor, planner, stream };
+  const context: WebContext = { view, authenticate, limiter, dryRunFor, logReaderFor, planner, stream };
   const assets = mountAssets(app);
   const sendPage = (request: Request, response: Response, page: WebPage, namespaces: string[] = []): Promise<void> => {
     const document = renderHtmlDocument(page, {

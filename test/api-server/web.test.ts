@@ -7,7 +7,7 @@ import { createOperator, type Operator } from '../../src/runtime/operator.ts';
 import { startWebServer, type HttpServer } from '../../src/runtime/server/http.ts';
 import { systemClock, systemRandom } from '../../src/runtime/system.ts';
 import { createClusterAuthenticator } from '../../src/web/access/cluster-access.ts';
-import { dryRunAsRequestUser } from '../../src/web/access/in-cluster.ts';
+import { dryRunAsRequestUser, readLogsAsRequestUser } from '../../src/web/access/in-cluster.ts';
 import { createPlan } from '../../src/plan/plan.ts';
 import { mountWebUiAndApi } from '../../src/web/web.ts';
 import { silentLogger } from '../support/test-cluster.ts';
@@ -91,6 +91,7 @@ beforeAll(async () => {
         clock: systemClock,
         authenticate: createClusterAuthenticator({ client, clock: systemClock, view }),
         planner: createPlan,
+        logReaderFor: readLogsAsRequestUser(client),
         dryRunFor: dryRunAsRequestUser(client),
         requiresSignIn: true,
         epoch: 'e',

@@ -31,6 +31,9 @@ describe('the chart renders the same objects as kustomize', () => {
 });
 
 it.each([
+  { set: 'webUI.expose=Service', error: /webUI.proxyHasStickySessions/ },
+  { set: 'webUI.expose=Service,replicas=1', error: /webUI.allowFrom/ },
+  { set: 'webUI.expose=Ingress,webUI.hostname=a,replicas=1,networkPolicy=false', error: /webUI.tlsSecretName/ },
   { set: 'replica=3', error: /replica/ },
   { set: 'clouds.release=epoxy', error: /clouds.release/ },
   { set: 'crds.install=false', error: /install/ },
@@ -100,6 +103,32 @@ it.each([
   const resources = { limits: { memory } };
   expect(renderDeployment({ resources, memory: { limit: 512 } })).toMatchObject({
     spec: { template: { spec: { containers: [{ resources, env: [{}, { value: `--max-old-space-size=${heap}` }] }] } } },
+  });
+});
+
+it.each([
+  { expose: 'Ingress', spec: { tls: [{ hosts: ['ui.example.org'], secretName: 'tls' }] } },
+  { expose: 'HTTPRoute', spec: { hostnames: ['ui.example.org'], parentRefs: [{ sectionName: 'https' }] } },
+])('exposes the web UI with an $expose', ({ expose, spec }) => {
+  const allowFrom = [{ namespaceSelector: { matchLabels: { proxy: 'true' } } }];
+  const parentRefs = [{ name: 'public', sectionName: 'https' }];
+  const webUI = {
+    expose,
+    allowFrom,
+    parentRefs,
+    hostname: 'ui.example.org',
+    tlsSecretName: 'tls',
+    proxyHasStickySessions: true,
+  };
+  const container = {
+    args: expect.arrayContaining(['--web-host=0.0.0.0', '--web-port=8081']),
+    ports: [{}, { name: 'web', containerPort: 8081 }],
+  };
+  expect(byName(renderWithoutCrds({ webUI }))).toMatchObject({
+    'Deployment/openstack-operator': { spec: { template: { spec: { containers: [container] } } } },
+    'Service/openstack-operator-web': { spec: { ports: [{ port: 80, targetPort: 'web' }] } },
+    'NetworkPolicy/openstack-operator-web': { spec: { ingress: [{ from: allowFrom, ports: [{ port: 'web' }] }] } },
+    [`${expose}/openstack-operator-web`]: { spec },
   });
 });
 

@@ -190,6 +190,10 @@ it('lists the retained objects of a deleted resource and deletes them after conf
   await sandbox.waitForAllReady();
 });
 
+it('prints the logs of a service', async () => {
+  expect(await plugin('logs', 'keystone')).toMatch(/^\[keystone-api-\S+\] The sandbox/m);
+});
+
 it('prints a support bundle', async () => {
   const output = await plugin('support-bundle');
   expect(output).toContain('$ kubectl openstack status -n openstack -o wide\n');

@@ -14,7 +14,7 @@ export async function runTeardownCommand(ctx: ScenarioContext, ...scopeArgs: rea
   const print = (text: string): void => void (output += text);
   const { client, clock } = ctx.harness;
   const cli = createTestCli({ client, clock, namespace: ctx.namespace }, print, {
-    kubectl: () => Promise.reject(new Error('teardown must not call kubectl')),
+    captureKubectl: () => Promise.reject(new Error('teardown must not call kubectl')),
   });
   void runCli(['teardown', ...scopeArgs, '--yes', '--timeout', '2m'], cli).then((result) => (code = result));
   await ctx.waitFor('teardown has exited', async () => code !== undefined, 150);

@@ -1,3 +1,4 @@
+import { fakeLogReader } from './pod-log.ts';
 import type { CliEnvironment } from '../../src/cli/environment.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { Clock } from '../../src/kube/clock.ts';
@@ -17,11 +18,15 @@ export function createTestCli(
   return {
     kinds,
     connect: () => Promise.resolve({ client, namespace }),
-    kubectl: () => Promise.resolve(0),
+    readLog: fakeLogReader(),
+    exec: () => Promise.reject(new Error('unexpected exec')),
+    connectToPod: () => Promise.reject(new Error('unexpected port forward')),
+    getBearerToken: () => Promise.resolve(undefined),
     download: () => Promise.resolve({ code: 1, tail: '' }),
     captureKubectl: () => Promise.resolve(''),
     prompt: () => Promise.resolve(false),
-    isWebUiReachable: () => Promise.resolve(true),
+    openBrowser: () => {},
+    trapSignals: () => new AbortController().signal,
     clock,
     isTerminal: false,
     print,

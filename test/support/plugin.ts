@@ -5,8 +5,8 @@ import { toolCacheDir } from './tools.ts';
 
 const pluginPath = join(import.meta.dirname, '..', '..', 'bin', 'kubectl-openstack');
 /**
- * The directory that contains kubectl. It is added to the PATH of the `kubectl openstack` plugin, which runs kubectl to
- * read logs.
+ * The directory that contains kubectl. It is added to the PATH of the `kubectl openstack` plugin, which runs kubectl for
+ * some commands.
  */
 const kubectlDir = join(toolCacheDir, 'bin');
 
@@ -27,12 +27,18 @@ export interface PluginResult {
   readonly stderr: string;
 }
 
-export function spawnKubectlPlugin(
+export function spawnKubectlPlugin(kubeconfig: string, ...args: readonly string[]) {
+  return spawnKubectlPluginWithInput(kubeconfig, args);
+}
+
+export function spawnKubectlPluginWithInput(
   kubeconfig: string,
-  ...args: readonly string[]
+  args: readonly string[],
+  input?: string,
 ): { readonly child: ChildProcess; readonly exited: Promise<PluginResult> } {
   const env = { ...process.env, PATH: [kubectlDir, process.env['PATH']].join(delimiter) };
-  const child = spawn(pluginPath, [...args, '--kubeconfig', kubeconfig], { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(pluginPath, ['--kubeconfig', kubeconfig, ...args], { env });
+  child.stdin.end(input);
   const code = new Promise<number | null>((resolve, reject) => child.once('exit', resolve).once('error', reject));
   const exited = Promise.all([code, text(child.stdout), text(child.stderr)]).then(([exitCode, stdout, stderr]) => ({
     code: exitCode,

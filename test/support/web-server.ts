@@ -1,5 +1,6 @@
 import { get } from 'node:http';
 import { Registry } from '@prometheus-io/client';
+import { fakeLogReader } from './pod-log.ts';
 import { startHealthAndMetricsServer } from '../../src/runtime/server/http.ts';
 import type { OperatorView } from '../../src/runtime/server/operator-view.ts';
 import { systemClock } from '../../src/runtime/system.ts';
@@ -44,6 +45,7 @@ export async function startTestWebServer(
         clock: cluster.clock,
         authenticate: access,
         planner: createPlan,
+        logReaderFor: () => fakeLogReader(({ pod }) => `<b>log of ${pod}\nsecond line`),
         dryRunFor: () => dryRun,
         epoch: 'e',
         extension,

@@ -4,6 +4,7 @@
 import { get, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
+import { fakeLogReader } from '../support/pod-log.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { startWebServer } from '../../src/runtime/server/http.ts';
 import { systemClock } from '../../src/runtime/system.ts';
@@ -47,6 +48,7 @@ async function withServer<T>(
         clock: systemClock,
         authenticate: loopbackAuthenticator,
         planner: createPlan,
+        logReaderFor: () => fakeLogReader(),
         dryRunFor: () => unavailableDryRun,
         epoch: 'b',
       })),

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import axeCore from 'axe-core';
 import { chromium, type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { Registry } from '@prometheus-io/client';
+import { fakeLogReader } from '../support/pod-log.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { buildCrd } from '../../src/codegen/crd.ts';
 import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts';
@@ -238,6 +239,7 @@ export async function serveWebUi(
         clock: systemClock,
         authenticate: access,
         planner: createPlan,
+        logReaderFor: () => fakeLogReader(({ pod }) => `INFO A line in the log of ${pod}\n`.repeat(100)),
         dryRunFor: () => dryRun,
         epoch,
         requiresSignIn,

@@ -27,7 +27,7 @@ const paths = [
   keystone,
   `${keystone}?at=2100-01-01T00:00:00Z`,
   `${keystone}/whatif?spec=replicas:%202`,
-  ...['summary', 'timeline', 'resources', 'events', 'yaml'].map((tab) => `${keystone}/${tab}`),
+  ...['summary', 'timeline', 'resources', 'logs', 'events', 'yaml'].map((tab) => `${keystone}/${tab}`),
   '/activity',
   '/backups',
   '/playground',

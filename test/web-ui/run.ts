@@ -86,8 +86,9 @@ async function captureOutage(): Promise<void> {
   await capture('overview', '/');
   await capture('topology', cloud);
   await capture('control-plane-summary', `${cloud}/summary`);
+  await capture('object-tree', `${cloud}/resources`);
   await capture('degraded', keystone);
-  for (const tab of ['summary', 'resources', 'events', 'yaml']) await capture(tab, `${keystone}/${tab}`);
+  for (const tab of ['summary', 'resources', 'logs', 'events', 'yaml']) await capture(tab, `${keystone}/${tab}`);
   await capture('preview', `${keystone}/whatif?spec=replicas:%202`);
   await capture('list', '/resources?sort=Status');
   for (const name of ['dependencies', 'activity', 'statemachines', 'playground', 'help'])

@@ -51,6 +51,10 @@
 {{- range $flag, $value := dict "release" $clouds.release "image-prefix" $clouds.imagePrefix "distro" $clouds.distro "pull-secret" $clouds.pullSecret -}}
 {{- if $value }}{{ $args = append $args (printf "--%s=%s" $flag $value) }}{{ end -}}
 {{- end -}}
+{{- if ne $values.webUI.expose "None" -}}
+{{- $args = append $args "--web-host=0.0.0.0" -}}
+{{- $_ := set $container "ports" (append $container.ports (dict "name" "web" "containerPort" 8081)) -}}
+{{- end -}}
 {{- if $clouds.allowPrivileged }}{{ $args = append $args "--allow-privileged" }}{{ end -}}
 {{- $_ := set $container "args" (concat $args $values.extraArgs) -}}
 {{- end -}}

@@ -81,7 +81,7 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
   if (publicUrl === undefined)
     cli.printError(
       sanitizeForTerminal(
-        `Note: ${url} is reachable only from inside the cluster. To run the OpenStack client in a Pod, see docs/tutorials/launch-an-instance.md.\n`,
+        `Note: ${url} is reachable only from inside the cluster. To use the OpenStack client there, run: kubectl openstack shell -n ${namespace}\n`,
       ),
     );
   return ExitCode.success;

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { fakeLogReader } from '../../../test/support/pod-log.ts';
 import { createTestCli } from '../../../test/support/cli.ts';
 import { isReady, createTestCluster } from '../../../test/support/test-cluster.ts';
 import { ApiError } from '../../kube/errors.ts';
@@ -10,6 +11,16 @@ const token = `gAAAAABo${'aB3-_'.repeat(30)}==`;
 it('prints the status and logs, and redacts Secret values in every encoding', async () => {
   const cloud = await createTestCluster();
   const operator = await cloud.start();
+  await cloud.clock.advance(1000);
+  for (const name of ['leader', 'standby']) {
+    const metadata = { namespace: 'operator', name, labels: { 'app.kubernetes.io/name': 'openstack-operator' } };
+    await cloud.admin.create(Builtin.Pod, {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata,
+      spec: { containers: [{ name: 'operator', image: 'operator' }] },
+    });
+  }
   for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());
   await cloud.clock.advanceUntil(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
   const passwords = cloud.world.api.store.list(Builtin.Secret, 'default').flatMap(({ metadata, data = {} }) => {
@@ -32,10 +43,9 @@ it('prints the status and logs, and redacts Secret values in every encoding', as
   const cli = createTestCli({ client: cloud.admin, clock: cloud.clock }, (text) => void (output += text), {
     captureKubectl: (args) => {
       kubectlCalls.push(args.join(' '));
-      return Promise.resolve(
-        args.includes('logs') ? [...leaks, `X-Auth-Token: ${token}`, 'all is well'].join('\n') : '',
-      );
+      return Promise.resolve('');
     },
+    readLog: fakeLogReader(() => [...leaks, `X-Auth-Token: ${token}`, 'all is well'].join('\n')),
   });
   let code: number | undefined;
   void runCli(['support-bundle', '--context', 'prod'], cli).then((exitCode) => (code = exitCode));
@@ -43,7 +53,10 @@ it('prints the status and logs, and redacts Secret values in every encoding', as
 
   expect(code).toBe(0);
   expect(output).toMatch(/\$ kubectl openstack status -n default -o wide\n[^$]*✓ Keystone\/keystone +Ready/);
-  expect(output).toMatch(/\$ kubectl logs -n default keystone-api-\S+ --all-containers --tail=200\n(.*\n)+all is well/);
+  expect(output).toMatch(/\$ kubectl logs -n default keystone-api-\S+ -c \S+ --tail=200\n(.*\n)+all is well/);
+  for (const name of ['leader', 'standby']) expect(output).toContain(`$ kubectl logs -n operator ${name} `);
+  expect(output).toMatch(/\$ kubectl get pod -n default keystone-api-\S+ -o yaml\n/);
+  expect(output).toMatch(/# keystone\.conf in Secret\/keystone-config\n.*\[database\]/s);
   expect(kubectlCalls.every((call) => call.startsWith('--context prod '))).toBe(true);
   for (const { secretName, value } of passwords) {
     expect(output.includes(value), secretName).toBe(false);

@@ -1,4 +1,8 @@
-import type { CachedPod } from '../../machines/engine/render-context.ts';
+import { stringify } from 'yaml';
+import { ignoreApiError } from '../../kube/errors.ts';
+import { listLogSources } from '../../kube/pod-log.ts';
+import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
+import { isRendered, listMaskedFiles, listSecretValues } from '../../plan/differences.ts';
 import { Builtin, type KubeObject, type Secret } from '../../kube/object.ts';
 import { Label } from '../../machines/engine/annotations.ts';
 import { redactSecrets } from '../../runtime/controller/redact-secrets.ts';
@@ -6,14 +10,14 @@ import { version } from '../../version.ts';
 import { listCustomResources } from '../resource-entries.ts';
 import { ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { listPaginated } from '../retained.ts';
-import { defaultOperatorNamespace, operatorName, getOperatorNamespace } from '../operator-health.ts';
+import { defaultOperatorNamespace, operatorPodSelector, getOperatorNamespace } from '../operator-health.ts';
 import { MANAGED_BY } from '../../machines/openstack/operator.ts';
 
 export const supportBundleCommand: CommandDefinition = {
   name: 'support-bundle',
   summary: 'Print a support bundle for a bug report',
   description:
-    'Print the custom resources, workloads, Events and Pod logs of a namespace, and the logs of the operator. Authentication tokens and the values of the ' +
+    'Print the custom resources, workloads, Events, Pod manifests, configuration files and logs of a namespace, and the logs of all operator Pods. Authentication tokens and the values of the ' +
     "namespace's Secrets are redacted.\n\n" +
     'Requires read access to the namespace, including its Secrets. The command reads the Secrets to find the values to redact.',
   examples: { 'Save a support bundle': 'support-bundle -n openstack > bundle.txt' },
@@ -21,15 +25,25 @@ export const supportBundleCommand: CommandDefinition = {
 };
 
 async function printBundle({ cli, client, namespace = '', kubectlFlags, capture }: CommandContext): Promise<number> {
-  const secretValues = (
-    await Array.fromAsync(listPaginated(client, Builtin.Secret, { namespace, limit: 100 }))
-  ).flatMap(valuesToRedact);
+  const secrets = await Array.fromAsync(listPaginated(client, Builtin.Secret, { namespace, limit: 100 }));
+  const secretValues = secrets.flatMap(valuesToRedact);
   const printSection = (command: string, output: string): void =>
     cli.print(`$ ${command}\n${redactTokens(redactSecrets(output.trimEnd(), secretValues))}\n\n`);
   const printKubectl = async (...args: readonly string[]): Promise<void> =>
     printSection(`kubectl ${args.join(' ')}`, await cli.captureKubectl([...kubectlFlags, ...args]));
   const printPluginCommand = async (...args: readonly string[]): Promise<void> =>
     printSection(`kubectl openstack ${args.join(' ')}`, await capture(...args));
+  const printLogs = async (pod: KubeObject, tailLines: number): Promise<void> => {
+    const current = listLogSources(pod).filter(({ previous }) => !previous);
+    for (const source of [...current, ...listLogSources(pod, 'previous')]) {
+      const { previous } = source;
+      const lines = await Array.fromAsync(cli.readLog(source, { tailLines, previous })).catch(({ message }: Error) => [
+        `Cannot ${message}`,
+      ]);
+      const flags = `-c ${source.container} --tail=${tailLines}${previous ? ' --previous' : ''}`;
+      printSection(`kubectl logs -n ${source.namespace} ${source.pod} ${flags}`, lines.join('\n'));
+    }
+  };
 
   cli.print(`# kubectl-openstack ${version}, ${new Date(cli.clock.now()).toISOString()}\n\n`);
   await printKubectl('version');
@@ -44,15 +58,24 @@ async function printBundle({ cli, client, namespace = '', kubectlFlags, capture 
   for (const operatorNamespace of new Set(
     crs.length === 0 ? [defaultOperatorNamespace] : crs.map(({ cr }) => getOperatorNamespace(cr)),
   )) {
-    await printKubectl('get', 'deployments,pods', '-n', operatorNamespace, '-o', 'wide');
-    await printKubectl('logs', '-n', operatorNamespace, `deployment/${operatorName}`, '--tail=500');
+    await printKubectl('get', 'deployments,pods,leases', '-n', operatorNamespace, '-o', 'wide');
+    const request = client.list(Builtin.Pod, { namespace: operatorNamespace, labelSelector: operatorPodSelector });
+    for (const pod of (await ignoreApiError(request, 'Forbidden'))?.items ?? []) await printLogs(pod, 500);
   }
   const labelSelector = `${Label.managedBy}=${MANAGED_BY}`;
   for await (const pod of listPaginated(client, Builtin.Pod, { namespace, labelSelector, limit: 100 })) {
-    const logs = ['logs', '-n', namespace, pod.metadata.name, '--all-containers', '--tail=200'];
-    await printKubectl(...logs);
-    if (hasRestarted(pod)) await printKubectl(...logs, '--previous');
+    const { managedFields: _, ...metadata } = pod.metadata;
+    printSection(
+      `kubectl get pod -n ${namespace} ${metadata.name} -o yaml`,
+      stringify({ ...pod, metadata }, { lineWidth: 0 }),
+    );
+    await printLogs(pod, 200);
   }
+  const operator = getOperatorOf(cli.kinds);
+  const encodedValues = listSecretValues(operator, secrets);
+  for (const secret of secrets.filter((each) => isRendered(operator, each)))
+    for (const { file, text } of listMaskedFiles(secret, encodedValues))
+      printSection(`# ${file} in Secret/${secret.metadata.name}`, text);
   cli.printError(
     `Review the support bundle for sensitive data before you share it. Only authentication tokens and the values of Secrets in namespace ${namespace} are redacted.\n`,
   );
@@ -79,9 +102,4 @@ function valuesToRedact({ type, data = {} }: KubeObject & Pick<Secret, 'type' | 
 /** Redacts Keystone Fernet tokens and Kubernetes JWTs, because they are bearer credentials. */
 function redactTokens(text: string): string {
   return text.replaceAll(/\b(gAAAAA|eyJ)[\w.-]{20,}=*/g, '***');
-}
-
-function hasRestarted(pod: CachedPod): boolean {
-  const { containerStatuses = [] } = pod.status ?? {};
-  return containerStatuses.some(({ restartCount }) => restartCount > 0);
 }

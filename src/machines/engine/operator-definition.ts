@@ -40,6 +40,8 @@ export interface OperatorDeclaration<Annotations> {
   readonly annotationFormats?: readonly AnnotationFormat[];
   /** Troubleshooting advice by condition reason. It extends and overrides the common advice. */
   readonly runbook?: Runbook;
+  /** A runbook command that prints all logs of a resource. It is added to advice that reads the log of a container. */
+  readonly resourceLogsCommand?: string;
   /**
    * The formats of the output of successful Jobs. The operator copies matching output into the status without
    * redaction. A format must therefore never match a value in an operator-managed Secret.

@@ -65,6 +65,7 @@ export const openStackOperator = defineOperator({
     ],
   ],
   runbook,
+  resourceLogsCommand: 'kubectl openstack logs -n $NS $RESOURCE',
   jobOutputs: Object.values(jobOutputPatterns),
   secretEncodings,
   certificateSecrets,

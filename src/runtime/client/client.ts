@@ -142,6 +142,11 @@ export class HttpKubeClient implements KubeClient {
     await Promise.all([this.#connections?.forRequests.close(), this.#connections?.forWatches.destroy()]);
   }
 
+  /** The address and the credentials of this client. */
+  get access(): KubeConnectionConfig {
+    return this.#access;
+  }
+
   get #timeoutMs(): number {
     return this.#options.timeoutMs ?? 30_000;
   }

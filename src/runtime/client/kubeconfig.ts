@@ -40,6 +40,24 @@ export interface KubeConnectionConfig {
   readonly credentials: KubeCredentials;
 }
 
+/** Returns the `KubeConfig` that the library's `Log`, `Exec` and `PortForward` need. Use it for one request. */
+export function toLibraryConfig({ server, proxy, credentials }: KubeConnectionConfig): KubeConfig {
+  const config = new KubeConfig();
+  const cluster = {
+    name: 'cluster',
+    server,
+    skipTLSVerify: server.startsWith('http:'),
+    ...(proxy && { proxyUrl: proxy }),
+  };
+  config.loadFromClusterAndUser(cluster, { name: 'user' });
+  const addAgent = config.applyToHTTPSOptions.bind(config);
+  config.applyToHTTPSOptions = async (request: RequestOptions) => {
+    const { headers, tls } = await credentials.get();
+    await addAgent(Object.assign(request, tls, { headers: { ...headers } }));
+  };
+  return config;
+}
+
 function loadServiceAccount({ clock, podRootDir }: KubeConfigOptions): KubeConnectionConfig {
   const config = new KubeConfig();
   config.loadFromCluster(podRootDir);

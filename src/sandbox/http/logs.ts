@@ -19,8 +19,14 @@ export function simulatedContainerLog(pod: KubeObject, query: URLSearchParams): 
   >;
   if (isPrevious && terminated === undefined)
     throw badRequestError(`previous terminated container "${containerName}" in pod "${name}" not found`);
+  const format = (text: string, time: unknown): string =>
+    `${query.get('timestamps') === 'true' ? text.replaceAll(/^/gm, `${String(time)} `) : text}\n`;
+  const notice = 'The sandbox does not run containers, so there are no logs.';
   if (terminated !== undefined)
-    return `${String(terminated['message'] ?? 'The sandbox does not run containers, so there are no logs. This simulated container has exited.')}\n`;
-  if (running !== undefined) return 'The sandbox does not run containers, so there are no logs.\n';
+    return format(
+      String(terminated['message'] ?? `${notice} This simulated container has exited.`),
+      terminated['finishedAt'],
+    );
+  if (running !== undefined) return format(notice, running['startedAt']);
   throw badRequestError(`container "${containerName}" in pod "${name}" is waiting to start`);
 }

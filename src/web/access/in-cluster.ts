@@ -1,5 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Express, Request } from 'express';
+import type { LogReader } from '../../kube/pod-log.ts';
+import { createLogReader } from '../../runtime/client/pod-log.ts';
 import type { HttpKubeClient } from '../../runtime/client/client.ts';
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import { systemClock } from '../../runtime/system.ts';
@@ -24,6 +26,12 @@ export function dryRunAsRequestUser(client: HttpKubeClient): (request: Request) 
     };
 }
 
+/** Returns a factory for log readers that authenticate only with the bearer token of an HTTP request. */
+export function readLogsAsRequestUser({ access }: HttpKubeClient): (request: Request) => LogReader {
+  return (request) =>
+    createLogReader({ ...access, credentials: access.credentials.withToken(getBearerToken(request) ?? '') });
+}
+
 /**
  * Mounts the web UI for an operator in a cluster. The API server authenticates users, and RBAC determines which
  * resources they see.
@@ -39,6 +47,7 @@ export function mountInClusterWebUi(
     clock: systemClock,
     authenticate: createClusterAuthenticator({ client, clock: systemClock, view }),
     dryRunFor: dryRunAsRequestUser(client),
+    logReaderFor: readLogsAsRequestUser(client),
     planner: createProcessPlanner(planEntry),
     requiresSignIn: true,
     epoch: randomBytes(6).toString('hex'),

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { fakeLogReader } from '../../../test/support/pod-log.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { kinds } from '../../machines/index.ts';
 import { startWebServer, type HttpServer } from '../../runtime/server/http.ts';
@@ -34,6 +35,7 @@ beforeEach(async () => {
         clock,
         epoch: 'e',
         planner: createPlan,
+        logReaderFor: () => fakeLogReader(),
         dryRunFor: () => () => Promise.reject(new Error('unexpected dry run')),
         requiresSignIn: true,
         authenticate: (request) =>
@@ -142,4 +144,9 @@ describe('sign-in', () => {
     expect((await get('/', cookie)).status).toBe(303);
     expect((await post('/sign-out', '', { Origin: 'http://elsewhere.example' })).status).toBe(403);
   });
+});
+
+it('sets a Secure cookie behind a proxy that terminates TLS', async () => {
+  const response = await post('/sign-in', 'token=good', { 'X-Forwarded-Proto': 'https' });
+  expect(response.headers.get('set-cookie')).toMatch(/^__Host-.*; Secure/);
 });

@@ -15,6 +15,8 @@ type SendPage = (request: Request, response: Response, page: WebPage) => Promise
  * Authorization header.
  */
 export function mountSignIn(app: Express, clock: Clock, authenticate: RequestAuthenticator, send: SendPage): void {
+  // Behind a proxy that terminates TLS, X-Forwarded-Proto makes the cookie Secure. No access decision uses such headers.
+  app.set('trust proxy', true);
   const sessions = new SessionStore(clock);
   app.use((request: Request, response: Response, next: NextFunction) => {
     const token = sessions.getToken(readCookie(request, sessionCookieName(request)));
@@ -117,6 +119,8 @@ function renderSignInPage(errorMessage?: string): WebPage {
       <label>Token<input type="password" name="token" autocomplete="off" required autofocus /></label>
       <p><button class="button primary">Sign in</button></p>
     </form>
+    <p class="note">To sign in without pasting a token, run:</p>
+    ${renderCommands(['kubectl openstack ui -n NAMESPACE'])}
     <p class="note">To create a token for a ServiceAccount, run:</p>
     ${renderCommands(['kubectl create token SERVICEACCOUNT -n NAMESPACE'])}
   </div>`;

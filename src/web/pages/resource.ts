@@ -23,6 +23,7 @@ import {
 import { linkifyResourceNames } from './linkify.ts';
 import type { PageQuery, WebPage } from './page.ts';
 import { renderEventsTab } from './tabs/events.ts';
+import { renderLogsTab } from './tabs/logs.ts';
 import { renderMachineTab } from './tabs/machine.ts';
 import { renderPreviewTab } from './tabs/preview.ts';
 import { renderResourcesTab } from './tabs/resources.ts';
@@ -50,6 +51,7 @@ const commonTabs: readonly ResourceTab[] = [
   { id: 'summary', label: 'Summary', icon: 'list', render: renderSummaryTab },
   { id: 'timeline', label: 'Timeline', icon: 'chart-gantt', render: renderTimelineTab },
   { id: 'resources', label: 'Resources', icon: 'boxes', render: renderResourcesTab },
+  { id: 'logs', label: 'Logs', icon: 'search', render: renderLogsTab, queriesApiServer: true },
   { id: 'events', label: 'Events', icon: 'bell', render: renderEventsTab, queriesApiServer: true },
   { id: 'yaml', label: 'YAML', icon: 'file-code', render: renderYamlTab },
   { id: 'whatif', label: 'Preview', icon: 'eye', render: renderPreviewTab, queriesApiServer: true },

@@ -46,6 +46,7 @@ import {
 } from '../support/requests.ts';
 import { runTempest } from '../support/tempest.ts';
 import { expectOnlyDeclaredConnections } from './port-scan.ts';
+import { expectRequestInLogs, expectShellCleanupAfter, expectSignedInUi, expectWorkingShell } from './tools.ts';
 import { createImage, createServer, createWorkload, readSecret } from './workloads.ts';
 
 let cloud: ReferenceCloud;
@@ -159,6 +160,8 @@ describe('A project member', () => {
     expect(northbound).toContain(`port ${port?.id}`);
     const listAllocations = async () => Object.values(await admin.json('GET', `placement/allocations/${id}`));
     expect(await listAllocations()).toMatchObject([{ resources: { VCPU: 1, MEMORY_MB: 64, DISK_GB: 1 } }]);
+    const [creation] = await member.json<{ request_id: string }[]>('GET', `compute/servers/${id}/os-instance-actions`);
+    await expectRequestInLogs(creation?.request_id ?? '');
     await member.request('DELETE', `compute/servers/${id}`);
     await waitFor('the allocation to be released', 60, async () => (await listAllocations()).length === 0, 1000);
   });
@@ -326,6 +329,12 @@ describe('The reference cloud', () => {
     );
     expect(await listResources()).toEqual(before);
   });
+
+  it('runs the OpenStack client in a shell with standard input and an exit code', expectWorkingShell);
+
+  it.skipIf(isGate).each(['SIGINT', 'SIGKILL'] as const)('deletes the shell after %s', expectShellCleanupAfter);
+
+  it('shows logs in the web UI that the plugin has signed in to', expectSignedInUi);
 
   it('does not block the deletion of its namespace', async () => {
     await kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(180)]);

@@ -1,4 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { ApiError } from '../../../kube/errors.ts';
+import { fakeLogReader } from '../../../../test/support/pod-log.ts';
 import { backupSpec, startCloud, type Cloud } from '../../../../test/support/backup-cloud.ts';
 import { createTestCli } from '../../../../test/support/cli.ts';
 import { isReady, namespace } from '../../../../test/support/test-cluster.ts';
@@ -50,16 +52,16 @@ describe('kubectl openstack backup', () => {
     await addSchedule();
     await addSchedule('other', { publicKeySecretName: 'retired' });
     expect(await run('backup')).toMatchObject({ code: 3, output: expect.stringContaining('--from') });
-    expect(await run('backup list', { captureKubectl: async () => '' })).toMatchObject({ code: 0 });
+    expect(await run('backup list')).toMatchObject({ code: 0 });
   });
 
   it('lists the backups of the sandbox', async () => {
     const id = await backUp();
-    const captureKubectl = async () => {
+    const readLog = fakeLogReader(() => {
       const pod = cloud.world.api.store.list(Builtin.Pod).find(({ metadata }) => metadata.name.includes('-list-'));
       return simulatedContainerLog(pod!, new URLSearchParams());
-    };
-    expect((await run('backup list', { captureKubectl })).output).toContain(id);
+    });
+    expect((await run('backup list', { readLog })).output).toContain(id);
   });
 
   it('lists the manifests in the log of its Job, and deletes that Job', async () => {
@@ -76,7 +78,7 @@ describe('kubectl openstack backup', () => {
       { ...own, dumpBytes: 2048 },
     ];
     const { output } = await run('backup list', {
-      captureKubectl: async () => log.map((each) => JSON.stringify(each)).join('\n'),
+      readLog: fakeLogReader(() => log.map((each) => JSON.stringify(each)).join('\n')),
     });
     expect(output).toMatch(/old .*version 0\.1\.0\ndrill .*another installation.*\nnew .*2\.0 KiB +this installation/);
     expect(cloud.names('OpenStackBackup')).toEqual([]);
@@ -143,12 +145,11 @@ describe('kubectl openstack audit', () => {
     { log: '', code: 0, text: '0 differences' },
     { log: JSON.stringify({ ...difference, dangerous: false }), code: 0, text: '1 difference.' },
     { log: JSON.stringify({ ...difference, dangerous: true }), code: 2, text: 'MISSING image i-1' },
-    { log: 'Error from server (Forbidden): no access', code: 1, text: 'unreadable' },
-    { log: 'Unable to connect to the server: EOF', code: 1, text: 'unreadable: Unable to connect' },
+    { log: new ApiError('Forbidden', 'no access'), code: 1, text: 'unreadable' },
+    { log: new ApiError('Network', 'Unable to connect'), code: 1, text: 'unreadable: Unable to connect' },
     { log: 'unable to retrieve container logs for containerd://1', code: 1, text: 'unreadable: unable to retrieve' },
-    { log: 'Command failed: kubectl logs', code: 1, text: 'unreadable: Command failed' },
   ])('exits with $code and prints "$text"', async ({ log, code, text }) => {
-    const result = await run('audit', { captureKubectl: async () => log });
+    const result = await run('audit', { readLog: fakeLogReader(() => log) });
     expect(result).toMatchObject({ code, output: expect.stringContaining(text) });
   });
 

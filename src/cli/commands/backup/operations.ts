@@ -1,6 +1,7 @@
 /** Creates and follows backups, restores and their Jobs. */
 
 import { Option } from 'commander';
+import type { CachedJob } from '../../../machines/engine/render-context.ts';
 import { sleep } from '../../../kube/clock.ts';
 import { apiVersionOf, Builtin, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
@@ -9,7 +10,7 @@ import { confirmationReason, type BackupStorage } from '../../../machines/openst
 import { UsageError } from '../../../usage-error.ts';
 import { CommandError, ExitCode, type CommandContext } from '../../command.ts';
 import { resolveKindName, selectResourceByArgs, type ResourceEntry } from '../../resource-entries.ts';
-import { findStartBlocker } from '../verify/admin-job.ts';
+import { findStartBlocker, isJobRunning, readJobLog } from '../verify/admin-job.ts';
 
 export const fromOption = new Option(
   '--from <resource>',
@@ -25,9 +26,8 @@ interface BackupSettings {
   readonly keep?: number;
 }
 
-/** Matches the errors of kubectl, of the kubelet's log endpoint, and of a kubectl process that timed out or is missing. */
-const kubectlError =
-  /^(error|Error from server|[Uu]nable to (connect|retrieve)|The connection to|Command failed|spawn kubectl)\b/;
+/** The kubelet returns this text as the log of a container that has been removed. */
+const missingLog = 'unable to retrieve container logs';
 
 const settingsKinds = ['OpenStackBackupSchedule', 'OpenStackBackup'];
 
@@ -113,29 +113,37 @@ export function operationError({ kind, metadata, status }: StoredResource): Comm
  * @throws CommandError if the Job fails, if its log is unreadable, or at the monotonic time `deadline`.
  */
 export async function readJobResults<Item>(
-  { cli, client, namespace = '', kubectlFlags }: CommandContext,
+  context: CommandContext,
   name: string,
   deadline: number,
   matches: (job: KubeObject) => boolean = () => true,
 ): Promise<Item[]> {
+  const { cli, client, namespace = '' } = context;
   for (;;) {
     const { items } = await client.list(Builtin.Job, { namespace, fieldSelector: `metadata.name=${name}` });
     const job = items.find(matches);
-    const { succeeded = 0, failed = 0 } = job?.status ?? {};
-    if (succeeded + failed > 0) {
-      const log = await cli.captureKubectl([...kubectlFlags, 'logs', '-n', namespace, '--tail=-1', `job/${name}`]);
-      const lines = log.trim().split('\n');
-      // kubectl reports its own errors in the same output. An empty result must not hide one.
-      const isUnreadable = lines.some((line) => kubectlError.test(line));
-      if (succeeded > 0 && !isUnreadable)
-        return lines.flatMap((line) => (line.startsWith('{"') ? [JSON.parse(line) as Item] : []));
-      const problem = isUnreadable ? `The log of Job/${name} is unreadable` : `Job/${name} has failed`;
-      throw new CommandError(`${problem}: ${lines.at(-1)}`, ExitCode.incomplete);
-    }
+    if (job !== undefined && !isJobRunning(job)) return parseJobResults(context, job);
     if (cli.clock.monotonic() > deadline) {
       const cause = (job && (await findStartBlocker(client, job))) ?? `Run: kubectl openstack why -n ${namespace}`;
       throw new CommandError(`Job/${name} has not finished in time. ${cause}`, ExitCode.incomplete);
     }
     await sleep(cli.clock, 1000);
   }
+}
+
+async function parseJobResults<Item>(context: CommandContext, job: CachedJob): Promise<Item[]> {
+  const { name } = job.metadata;
+  // An unreadable log must not count as an empty result.
+  const failAsUnreadable = (cause: string): never => {
+    throw new CommandError(`The log of Job/${name} is unreadable: ${cause}`, ExitCode.incomplete);
+  };
+  const lines = await readJobLog(context, job).catch(({ message }: Error) => failAsUnreadable(message));
+  if (!job.status?.succeeded)
+    throw new CommandError(
+      `Job/${name} has failed: ${lines?.findLast(Boolean) ?? 'it has no log'}`,
+      ExitCode.incomplete,
+    );
+  if (lines === undefined) return failAsUnreadable('its Pod no longer exists');
+  if (lines[0]?.startsWith(missingLog)) return failAsUnreadable(lines[0]);
+  return lines.flatMap((line) => (line.startsWith('{"') ? [JSON.parse(line) as Item] : []));
 }

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { fakeLogReader } from '../../../../test/support/pod-log.ts';
 import { createTestCli } from '../../../../test/support/cli.ts';
 import { startComputeCluster, type ComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { mentions } from '../../../../test/support/messages.ts';
@@ -17,10 +18,9 @@ const listJobs = () =>
 
 async function evacuate(args: readonly string[], isConfirmed = false) {
   let output = '';
-  const logs = ['Error from server (BadRequest): container is waiting to start\n', 'Instance a is ACTIVE on n1\n'];
   const cli = createTestCli({ client: cloud.admin, clock: cloud.clock }, (text) => void (output += text), {
     prompt: () => Promise.resolve(isConfirmed),
-    captureKubectl: () => Promise.resolve((logs.length > 1 ? logs.shift() : logs[0]) ?? ''),
+    readLog: fakeLogReader(() => 'Instance a is ACTIVE on n1'),
   });
   let code: number | undefined;
   void runCli(['evacuate', ...args], cli).then((exitCode) => (code = exitCode));

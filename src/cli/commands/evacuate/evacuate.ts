@@ -10,7 +10,7 @@ import { nodeRoleLabel } from '../../../machines/openstack/nodes/node-agent.ts';
 import { CommandError, ExitCode, timeoutOption, type CommandContext, type CommandDefinition } from '../../command.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 import { loadResources } from '../../resources.ts';
-import { buildAdminJob, findStartBlocker, isJobRunning, podStartGraceMs } from '../verify/admin-job.ts';
+import { buildAdminJob, findStartBlocker, isJobRunning, podStartGraceMs, readJobLog } from '../verify/admin-job.ts';
 
 interface Flags {
   readonly poweredOff?: boolean;
@@ -109,21 +109,16 @@ function findKeystoneOfNode(
 }
 
 /** Prints the Job's log until the Job finishes, and returns the exit code of the command. */
-async function followJob(
-  { cli, client, kubectlFlags }: CommandContext,
-  job: KubeObject,
-  timeoutMs: number,
-): Promise<number> {
-  const { namespace = '', name } = job.metadata;
+async function followJob(context: CommandContext, job: KubeObject, timeoutMs: number): Promise<number> {
+  const { cli, client } = context;
+  const { name } = job.metadata;
   const start = cli.clock.monotonic();
   let printedLines = 0;
   let startBlocker: string | undefined;
   while (cli.clock.monotonic() < start + timeoutMs) {
     const live = await client.get(Builtin.Job, refOf(job));
-    const log = await cli.captureKubectl([...kubectlFlags, 'logs', '-n', namespace, `job/${name}`]);
-    // Until the container has started, `kubectl logs` prints an error instead of the log. Drop those lines.
-    const lines = log.split('\n').filter((line) => !/^(Error from server|error:)/.test(line));
-    for (const line of lines.slice(printedLines, -1)) {
+    const lines = (await readJobLog(context, live)) ?? [];
+    for (const line of lines.slice(printedLines)) {
       cli.print(`${sanitizeForTerminal(line)}\n`);
       printedLines++;
     }

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { fakeLogReader } from '../../../../test/support/pod-log.ts';
 import { createTestCli } from '../../../../test/support/cli.ts';
 import { isReady, createTestCluster } from '../../../../test/support/test-cluster.ts';
 import { mentions } from '../../../../test/support/messages.ts';
@@ -21,9 +22,9 @@ it('prints each step result, and diagnostics for a failed step', async () => {
   await cloud.clock.advanceUntil(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
   const runVerify = async (...lines: string[]): Promise<{ code: number | undefined; output: string }> => {
     let output = '';
-    const answerOf = () => Promise.resolve(`a library warning\n${lines.join('\n')}\n`);
+    const answerOf = () => `a library warning\n${lines.join('\n')}\n`;
     const cli = createTestCli({ client: cloud.admin, clock: cloud.clock }, (text) => void (output += text), {
-      captureKubectl: answerOf,
+      readLog: fakeLogReader(answerOf),
     });
     let code: number | undefined;
     void runCli(['verify'], cli).then((exitCode) => (code = exitCode));
@@ -40,11 +41,11 @@ it('prints each step result, and diagnostics for a failed step', async () => {
     mentions('member', 'Keystone/keystone', 'Job/openstack-verify-', 'default'),
   );
   expect(passed.output).toMatch(/\ntoken .* 1\.5 s +the catalog has identity\nclean /);
-  expect(passed.output).not.toContain('kubectl logs');
+  expect(passed.output).not.toContain(' logs ');
 
   const failed = await runVerify(resultLine('token', false, 'the catalog has no image'));
   expect(failed.code).toBe(1);
-  expect(failed.output).toMatch(/\ntoken .* 1\.5 s +the catalog has no image\n.*kubectl logs .*=keystone /);
+  expect(failed.output).toMatch(/\ntoken .* 1\.5 s +the catalog has no image\n.*kubectl openstack logs .* keystone\n/);
   // After a failure, `verify` appends the output of the `why` command. Its last line must mention the number of
   // resources, which is 3.
   expect(failed.output.trimEnd().split('\n').at(-1)).toMatch(mentions(3));

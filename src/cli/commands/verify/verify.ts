@@ -17,7 +17,7 @@ import {
   type CommandDefinition,
 } from '../../command.ts';
 import { loadResources } from '../../resources.ts';
-import { buildAdminJob, findStartBlocker, isJobRunning, podStartGraceMs } from './admin-job.ts';
+import { buildAdminJob, findStartBlocker, isJobRunning, podStartGraceMs, readJobLog } from './admin-job.ts';
 
 interface Flags {
   readonly output: 'text' | 'json';
@@ -79,7 +79,7 @@ const catalogTypeByStep: Readonly<Record<string, string>> = {
 };
 
 async function verify(context: CommandContext, { output: format, timeout: timeoutMs }: Flags): Promise<number> {
-  const { cli, client, kubectlFlags } = context;
+  const { cli, client } = context;
   const { all } = await loadResources(context, format);
   const keystone = selectResourceOfKind(context, all, 'Keystone');
   const { namespace, name: keystoneName } = keystone.summary;
@@ -102,13 +102,13 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
     );
   await client.create(Builtin.Job, job);
   const steps: StepResult[] = [];
-  let log = '';
+  let log: readonly string[] = [];
   let hasJobSucceeded = false;
   let startBlocker: string | undefined;
   const start = cli.clock.monotonic();
   for (const deadline = start + timeoutMs; ;) {
     const live = await client.get(Builtin.Job, { namespace, name });
-    log = await cli.captureKubectl([...kubectlFlags, 'logs', '-n', namespace, `job/${name}`]);
+    log = (await readJobLog(context, live)) ?? log;
     for (const step of parseStepResults(log).slice(steps.length)) {
       steps.push(step);
       if (format === 'text') cli.print(formatStepResult(step));
@@ -145,11 +145,11 @@ function describeFailedStep({ step }: StepResult, all: readonly ResourceEntry[],
   );
   return service === undefined
     ? ''
-    : `To read the log of the OpenStack service that failed the smoke test, run: kubectl logs -n ${namespace} -l app.kubernetes.io/name=${service.name} --prefix --tail=50\n`;
+    : `To read the log of the OpenStack service that failed the smoke test, run: kubectl openstack logs -n ${namespace} ${service.name}\n`;
 }
 
-function describeEarlyExit({ metadata: { namespace, name } }: KubeObject, log: string): string {
-  const lastLine = sanitizeForTerminal(log.trim().split('\n').at(-1) ?? '') || '<none>';
+function describeEarlyExit({ metadata: { namespace, name } }: KubeObject, log: readonly string[]): string {
+  const lastLine = sanitizeForTerminal(log.findLast(Boolean) ?? '') || '<none>';
   return `Error: The smoke test Job exited before it reported all results. Last log line: ${lastLine}\nTo read the full log, run: kubectl logs -n ${namespace} job/${name}\n`;
 }
 
@@ -176,8 +176,8 @@ function formatStepResult({ step, ok, seconds, message }: StepResult): string {
   return `${step.padEnd(8)} ${ok ? 'ok    ' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${sanitizeForTerminal(message)}\n`;
 }
 
-function parseStepResults(text: string): StepResult[] {
-  return text.split('\n').flatMap((line) => (line.startsWith('{"step"') ? [JSON.parse(line) as StepResult] : []));
+function parseStepResults(log: readonly string[]): StepResult[] {
+  return log.flatMap((line) => (line.startsWith('{"step"') ? [JSON.parse(line) as StepResult] : []));
 }
 
 function buildVerifyJob(

@@ -1,5 +1,5 @@
-import { summarizeChild } from '../../../diagnosis/children.ts';
-import { healthLabels, type ResourceHealth } from '../../../diagnosis/health.ts';
+import type { CachedPod } from '../../../machines/engine/render-context.ts';
+import { healthLabels } from '../../../diagnosis/health.ts';
 import { html, type Html } from '../../../markup/html.ts';
 import { summarizeResource } from '../../../diagnosis/summary.ts';
 import {
@@ -10,55 +10,56 @@ import {
   renderResourceBadge,
   renderTimestamp,
   resourcePagePath,
+  withQuery,
 } from '../components.ts';
 import { linkifyResourceNames } from '../linkify.ts';
+import { buildObjectTree } from '../../object-tree.ts';
+import { findDefaultLog } from './logs.ts';
 import type { ResourceTabContext } from './tab.ts';
 
-const healthRank: Readonly<Record<ResourceHealth, number>> = {
-  actionRequired: 0,
-  failed: 0,
-  unknown: 1,
-  paused: 1,
-  active: 2,
-  waiting: 3,
-  done: 4,
-};
-
-/** Renders the table of objects that a resource owns, with unhealthy objects first. */
-export function renderResourcesTab({ context, authorizer, cr, summary, children }: ResourceTabContext): Html {
+/** Renders the tree of objects that a resource owns as a table. */
+export async function renderResourcesTab(tab: ResourceTabContext): Promise<Html> {
+  const { context, authorizer, cr, summary } = tab;
   const { view } = context;
   const { namespace } = summary;
-  const rows = children.shown
-    .map((object) => ({ object, ...summarizeChild(object, view.kinds) }))
-    .sort(
-      (a, b) =>
-        healthRank[a.health] - healthRank[b.health] || a.kind.localeCompare(b.kind) || a.name.localeCompare(b.name),
-    )
-    .map(({ object, kind, name, health, message = '' }) => {
-      const definition = view.kinds.find(({ declaration }) => declaration.kind === kind);
-      return [
-        definition === undefined
-          ? name
-          : html`<a class="ref" href="${resourcePagePath({ kind, namespace, name })}">${name}</a>`,
-        kind,
-        definition === undefined
-          ? renderHealthBadge(health, health === 'done' ? 'OK' : healthLabels[health])
-          : renderResourceBadge(summarizeResource(definition, object, view.now())),
-        definition !== undefined && health === 'done' ? '' : linkifyResourceNames(context, authorizer, cr, message),
-        renderTimestamp(object.metadata.creationTimestamp),
-      ];
-    });
-  const { hidden } = children;
+  const { rows: objects, hidden } = await buildObjectTree(tab);
+  const rows = objects.map(({ object, depth, kind, name, health, message = '' }) => {
+    const definition = view.kinds.find(({ declaration }) => declaration.kind === kind);
+    return [
+      definition === undefined
+        ? html`<span data-depth="${depth}">${name}</span>`
+        : html`<a class="ref" href="${resourcePagePath({ kind, namespace, name })}">${name}</a>`,
+      kind,
+      definition === undefined
+        ? renderHealthBadge(health, health === 'done' ? 'OK' : healthLabels[health])
+        : renderResourceBadge(summarizeResource(definition, object, view.now())),
+      definition !== undefined && health === 'done' ? '' : linkifyResourceNames(context, authorizer, cr, message),
+      ...(kind === 'Pod' ? renderPodCells(object, `${resourcePagePath(summary)}/logs`) : ['', '', '']),
+      renderTimestamp(object.metadata.creationTimestamp),
+    ];
+  });
   return html`<div class="card">
     ${hidden.length > 0 && html`<p class="callout">${renderIcon('lock')} These kinds are hidden because you do not have permission to list them in namespace ${namespace}: ${hidden.join(', ')}.</p>`}
     ${
       rows.length === 0
         ? renderEmptyState('inbox', 'No objects to show', 'This resource does not own any object that you may list.')
-        : renderHtmlTable(['Name', 'Kind', 'Status', 'Message', 'Created'], rows, {
+        : renderHtmlTable(['Name', 'Kind', 'Status', 'Message', 'Node', 'Restarts', 'Logs', 'Created'], rows, {
             id: 'objects',
             filter: true,
             actions: html`<span class="note">${rows.length} owned resources</span>`,
           })
     }
   </div>`;
+}
+
+function renderPodCells(pod: CachedPod, logsPath: string) {
+  const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+  const container = findDefaultLog(pod);
+  return [
+    pod.nodeName ?? '',
+    [...initContainerStatuses, ...containerStatuses].reduce((sum, { restartCount }) => sum + restartCount, 0),
+    container === undefined
+      ? ''
+      : html`<a href="${withQuery(logsPath, { container })}" aria-label="Logs of ${pod.metadata.name}">Logs</a>`,
+  ];
 }

@@ -1,0 +1,76 @@
+import { ignoreApiError } from '../../../kube/errors.ts';
+import { apiVersionOf, Builtin, type ResourceType } from '../../../kube/object.ts';
+import { CommandError, requireConfirmation, type CommandContext } from '../../command.ts';
+import { loadResources } from '../../resources.ts';
+
+export interface SignInFlags {
+  readonly serviceAccount?: string;
+  readonly yes: boolean;
+}
+
+export const viewerAccount = 'web-viewer';
+/** The shortest lifetime that the API server accepts. */
+const tokenLifetimeMs = 600_000;
+
+const RoleBinding: ResourceType = {
+  group: 'rbac.authorization.k8s.io',
+  version: 'v1',
+  kind: 'RoleBinding',
+  plural: 'rolebindings',
+  namespaced: true,
+};
+
+/**
+ * Selects the identity for the web UI, and returns its description and a function that returns a current token. A
+ * client certificate cannot be passed on to the operator, so its user signs in as a ServiceAccount.
+ */
+export async function selectIdentity(
+  context: CommandContext,
+  { serviceAccount, yes }: SignInFlags,
+): Promise<{ description: string; getToken: () => Promise<string> }> {
+  const { cli, namespace = '', kubectlFlags } = context;
+  if (serviceAccount === undefined && (await cli.getBearerToken()) !== undefined)
+    return { description: 'the user of your kubeconfig', getToken: async () => (await cli.getBearerToken()) ?? '' };
+  const name = serviceAccount ?? viewerAccount;
+  if (name === viewerAccount) await ensureViewerAccount(context, yes);
+  let cached = { token: '', renewAt: -Infinity };
+  const getToken = async (): Promise<string> => {
+    if (cli.clock.now() < cached.renewAt) return cached.token;
+    const args = ['create', 'token', name, '-n', namespace, `--duration=${tokenLifetimeMs / 1000}s`];
+    const output = await cli.captureKubectl([...kubectlFlags, ...args]);
+    const token = /^eyJ[\w.-]+$/m.exec(output)?.[0];
+    if (token === undefined)
+      throw new CommandError(`Cannot create a token for ServiceAccount/${name}: ${output.trim()}`);
+    cached = { token, renewAt: cli.clock.now() + tokenLifetimeMs / 2 };
+    return token;
+  };
+  return { description: `ServiceAccount ${namespace}/${name}`, getToken };
+}
+
+/** Creates the account unless its RoleBinding also exists. RBAC rejects a binding that exceeds the user's permissions. */
+async function ensureViewerAccount(context: CommandContext, isConfirmed: boolean): Promise<void> {
+  const { cli, client, namespace = '' } = context;
+  const metadata = { namespace, name: viewerAccount };
+  const isMissing = (type: ResourceType) =>
+    ignoreApiError(
+      ignoreApiError(client.get(type, metadata), 'NotFound').then((live) => !live),
+      'Forbidden',
+    );
+  if (!(await isMissing(Builtin.ServiceAccount)) && !(await isMissing(RoleBinding))) return;
+  // Fails if the namespace has nothing to view.
+  await loadResources(context, 'text');
+  cli.print(
+    `Signing in needs a token. The command can create ServiceAccount/${viewerAccount} with the role view in namespace ${namespace}, and reuse it later.\n`,
+  );
+  await requireConfirmation(cli, isConfirmed, 'Create the ServiceAccount and its RoleBinding?');
+  const create = (type: ResourceType, fields: object) =>
+    ignoreApiError(
+      client.create(type, { apiVersion: apiVersionOf(type), kind: type.kind, metadata, ...fields }),
+      'AlreadyExists',
+    );
+  await create(RoleBinding, {
+    roleRef: { apiGroup: RoleBinding.group, kind: 'ClusterRole', name: 'view' },
+    subjects: [{ kind: 'ServiceAccount', ...metadata }],
+  });
+  await create(Builtin.ServiceAccount, { automountServiceAccountToken: false });
+}

@@ -1,0 +1,87 @@
+import { connect, type AddressInfo } from 'node:net';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { createTestCli } from '../../../../test/support/cli.ts';
+import { sendJson, StubApiServer } from '../../../../test/support/stub-api-server.ts';
+import type { KubeClient } from '../../../kube/client.ts';
+import { systemClock } from '../../../runtime/system.ts';
+import type { CliEnvironment } from '../../environment.ts';
+import { runCli } from '../../run.ts';
+
+let operator: StubApiServer;
+let interrupt: AbortController;
+let output: string;
+let now: number;
+beforeEach(async () => {
+  [operator, interrupt, output, now] = [await StubApiServer.start(), new AbortController(), '', 0];
+});
+afterEach(() => {
+  interrupt.abort();
+  return operator.stop();
+});
+
+const status = { readyReplicas: 1, containerStatuses: [{ ready: true }] };
+const client = {
+  get: async () => ({ status }),
+  list: async () => ({ items: [{ metadata: { name: 'operator' }, status }] }),
+} as unknown as KubeClient;
+
+function start(overrides: Partial<CliEnvironment> = {}) {
+  const { promise: link, resolve: openBrowser } = Promise.withResolvers<string>();
+  const cli = createTestCli({ client, clock: { ...systemClock, now: () => now } }, (text) => void (output += text), {
+    getBearerToken: async () => 'own-token',
+    connectToPod: async () => connect((operator.server.address() as AddressInfo).port, '127.0.0.1'),
+    trapSignals: () => interrupt.signal,
+    openBrowser,
+    ...overrides,
+  });
+  const exited = runCli(['ui', '--port', '0'], cli);
+  // If the command fails, its output appears in the error about an invalid URL.
+  return { link: Promise.race([link, exited.then(() => output)]), exited };
+}
+
+async function signIn(link: string) {
+  const cookie = (await fetch(link)).headers.get('Set-Cookie')?.split(';')[0] ?? '';
+  return async (headers = {}) => (await fetch(new URL('/page', link), { headers: { cookie, ...headers } })).status;
+}
+
+it('adds the token only to the requests of the browser that opened the link first', async () => {
+  const { link, exited } = start();
+  const request = await signIn(await link);
+  const requestFromSecondBrowser = await signIn(await link);
+  expect(await request()).toBe(200);
+  expect(await requestFromSecondBrowser()).toBe(401);
+  expect(await request({ Origin: 'http://127.0.0.1:1' })).toBe(403);
+  expect(operator.received.slice(1)).toMatchObject([
+    { url: '/page', headers: { authorization: 'Bearer own-token', cookie: '' } },
+  ]);
+  expect(output).not.toContain('own-token');
+  interrupt.abort();
+  expect(await exited).toBe(0);
+  await expect(request()).rejects.toThrow('fetch failed');
+});
+
+it('keeps the session while the operator restarts', async () => {
+  const request = await signIn(await start().link);
+  operator.handler = (_, response) => response.destroy();
+  expect(await request()).toBe(502);
+  operator.handler = (_, response) => response.end();
+  expect(await request()).toBe(200);
+});
+
+it('renews the token of the ServiceAccount if the kubeconfig has no token', async () => {
+  const request = await signIn(
+    await start({ getBearerToken: async () => undefined, captureKubectl: async () => `eyJ${now}` }).link,
+  );
+  for (now of [1, 400_000]) await request();
+  expect(operator.received.map(({ headers }) => headers.authorization)).toEqual([
+    'Bearer eyJ0',
+    'Bearer eyJ0',
+    'Bearer eyJ400000',
+  ]);
+});
+
+it('prints no link if the operator rejects the token', async () => {
+  operator.handler = (_, response) => sendJson(response, 401, {});
+  expect(await start().exited).toBe(3);
+  expect(output).toMatch(/^Error: .*--service-account.*\n$/);
+});

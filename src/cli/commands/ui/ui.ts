@@ -1,0 +1,93 @@
+import { once } from 'node:events';
+import type { Duplex } from 'node:stream';
+import { InvalidArgumentError, Option } from 'commander';
+import { Builtin } from '../../../kube/object.ts';
+import { isPodReady } from '../../../machines/resources/pods/pods.ts';
+import { CommandError, ExitCode, yesOption, type CommandContext, type CommandDefinition } from '../../command.ts';
+import { defaultOperatorNamespace, diagnoseOperatorDeployment, operatorPodSelector } from '../../operator-health.ts';
+import { requestUpstream, startSignInProxy, type Upstream } from './proxy.ts';
+import { selectIdentity, viewerAccount, type SignInFlags } from './token.ts';
+
+interface Flags extends SignInFlags {
+  readonly port: number;
+  readonly browser: boolean;
+  readonly operatorNamespace: string;
+}
+
+/** The port of the web UI in the operator's Pods. */
+const uiPort = 8081;
+
+export const uiCommand: CommandDefinition<Flags> = {
+  name: 'ui',
+  summary: 'Open the web UI in a signed-in browser',
+  description:
+    'Serve the web UI on a local port until you press Ctrl+C, and open it in your browser. The command sends the token of your kubeconfig to the operator, but not to the browser. ' +
+    `If the kubeconfig has no token, the command signs in as the ServiceAccount ${viewerAccount}, and offers to create it with the role view.\n\n` +
+    'Requires permission to list Pods and to get and create pods/portforward in the namespace of the operator. Signing in as a ServiceAccount requires permission to create its tokens.',
+  options: [
+    new Option('--port <number>', 'Local port. 0 selects a free port.').argParser(parsePort).default(uiPort),
+    new Option('--no-browser', 'Only print the sign-in link'),
+    new Option('--service-account <name>', 'Sign in as this ServiceAccount of the selected namespace'),
+    // This namespace receives the user's token, so it must not come from an annotation that other users can write.
+    new Option('--operator-namespace <name>', 'Namespace of the operator').default(defaultOperatorNamespace),
+    yesOption,
+  ],
+  examples: { 'Open the web UI': 'ui -n openstack' },
+  async run(context, flags) {
+    const { cli, client } = context;
+    const problem = await diagnoseOperatorDeployment(client, flags.operatorNamespace);
+    if (problem !== undefined) {
+      const hints = [
+        'If the operator runs in another namespace, use --operator-namespace.',
+        "If you are trying the operator locally with 'npm start', you do not need to forward a port. Open the web UI at the URL that 'npm start' printed.",
+      ];
+      throw new CommandError(
+        [problem.description, ...problem.commands.map((line) => `  ${line}`), ...hints].join('\n'),
+      );
+    }
+    const { description, getToken } = await selectIdentity(context, flags);
+    const upstream = { getToken, connect: () => connectToOperator(context, flags.operatorNamespace) };
+    await checkSignIn(upstream);
+    const { signInUrl, close } = await startSignInProxy(upstream, flags.port);
+    try {
+      const interrupted = once(cli.trapSignals(), 'abort');
+      cli.print(
+        `Signed in as ${description}. Press Ctrl+C to stop.\nIf no browser opens, use this link, which works once: ${signInUrl}\n`,
+      );
+      if (flags.browser) cli.openBrowser(signInUrl);
+      await interrupted;
+      return ExitCode.success;
+    } finally {
+      close();
+    }
+  },
+};
+
+/** Selects the Pod for each connection, so that the session survives a restart of the operator. */
+async function connectToOperator({ cli, client }: CommandContext, namespace: string): Promise<Duplex> {
+  const { items } = await client.list(Builtin.Pod, { namespace, labelSelector: operatorPodSelector });
+  const pod = items.find(isPodReady);
+  if (pod === undefined) throw new CommandError(`No operator Pod is ready in namespace ${namespace}.`);
+  return cli.connectToPod({ namespace, pod: pod.metadata.name }, uiPort);
+}
+
+async function checkSignIn(upstream: Upstream): Promise<void> {
+  const response = await requestUpstream(upstream, { path: '/api/v1/statemachines' }).catch(
+    (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ECONNRESET') throw error;
+      throw new CommandError(`The web UI did not respond. Check that the operator has the flag --web-port=${uiPort}.`);
+    },
+  );
+  const { statusCode } = response.destroy();
+  if (statusCode === 200) return;
+  throw new CommandError(
+    statusCode === 401
+      ? `The operator rejected the token. If you reach the cluster through an authenticating proxy, use --service-account ${viewerAccount}.`
+      : `The web UI responded with HTTP status ${statusCode}. Check that the operator may create TokenReviews and SubjectAccessReviews.`,
+  );
+}
+
+function parsePort(text: string): number {
+  if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
+  throw new InvalidArgumentError('Specify a number from 0 to 65535.');
+}

@@ -1,0 +1,29 @@
+/** Signals and the browser of the machine that runs the plugin. */
+import { spawn } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { constants, tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+/** Implements `CliEnvironment.trapSignals`. */
+export function trapSignals(): AbortSignal {
+  const controller = new AbortController();
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+    process.once(name, () => controller.abort(128 + constants.signals[name]));
+  return controller.signal;
+}
+
+const openersByPlatform: Readonly<Record<string, string>> = { darwin: 'open', win32: 'explorer' };
+
+/** Opens a private file that redirects to `url`, because all local users can read the command line of a browser. */
+export function openBrowser(url: string): void {
+  const folder = mkdtempSync(join(tmpdir(), 'kubectl-openstack-'));
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+  const file = join(folder, 'open.html');
+  writeFileSync(file, `<!doctype html><meta http-equiv="refresh" content="0; url=${url}">`, { mode: 0o600 });
+  const opener = process.env['BROWSER'] || (openersByPlatform[process.platform] ?? 'xdg-open');
+  spawn(opener, [file], { stdio: 'ignore', detached: true })
+    .on('error', ({ message }) =>
+      process.stderr.write(`Cannot start a browser (${message}). Open the link manually.\n`),
+    )
+    .unref();
+}
