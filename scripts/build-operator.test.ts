@@ -40,7 +40,7 @@ describe('the operator bundle', () => {
       'src/runtime/client/kubeconfig.ts',
       'src/runtime/client/pod-log.ts',
     ]);
-    expect(readFileSync(join(outdir, 'bundle.js'), 'utf8').includes('listNamespacedPod')).toBe(false);
+    expect(/listNamespacedPod|V1PodSpec/.test(readFileSync(join(outdir, 'bundle.js'), 'utf8'))).toBe(false);
   });
 
   it.each(['@peculiar/x509', 'express', 'yaml'])('does not load %s at startup', (name) => {

@@ -5,6 +5,7 @@
 import { extname, join } from 'node:path';
 import { operatorConfigFromFlags, parseOperatorFlags, reportFatalError } from './flags.ts';
 import { kinds } from './machines/index.ts';
+import { createLogReader } from './runtime/client/pod-log.ts';
 import { runOperator, type WebUiOptions } from './runtime/main.ts';
 import { disableWasmOptimizer } from './runtime/system.ts';
 
@@ -20,7 +21,8 @@ async function run(): Promise<number> {
   const webUi: WebUiOptions = {
     address: { host: flags.webHost, port: flags.webPort },
     // The web UI is imported on demand, so that it uses no memory until its first request.
-    mount: async (...args) => (await import('./web/access/in-cluster.ts')).mountInClusterWebUi(...args, planEntry),
+    mount: async (...args) =>
+      (await import('./web/access/in-cluster.ts')).mountInClusterWebUi(...args, planEntry, createLogReader),
   };
   return runOperator({
     kinds,

@@ -63,6 +63,7 @@ function summarizeStatus(object: KubeObject): HealthAndMessage | undefined {
   if (workload?.kind === 'Deployment')
     return summarizeReplicas(workload, 'available', workload.status?.availableReplicas);
   if (workload?.kind === 'StatefulSet') return summarizeReplicas(workload, 'ready', workload.status?.readyReplicas);
+  if (workload?.kind === 'DaemonSet') return summarizeDaemonSet(workload.status);
   const claim = ofType(Builtin.PersistentVolumeClaim, object);
   const phase = claim?.status?.phase ?? 'Pending';
   return claim && [phase === 'Bound' ? 'done' : phase === 'Lost' ? 'failed' : 'active', phase];
@@ -109,4 +110,8 @@ function summarizeJob({ status = {} }: CachedJob): HealthAndMessage {
 function summarizeReplicas({ spec }: Deployment | StatefulSet, adjective: string, actual = 0): HealthAndMessage {
   const desired = spec?.replicas ?? 1;
   return [actual >= desired ? 'done' : 'active', `${actual} of ${desired} replicas ${adjective}`];
+}
+
+function summarizeDaemonSet({ numberReady = 0, desiredNumberScheduled: desired = 0 } = {}): HealthAndMessage {
+  return [numberReady >= desired ? 'done' : 'active', `${numberReady} of ${desired} Pods ready`];
 }

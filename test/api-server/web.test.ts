@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createLogReader } from '../../src/runtime/client/pod-log.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
@@ -91,7 +92,7 @@ beforeAll(async () => {
         clock: systemClock,
         authenticate: createClusterAuthenticator({ client, clock: systemClock, view }),
         planner: createPlan,
-        logReaderFor: readLogsAsRequestUser(client),
+        logReaderFor: readLogsAsRequestUser(client, createLogReader),
         dryRunFor: dryRunAsRequestUser(client),
         requiresSignIn: true,
         epoch: 'e',

@@ -46,7 +46,10 @@ it.each(['before', 'after'])('closes the connection if the signal aborts %s the 
   const lines = read(controller.signal)[Symbol.asyncIterator]();
   const first = lines.next();
   const response = await nextResponse();
-  if (when === 'after') await Promise.all([response.write('one\n'), first]);
+  if (when === 'after') {
+    response.write('one\n');
+    await first;
+  }
   controller.abort();
   await once(response, 'close');
   expect(await lines.next()).toMatchObject({ done: true });

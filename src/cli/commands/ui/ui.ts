@@ -72,7 +72,7 @@ async function connectToOperator({ cli, client }: CommandContext, namespace: str
 }
 
 async function checkSignIn(upstream: Upstream): Promise<void> {
-  const response = await requestUpstream(upstream, { path: '/api/v1/statemachines' }).catch(
+  const response = await requestUpstream(upstream, { path: '/api/v1/resources' }).catch(
     (error: NodeJS.ErrnoException) => {
       if (error.code !== 'ECONNRESET') throw error;
       throw new CommandError(`The web UI did not respond. Check that the operator has the flag --web-port=${uiPort}.`);
