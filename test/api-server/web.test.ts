@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createLogReader } from '../../src/runtime/client/pod-log.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
@@ -7,7 +8,7 @@ import { createOperator, type Operator } from '../../src/runtime/operator.ts';
 import { startWebServer, type HttpServer } from '../../src/runtime/server/http.ts';
 import { systemClock, systemRandom } from '../../src/runtime/system.ts';
 import { createClusterAuthenticator } from '../../src/web/access/cluster-access.ts';
-import { dryRunAsRequestUser } from '../../src/web/access/in-cluster.ts';
+import { dryRunAsRequestUser, readLogsAsRequestUser } from '../../src/web/access/in-cluster.ts';
 import { createPlan } from '../../src/plan/plan.ts';
 import { mountWebUiAndApi } from '../../src/web/web.ts';
 import { silentLogger } from '../support/test-cluster.ts';
@@ -91,6 +92,7 @@ beforeAll(async () => {
         clock: systemClock,
         authenticate: createClusterAuthenticator({ client, clock: systemClock, view }),
         planner: createPlan,
+        logReaderFor: readLogsAsRequestUser(client, createLogReader),
         dryRunFor: dryRunAsRequestUser(client),
         requiresSignIn: true,
         epoch: 'e',
