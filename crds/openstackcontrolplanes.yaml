@@ -5929,6 +5929,9 @@ spec:
                         type: string
                         maxLength: 64
                         description: Current reconciliation state of the component, such as Pending, Ready, Upgrading or Degraded.
+                      failing:
+                        description: Whether the component reports an error of its own.
+                        type: boolean
                       step:
                         description: Progress of the planned change of the component, such as 2/5 Migrating.
                         type: string

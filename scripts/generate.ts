@@ -20,7 +20,6 @@ import { renderConditionReasonsPage } from '../src/codegen/condition-reasons.ts'
 import { kinds } from '../src/machines/index.ts';
 import { renderMetricsReference } from '../src/runtime/server/metrics-reference.ts';
 import { systemClock } from '../src/runtime/system.ts';
-import { buildStateMachineGraph } from '../src/diagram/graph.ts';
 import { getDiagram } from '../src/diagram/layout.ts';
 import { renderMermaid } from '../src/diagram/mermaid.ts';
 import { renderSvg } from '../src/diagram/svg.ts';
@@ -138,7 +137,7 @@ files.set(
 for (const kind of kinds) {
   const path = `visualizations/${kind.declaration.kind.toLowerCase()}`;
   files.set(`${path}.svg`, renderSvg(getDiagram(kind), { isStandalone: true }));
-  files.set(`${path}.mmd`, renderMermaid(buildStateMachineGraph(kind)));
+  files.set(`${path}.mmd`, renderMermaid(getDiagram(kind)));
 }
 
 files.set('examples/guestbook.svg', renderSvg(getDiagram(guestbook), { isStandalone: true }));

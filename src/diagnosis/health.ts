@@ -27,7 +27,9 @@ export const healthLabels: Readonly<Record<ResourceHealth, string>> = {
 
 const progressLabels: Readonly<Record<string, string>> = {
   todo: 'not started',
-  working: 'in progress',
+  working: healthLabels.active,
+  blocked: healthLabels.waiting,
+  failed: healthLabels.failed,
   lost: 'object missing',
 };
 

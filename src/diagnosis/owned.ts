@@ -104,6 +104,21 @@ export function groupOwnedResourcesByStep(
   });
 }
 
+/**
+ * Returns the IDs of the workflow states that change only services that a control plane does not have. It needs only
+ * the status, so a client can use it in place of `ObservedState.skippedStates`.
+ */
+export function listStatesOfAbsentServices(kind: KindDefinition, cr: KubeObject): string[] {
+  const present = getExpectedServices(cr).map((service) => service.kind);
+  const absent = present.length === 0 ? [] : getOwnedCustomKinds(kind).filter((name) => !present.includes(name));
+  const ids = kind.managedResources.flatMap(({ id, type }) => (absent.includes(type.kind) ? id : []));
+  return (kind.plan.workflows ?? []).flatMap(({ name, states }) =>
+    Object.entries(states).flatMap(([state, { runs, isSkipped }]) =>
+      isSkipped && runs?.every((id) => ids.includes(id)) && runs.length > 0 ? `${name}.${state}` : [],
+    ),
+  );
+}
+
 function toRef({ kind, name }: ResourceRef): ResourceRef {
   return { kind, name };
 }

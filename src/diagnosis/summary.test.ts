@@ -63,6 +63,18 @@ describe('summarizeResource', () => {
     expect(summary(status, metadata).health).toBe(health);
   });
 
+  it.each([
+    ['Pending', { state: 'DBSynced' }, 'active'],
+    ['Pending', { state: 'DBSynced', failing: true }, 'failed'],
+    ['Pending', { state: 'Paused' }, 'waiting'],
+    ['Degraded', { state: 'Degraded' }, 'failed'],
+    ['Degraded', { state: 'Degraded', name: 'other' }, 'waiting'],
+  ])('in the state %s with the component %j, reports the health %s', (Provisioning, component, health) => {
+    const ref = { kind: 'Glance', name: 'g' };
+    const status = { cause: { ...cause('Dependency'), ...ref }, services: [{ ...ref, ...component }] };
+    expect(summary({ ...status, machine: { ...machine, value: { Provisioning } } }).health).toBe(health);
+  });
+
   it('copies the status fields and tolerates an empty or malformed status', () => {
     const attempts = { 'db-sync': { key: 'x', failures: 3 } };
     const full = {

@@ -14,11 +14,14 @@ import {
   type PositionedNode,
   shortStateName,
   fontSizesPx,
+  inspectedCanvasWidth,
   estimateTextWidth,
 } from './geometry.ts';
 import { buildStateMachineGraph } from './graph.ts';
 import { getDiagram, layoutStateMachine } from './layout.ts';
 import { renderMermaid } from './mermaid.ts';
+import { buildDisplayGraph, omitStates } from './simplify.ts';
+import { listChoices, traceWalk } from './walk.ts';
 import { renderSvg } from './svg.ts';
 import { selectVisibleNodes } from './visible-nodes.ts';
 
@@ -34,7 +37,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   it.runIf(cloudKinds.includes(kind))(
     'has current model test coverage (update with: npx node test/model/run.ts --transitions --write)',
     () => {
-      const { transitions, byClusterChange, byStatusRestore } = findTransitionCoverage(geometry) ?? {
+      const { transitions, byClusterChange, byStatusRestore } = findTransitionCoverage(kind) ?? {
         transitions: 0,
         byClusterChange: [],
         byStatusRestore: [],
@@ -73,11 +76,32 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
     );
   });
 
+  it('draws only transitions that the machine can take in normal operation', () => {
+    const listIds = ({ transitions }: (typeof graph.edges)[number]) =>
+      transitions.map(({ from, to }) => `${from}>${to}`);
+    const possible = graph.edges.filter(({ label }) => !['not being deleted', 'never provisioned'].includes(label));
+    expect(possible.flatMap(listIds)).toEqual(expect.arrayContaining(geometry.edges.flatMap(listIds)));
+  });
+
+  it('lets a reader step to every state', () => {
+    const starts = states.filter(({ isInitial, parent }) => isInitial && parent !== 'Deleting');
+    const walks = new Map(starts.map(({ id }) => [id, [id]]));
+    for (const walk of walks.values())
+      for (const { to } of listChoices(geometry, walk)) if (!walks.has(to)) walks.set(to, [...walk, to]);
+    expect([...walks.keys()].sort()).toEqual(states.map(({ id }) => id).sort());
+    expect(traceWalk(geometry, ['Pending', 'Deleting.Removed'])).toBeUndefined();
+  });
+
   it('has a readable layout', () => expect(findLayoutProblems(geometry)).toEqual([]));
 
   it.each(['wide', 'narrow'])('has a readable %s layout of the visible states in every state', (screen) => {
     for (const { id } of states) {
-      const layout = layoutStateMachine(graph, selectVisibleNodes(graph, [id], id, []), screen === 'narrow');
+      const layout = layoutStateMachine(
+        geometry,
+        selectVisibleNodes(geometry, [id], id, []),
+        screen === 'narrow',
+        inspectedCanvasWidth,
+      );
       expect(layout.nodes.map((node) => node.id)).toContain(id);
       expect(findLayoutProblems(layout), id).toEqual([]);
     }
@@ -104,9 +128,10 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   });
 
   it('renders a Mermaid diagram with every state and edge', () => {
-    const lines = renderMermaid(graph, ['Ready']).split('\n');
+    const lines = renderMermaid(geometry, ['Ready']).split('\n');
     expect(lines[0]).toBe('stateDiagram-v2');
-    expect(lines.filter((line) => line.includes(' --> ') && !line.includes('[*]'))).toHaveLength(graph.edges.length);
+    expect(lines.filter((line) => line.includes(' --> ') && !line.includes('[*]'))).toHaveLength(geometry.edges.length);
+    for (const { id } of states) expect(lines.join('\n'), 'an exit').toContain(` ${id.replaceAll('.', '_')} --> `);
     for (const { id } of states)
       expect(
         lines.some((line) => line.includes(`as ${id.replaceAll('.', '_')}`)),
@@ -141,7 +166,7 @@ it('lays out any workflow readably', () => {
         guards,
         states: Object.fromEntries(entries),
       };
-      const graph = buildStateMachineGraph({ ...kind!, plan: { ...kind!.plan, workflows: [workflow] } });
+      const graph = buildDisplayGraph({ ...kind!, plan: { ...kind!.plan, workflows: [workflow] } });
       expect(findLayoutProblems(layoutStateMachine(graph))).toEqual([]);
     }),
     { numRuns: 50, seed: 1 },
@@ -161,6 +186,17 @@ it('shows only the current branch of an active workflow, above the provisioning 
   expect(visibleIds(['Upgrade'])).toContain('Upgrade.RollingBackNova');
 });
 
+it.each([
+  ['UpgradingGlance', 'UpgradingPlacement', 'Glance upgraded and Ready'],
+  ['PointOfNoReturn', 'Completed', 'Nova upgraded and Ready'],
+  ['RollingBackKeystone', 'RolledBack', 'step done'],
+  ['WaitingForBackup', 'Idle', 'backup exists'],
+])('without optional services, %s leads to %s', (from, to, text) => {
+  const omitted = ['Cinder', 'Barbican', 'Heat', 'Horizon'].map((kind) => `Upgrade.Upgrading${kind}`);
+  const { edges } = omitStates(getDiagram(openStackControlPlane), omitted);
+  expect(edges.filter((edge) => edge.from === `Upgrade.${from}`)).toMatchObject([{ to: `Upgrade.${to}`, text }]);
+});
+
 function findLayoutProblems({ nodes, edges, width, height }: DiagramLayout): string[] {
   const states = nodes.filter(({ type }) => type === 'state');
   const boxes = [
@@ -172,12 +208,13 @@ function findLayoutProblems({ nodes, edges, width, height }: DiagramLayout): str
     nodes.some(
       (node) => [id, id.split('.')[0], 'live'].includes(node.id) && point !== undefined && touches(point, node),
     );
-  // The edge that resets a workflow has no single source state.
-  const startsAtLabel = ({ to, direction, points, labelBox }: DiagramLayout['edges'][number]): boolean =>
+  // The return of a workflow to its initial state can end at a label that names the state.
+  const endsAtLabel = ({ to, direction, points, labelBox }: DiagramLayout['edges'][number]): boolean =>
     direction === 'backward' &&
     nodes.some(({ id, category }) => id === to && category !== undefined) &&
     labelBox !== undefined &&
-    isInside({ ...points[0]!, width: 0, height: 0 }, labelBox);
+    labelBox.lines.join(' ').endsWith(shortStateName(to)) &&
+    isInside({ ...points.at(-1)!, width: 0, height: 0 }, labelBox);
   const segmentsOf = (points: readonly Point[]): BoundingBox[] =>
     points.slice(1).map(({ x, y }, index) => {
       const before = points[index]!;
@@ -199,8 +236,8 @@ function findLayoutProblems({ nodes, edges, width, height }: DiagramLayout): str
     ...edges
       .filter(
         (edge) =>
-          !(startsAtLabel(edge) || touchesStateOrFrame(edge.points[0], edge.from)) ||
-          !touchesStateOrFrame(edge.points.at(-1), edge.to),
+          !touchesStateOrFrame(edge.points[0], edge.from) ||
+          !(endsAtLabel(edge) || touchesStateOrFrame(edge.points.at(-1), edge.to)),
       )
       .map(({ id }) => `${id} is not connected`),
     ...edges

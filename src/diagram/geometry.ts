@@ -35,8 +35,10 @@ export interface Point {
   readonly y: number;
 }
 
-/** The width of every diagram in pixels. It matches the content area of a window that is 1440 pixels wide. */
+/** The width of a diagram in pixels. It matches the content area of a window that is 1440 pixels wide. */
 export const canvasWidth = 1150;
+/** The width of a diagram that has the inspector next to it. */
+export const inspectedCanvasWidth = 920;
 
 export const fontSizesPx = { title: 12.5, note: 11.5, label: 11 } as const;
 export const labelLineHeight = 13;

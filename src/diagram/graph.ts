@@ -34,6 +34,10 @@ export interface GraphNode {
   readonly parent?: string;
   readonly type: 'state' | 'compound' | 'frame';
   readonly isInitial: boolean;
+  /** Set by `buildDisplayGraph` if a run ends here. */
+  readonly isFinal?: true;
+  /** Set by `buildDisplayGraph` on a node that is the outcome of a workflow run, and not a state of the machine. */
+  readonly isOutcome?: true;
   /** Whether a workflow state is idle, part of a requested change or a fault. Omitted for nodes outside workflows. */
   readonly category?: WorkflowStateCategory;
   readonly description: string;
@@ -47,7 +51,7 @@ export interface GraphEdge {
   readonly to: string;
   /** The name of the guard. Empty for an unconditional transition. */
   readonly label: string;
-  /** The text that is drawn on the edge. Empty for a backward edge that makes a provisioning step run again. */
+  /** The text that is drawn on the edge. Empty if the edge repeats a provisioning step or resets a workflow. */
   readonly text: string;
   /**
    * The edge's direction in the ordered sequence of states. `forward` leads to a later state and `backward` to an
@@ -140,7 +144,7 @@ function bundleTransitions(kind: KindDefinition, states: readonly StateNode[], l
     const isReset = isBackward && workflow !== undefined;
     const isStepRepeated = isBackward && getGuards(kind).get(guard)?.step !== undefined;
     const label = isReset ? workflowReturnLabel : guard;
-    const text = isReset ? 'when finished' : isStepRepeated ? '' : guard || 'all steps done';
+    const text = isReset || isStepRepeated ? '' : guard || 'all steps done';
     const isShared = isReset || isStepRepeated || groupOf(from) !== groupOf(to) || isShortcut(from, to, guard);
     const key = `${isShared ? '' : from} ${to} ${label}`;
     const bundle = bundles.get(key) ?? { to, label, text, from: [] };

@@ -49,14 +49,11 @@ interface Segment {
   y: number;
 }
 
-/**
- * The path of an edge between states that are not adjacent. If `start` is undefined, the path begins at the edge's
- * label instead of at a state.
- */
+/** The path of an edge between states that are not adjacent. Without `end`, the path ends at its label. */
 interface Route {
   readonly edge: GraphEdge;
-  readonly start?: Port;
-  readonly end: Port;
+  readonly start: Port;
+  readonly end?: Port;
   readonly segments: readonly Segment[];
 }
 
@@ -73,28 +70,32 @@ export function layoutLane(
   const { cells, width, gap } = placeInGrid(bounds, states, edges);
   const links = edges.flatMap((edge) => {
     const target = cells.find(({ node }) => node.id === edge.to);
-    const isReset = edge.direction === 'backward' && target?.node.category !== undefined;
-    const source = isReset ? target : cells.find(({ node }) => node.id === edge.from);
+    const source = cells.find(({ node }) => node.id === edge.from);
     if (source === undefined || target === undefined) return [];
     const isDirect = source.row === target.row && Math.abs(source.column - target.column) === 1;
-    return [{ edge, source, target, isReset, isDirect }];
+    return [{ edge, source, target, isDirect }];
   });
-  const routes = links
+  const routes: Route[] = [];
+  const rowsOf = ({ source, target }: (typeof links)[number]): number => Math.abs(target.row - source.row);
+  for (const { edge, source, target } of links
     .filter(({ isDirect }) => !isDirect)
-    .sort((a, b) => Math.abs(a.target.row - a.source.row) - Math.abs(b.target.row - b.source.row))
-    .map(({ edge, source, target, isReset }, index) =>
-      isReset ? planReset(edge, target, bounds) : planRoute(edge, source, target, bounds, index),
-    );
+    .sort((a, b) => rowsOf(a) - rowsOf(b))) {
+    const isReturn = edge.direction === 'backward' && target.node.category !== undefined;
+    routes.push(isReturn ? planReturn(edge, source) : planRoute(edge, source, target, bounds, routes));
+  }
   spreadPorts(routes, width);
-  for (const { edge, segments } of routes) {
+  for (const { edge, end, segments } of routes) {
     const last = segments.at(-1);
-    if (last !== undefined) last.label = measureLabel(edge.text, 280);
+    if (last !== undefined)
+      last.label = measureLabel(end ? edge.text : `${edge.text} → ${shortStateName(edge.to)}`, 280);
   }
   const rowCount = (cells.at(-1)?.row ?? 0) + 1;
   const rowTops: number[] = [];
   let y = bounds.y + headerHeight;
   for (let channel = 0; channel <= rowCount; channel++) {
-    const segments = routes.flatMap((route) => route.segments).filter((segment) => segment.channel === channel);
+    const segments = [...new Set(routes.flatMap((route) => route.segments))].filter(
+      (segment) => segment.channel === channel,
+    );
     y = stackSegments(segments, y + (channel === 0 ? 0 : 8), bounds) + (segments.length === 0 ? 8 : 12);
     rowTops.push(y);
     y += stateHeight;
@@ -116,9 +117,10 @@ export function layoutLane(
       ...routes.map(({ edge, start, end, segments }): PositionedEdge => {
         const corners = segments.flatMap(({ from, to, y }) => [from, to].map(({ x }) => ({ x, y })));
         const labeled = segments.find(({ label }) => label !== undefined);
+        const labelTop = { x: start.x, y: (labeled?.y ?? 0) - (labeled?.label?.height ?? 0) / 2 };
         return {
           ...edge,
-          points: [...(start === undefined ? [] : [pointOf(start)]), ...corners, pointOf(end)],
+          points: [pointOf(start), ...(end === undefined ? [labelTop] : [...corners, pointOf(end)])],
           ...(labeled && centerLabel(labeled.label, { x: labelCenterX(labeled, bounds), y: labeled.y })),
         };
       }),
@@ -196,17 +198,14 @@ function connectNeighbors(
   return { ...edge, points: [start, end], ...centerLabel(label, center) };
 }
 
-/**
- * Routes the edge that returns a workflow to its initial state. The edge represents a transition from every state of
- * the workflow, so it starts at its own label instead of at one state.
- */
-function planReset(edge: GraphEdge, target: Cell, bounds: LaneBounds): Route {
-  const channel = target.row + 1;
-  const end = { cell: target, channel, towardX: bounds.x, x: 0 };
-  return { edge, end, segments: [{ channel, from: end, to: end, y: 0 }] };
+/** Routes the return of a workflow to its initial state as a short arrow, whose label names that state. */
+function planReturn(edge: GraphEdge, source: Cell): Route {
+  const channel = source.row + 1;
+  const start = { cell: source, channel, towardX: source.x, x: 0 };
+  return { edge, start, segments: [{ channel, from: start, to: start, y: 0 }] };
 }
 
-function planRoute(edge: GraphEdge, source: Cell, target: Cell, bounds: LaneBounds, index: number): Route {
+function planRoute(edge: GraphEdge, source: Cell, target: Cell, bounds: LaneBounds, planned: readonly Route[]): Route {
   const rows = target.row - source.row;
   // Route an edge between two states of the same row below that row, because incoming edges use the space above it. In
   // the first row that space is free, so edges that point right run there.
@@ -218,13 +217,17 @@ function planRoute(edge: GraphEdge, source: Cell, target: Cell, bounds: LaneBoun
     const end = { cell: target, channel: first, towardX: source.x, x: 0 };
     return { edge, start, end, segments: [{ channel: first, from: start, to: end, y: 0 }] };
   }
-  const inset = 22 - (index % 4) * 5;
+  // The edges that leave a state through the margin share one line, and branch off at the rows of their targets.
+  const sibling = planned.find(
+    ({ start, segments }) => start.cell === source && start.channel === first && segments.length > 1,
+  );
+  const inset = 22 - (planned.length % 4) * 5;
   const isLeft = source.x + target.x + minStateWidth < 2 * bounds.x + bounds.width;
-  const side = { x: isLeft ? bounds.x + inset : bounds.x + bounds.width - inset };
-  const start = { cell: source, channel: first, towardX: side.x, x: 0 };
+  const side = sibling?.segments[0]?.to ?? { x: isLeft ? bounds.x + inset : bounds.x + bounds.width - inset };
+  const start = sibling?.start ?? { cell: source, channel: first, towardX: side.x, x: 0 };
   const end = { cell: target, channel: last, towardX: side.x, x: 0 };
   const segments = [
-    { channel: first, from: start, to: side, y: 0 },
+    sibling?.segments[0] ?? { channel: first, from: start, to: side, y: 0 },
     { channel: last, from: side, to: end, y: 0 },
   ];
   return { edge, start, end, segments };
@@ -232,7 +235,7 @@ function planRoute(edge: GraphEdge, source: Cell, target: Cell, bounds: LaneBoun
 
 /** Spreads out the points at which edges attach to the top or bottom of a state, ordered by where the edges lead. */
 function spreadPorts(routes: readonly Route[], stateWidth: number): void {
-  const ports = routes.flatMap(({ start, end }) => (start === undefined ? [end] : [start, end]));
+  const ports = new Set(routes.flatMap(({ start, end }) => (end === undefined ? [start] : [start, end])));
   for (const side of Map.groupBy(ports, ({ cell, channel }) => `${cell.node.id} ${channel}`).values()) {
     const spacing = Math.min(14, Math.floor((stateWidth - 50) / side.length));
     // If all edges below a state in the first column lead to the left margin, attach them near the state's left corner.
@@ -269,7 +272,7 @@ function stackSegments(segments: readonly Segment[], top: number, bounds: LaneBo
   }
   let y = top;
   for (const track of tracks) {
-    // A workflow's reset edge starts at its label. Add space above the label, so that the line is visible.
+    // Leave room for an arrow that ends at its label.
     if (track.some(({ from, to }) => from === to)) y += 8;
     const height = Math.max(4, ...track.map(({ label }) => label?.height ?? 0)) + 4;
     for (const segment of track) segment.y = y + height / 2;
@@ -283,7 +286,7 @@ function lengthOf({ from, to }: Segment): number {
 }
 
 function labelCenterX({ from, to, label }: Segment, bounds: LaneBounds): number {
-  const half = (label?.width ?? 0) / 2 + (from === to ? 6 : sidePadding - 4);
+  const half = (label?.width ?? 0) / 2 + sidePadding - 4;
   return Math.min(Math.max((from.x + to.x) / 2, bounds.x + half), bounds.x + bounds.width - half);
 }
 

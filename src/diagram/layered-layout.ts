@@ -66,13 +66,14 @@ export function layoutDependencyGraph(names: readonly string[], edges: readonly 
   };
   const columns: string[][] = [];
   for (const name of names) (columns[levelOf(name)] ??= []).push(name);
-  // An edge that spans several columns gets a waypoint in each column that it crosses.
+  // An edge that spans several columns gets a waypoint in each column that it crosses. The edges to one dependency
+  // share their waypoints, so they merge into one line.
   const routes = edges.map((edge) => {
     const [start, end] = [levelOf(edge.from), levelOf(edge.to)];
     const route = [edge.from];
     for (let level = start - 1; level > end; level -= 1) {
-      const waypoint = `${edge.from} ${edge.to} ${level}`;
-      (columns[level] ??= []).push(waypoint);
+      const waypoint = `${edge.to} ${level}`;
+      if (columns[level]?.includes(waypoint) !== true) (columns[level] ??= []).push(waypoint);
       route.push(waypoint);
     }
     return { edge, route: [...route, edge.to] };

@@ -6,8 +6,9 @@ import {
   type PositionedEdge,
   type PositionedNode,
 } from './geometry.ts';
-import { buildStateMachineGraph, type GraphEdge, type GraphNode, type StateMachineGraph } from './graph.ts';
+import type { GraphEdge, GraphNode, StateMachineGraph } from './graph.ts';
 import { centerLabel, layoutLane, measureLabel, minLaneWidth, stateHeight } from './lane.ts';
+import { buildDisplayGraph, omitStates } from './simplify.ts';
 
 const margin = 2;
 const laneGap = 12;
@@ -18,9 +19,19 @@ const diagrams = new WeakMap<KindDefinition, DiagramLayout>();
 
 /** Returns the diagram of a kind with all of its states. It is computed on first use and then cached. */
 export function getDiagram(kind: KindDefinition): DiagramLayout {
-  const diagram = diagrams.get(kind) ?? layoutStateMachine(buildStateMachineGraph(kind));
+  const diagram = diagrams.get(kind) ?? layoutStateMachine(buildDisplayGraph(kind));
   diagrams.set(kind, diagram);
   return diagram;
+}
+
+/** Returns the diagram of one resource, which omits the `skipped` workflow states unless they are in `kept`. */
+export function getResourceDiagram(
+  kind: KindDefinition,
+  skipped: readonly string[],
+  kept: readonly string[] = [],
+): DiagramLayout {
+  const omitted = skipped.filter((id) => !kept.includes(id));
+  return omitted.length === 0 ? getDiagram(kind) : layoutStateMachine(omitStates(getDiagram(kind), omitted));
 }
 
 /**
@@ -35,6 +46,7 @@ export function layoutStateMachine(
   graph: StateMachineGraph,
   visible: Pick<StateMachineGraph, 'nodes' | 'edges'> = graph,
   isNarrow = false,
+  fullWidth = canvasWidth,
 ): DiagramLayout {
   const topLevel = visible.nodes.filter(({ parent }) => parent === undefined);
   const contentOf = (lane: string): [GraphNode[], GraphEdge[]] => {
@@ -48,7 +60,7 @@ export function layoutStateMachine(
   const width =
     isNarrow && topLevel.every(({ type }) => type !== 'state')
       ? Math.max(...topLevel.map(({ id }) => minLaneWidth(...contentOf(id)))) + 2 * margin
-      : canvasWidth;
+      : fullWidth;
   const nodes: PositionedNode[] = [];
   const edges: PositionedEdge[] = [];
   let y = margin;

@@ -14,6 +14,7 @@ export function renderMermaid(graph: StateMachineGraph, highlightedStates: reado
         writeStates(node.id, `${indent}  `);
         lines.push(`${indent}}`);
       }
+      if (node.isFinal) lines.push(`${indent}${toMermaidId(node.id)} --> [*]`);
     }
   };
   writeStates(undefined, '  ');
@@ -31,5 +32,5 @@ function toMermaidId(state: string): string {
 }
 
 function titleOf(node: GraphNode): string {
-  return node.type === 'frame' ? 'Active' : (node.id.split('.').at(-1) ?? node.id);
+  return node.type === 'frame' ? 'Provisioning' : (node.id.split('.').at(-1) ?? node.id);
 }

@@ -5,6 +5,7 @@ import type { WorkflowStatus } from '../machines/engine/status/workflow-status.t
 import { shortStateName, type DiagramLayout } from './geometry.ts';
 import { liveFrameId, type GraphEdge, type StateMachineGraph } from './graph.ts';
 import type { DiagramOverlay, EdgeAnnotation, StateAnnotation } from './svg.ts';
+import { follow } from './visible-nodes.ts';
 import { formatStepDuration } from '../diagnosis/duration.ts';
 import { healthLabels, isFailure, type ResourceHealth } from '../diagnosis/health.ts';
 import { listReplayFrames, listStateVisits, stateAtFrame, type ReplayFrame } from '../diagnosis/history/replay.ts';
@@ -27,18 +28,15 @@ export interface MachineMoment {
   readonly frames: readonly ReplayFrame[];
 }
 
-/**
- * Returns the current state of a resource, computed only from its status. If the resource waits for a dependency, pass
- * the health of the root cause as `rootHealth`. If the root cause has failed, the resource is then drawn as failed.
- */
-export function currentMoment(cr: KubeObject, summary: ResourceSummary, rootHealth?: ResourceHealth): MachineMoment {
+/** Returns the current state of a resource, computed only from its status. */
+export function currentMoment(cr: KubeObject, summary: ResourceSummary): MachineMoment {
   const { conditions = [], workflows } = readStoredStatus(cr) ?? {};
   const blocker = getBlockingObject(summary);
   return {
     cr,
     state: summary.state,
     workflowStates: summary.workflowStates ?? [],
-    health: summary.health === 'waiting' && isFailure(rootHealth) ? 'failed' : summary.health,
+    health: summary.health,
     blocker: blocker && `${blocker.kind}/${blocker.name}`,
     unhealthySteps: conditions.filter(({ status }) => status === 'False').map(({ type }) => type),
     workflows: Array.isArray(workflows) ? workflows : [],
@@ -85,22 +83,15 @@ interface RegionOverlay {
 
 /**
  * Builds the diagram overlay for one resource. In each region, it marks the completed states, the current state and the
- * transitions that the region waits for. The workflow states in `skipped` get the note `skipped`.
+ * transitions that the region waits for.
  */
-export function buildResourceOverlay(
-  graph: StateMachineGraph,
-  moment: MachineMoment,
-  skipped: readonly string[] = [],
-): DiagramOverlay {
+export function buildResourceOverlay(graph: StateMachineGraph, moment: MachineMoment): DiagramOverlay {
   const provisioning = annotateProvisioning(graph, moment);
   const workflows = moment.workflowStates.map((state) => annotateWorkflow(graph, moment, state));
-  const byPriority = isFailure(moment.health) ? [provisioning, ...workflows] : [...workflows, provisioning];
+  const byPriority = [...workflows, provisioning];
   const { kind, metadata } = moment.cr;
   return {
-    states: Object.fromEntries([
-      ...byPriority.flatMap(({ states }) => Object.entries(states)),
-      ...skipped.filter((id) => !moment.workflowStates.includes(id)).map((id) => [id, { note: 'skipped' }] as const),
-    ]),
+    states: Object.fromEntries(byPriority.flatMap(({ states }) => Object.entries(states))),
     edges: Object.fromEntries(byPriority.flatMap(({ edges }) => Object.entries(edges))),
     focus: byPriority.find(({ focus }) => focus !== undefined)?.focus ?? moment.state,
     title: `${kind} ${metadata.namespace}/${metadata.name} is in state ${moment.state}`,
@@ -122,24 +113,27 @@ function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): 
   const cause = findBlockingStep(moment.cr, unhealthy) ?? unhealthy[0];
   const states = annotateCompletedSteps(moment, completed, cause, next === undefined);
   const edges = markTakenEdges(chain.slice(0, position + 1), states);
-  const waitsFor = blocker === undefined ? '' : `: ${blocker}`;
   if (next === undefined) {
     states[state] = { health, note: health === 'done' ? 'current' : healthLabels[health], isCurrent: true };
     if (state === goal && health === 'done')
       states[liveFrameId] = { health, note: 'All steps are complete and healthy' };
-    else if (lane !== undefined) states[lane] = { health, note: `${shortStateName(state)}${waitsFor}` };
+    else if (lane !== undefined) states[lane] = { health, note: describeHealth(health, blocker) };
     const recovery = findEdge(graph, { from: state, to: state === 'Paused' ? 'Pending' : 'Ready' });
     if (recovery !== undefined) edges[recovery.id] = { mark: 'blocked', health };
     return { states, edges, focus: cause ?? recovery?.id };
   }
   const blocked = `${state}>${next}`;
   const work = health === 'done' ? 'active' : health;
-  const phrase = `${work === 'active' ? 'Working on' : 'Blocked at'} ${shortStateName(next)}${waitsFor}`;
   states[state] = { ...states[state], isCurrent: true };
   states[next] = { health: work, note: healthLabels[work] };
-  states[lane ?? liveFrameId] = { health: work, note: phrase };
+  states[lane ?? liveFrameId] = { health: work, note: describeHealth(work, blocker) };
   edges[blocked] = { mark: 'blocked', health: work };
   return { states, edges, focus: blocked };
+}
+
+function describeHealth(health: ResourceHealth, blocker: string | undefined): string {
+  const label = healthLabels[health].replace(/^./, (first) => first.toUpperCase());
+  return blocker === undefined ? label : `${label}${health === 'waiting' ? ' for' : ':'} ${blocker}`;
 }
 
 /** Returns the position of the current state in the chain of steps, the next step, and the steps to annotate. */
@@ -176,9 +170,9 @@ function annotateCompletedSteps(
   const visits = listStateVisits(cr, frames);
   const annotate = (step: string, index: number): StateAnnotation => {
     if (unhealthy.includes(step) && health === 'active')
-      return step === cause ? { health, note: 'updating' } : { note: 'not ready yet' };
-    if (isCause && step === cause && isFailure(health)) return { health, note: 'unhealthy' };
-    if (unhealthy.includes(step)) return { health: 'waiting', note: 'not ready' };
+      return step === cause ? { health, note: healthLabels.active } : { note: healthLabels.waiting };
+    if (isCause && step === cause && isFailure(health)) return { health, note: healthLabels[health] };
+    if (unhealthy.includes(step)) return { health: 'waiting', note: healthLabels.waiting };
     const visit = visits.findLast(({ state, next }) => state === completed[index - 1] && next === step);
     return { health: 'done', note: describeDone(visit) };
   };
@@ -202,21 +196,28 @@ function annotateWorkflow(graph: StateMachineGraph, moment: MachineMoment, state
   const isPlanned = (id: string): boolean => graph.nodes.find((node) => node.id === id)?.category !== 'fault';
   for (const { from, to } of run) {
     // Do not mark an edge into a fault state as taken. Taken edges are green, which would suggest progress.
-    if (isPlanned(to)) edges[`${from}>${to}`] = { mark: 'taken' };
+    if (isPlanned(to)) edges[findEdge(graph, { from, to })?.id ?? ''] = { mark: 'taken' };
     if (!isPlanned(from)) states[from] = { note: 'earlier' };
     else if (from !== initial)
       states[from] = { health: 'done', note: describeDone(visits.findLast((visit) => visit.state === from)) };
   }
   const health = workflowHealth(category, moment.health);
-  // Find the forward transitions that the workflow waits for. Exclude those that lead to a fault state.
-  const awaited = graph.edges.filter(
-    ({ from, to, direction }) => from === state && direction === 'forward' && isPlanned(to),
-  );
+  // Find the transitions that the workflow waits for. Exclude those that lead to a fault state.
+  const awaited = graph.edges.filter(({ from, to }) => from === state && isPlanned(to));
   for (const { id } of awaited) edges[id] = { mark: 'blocked', health };
   const status = moment.workflows.find(({ name }) => name === workflow);
   states[state] = { health, note: health === 'waiting' ? 'blocked' : healthLabels[health], isCurrent: true };
   states[workflow] = { health, note: status === undefined ? shortStateName(state) : describeProgress(status, health) };
-  return { states, edges, focus: awaited.length === 1 ? awaited[0]?.id : state };
+  return { states: { ...(status && numberLaterSteps(graph, state, status)), ...states }, edges, focus: state };
+}
+
+/** Numbers the remaining steps of a workflow, unless it branches or counts something else, such as cluster members. */
+function numberLaterSteps(graph: StateMachineGraph, state: string, { step, total }: WorkflowStatus) {
+  const reachable = follow(graph, state, 'from', 'to');
+  const later = graph.nodes.filter(({ id, category }) => id !== state && reachable.has(id) && category === 'planned');
+  const endsRun = graph.nodes.some(({ id, isOutcome }) => isOutcome && reachable.has(id));
+  if (!endsRun || later.length !== total - step) return {};
+  return Object.fromEntries(later.map(({ id }, index) => [id, { note: `step ${step + index + 1}` }]));
 }
 
 /**
@@ -263,7 +264,7 @@ export function buildStateCountOverlay(
 
 /** Returns the number of resources in each state of the machine, including states with no resources. */
 export function countResourcesByState(kind: KindDefinition, geometry: DiagramLayout, resources: readonly KubeObject[]) {
-  const states = geometry.nodes.filter(({ type }) => type === 'state').map(({ id }) => id);
+  const states = geometry.nodes.filter(({ type, isOutcome }) => type === 'state' && !isOutcome).map(({ id }) => id);
   const counts: Record<string, number> = Object.fromEntries(states.map((state) => [state, 0]));
   for (const cr of resources) {
     const { state: provisioning, workflowStates = [] } = summarizeResource(kind, cr);

@@ -2,7 +2,7 @@ import { html, unescapedHtml, type Html } from '../markup/html.ts';
 import type { ResourceHealth } from '../diagnosis/health.ts';
 import { themeCss } from '../markup/theme.ts';
 import {
-  canvasWidth,
+  inspectedCanvasWidth,
   fontSizesPx,
   estimateTextWidth,
   labelLineHeight,
@@ -26,8 +26,11 @@ export interface StateAnnotation {
 }
 
 export interface EdgeAnnotation {
-  /** `taken` is a transition that led to the current state. `blocked` is one whose guard is not satisfied yet. */
-  readonly mark: 'taken' | 'blocked';
+  /**
+   * `taken` is a transition that led to the current state. `blocked` is one whose guard is not satisfied yet.
+   * `possible` is one that a reader who steps through the machine can choose.
+   */
+  readonly mark: 'taken' | 'blocked' | 'possible';
   /** For a blocked transition, the health of the step or state that blocks it. It determines the edge's color. */
   readonly health?: ResourceHealth;
 }
@@ -70,12 +73,18 @@ export function renderSvg(
   overlay: DiagramOverlay = {},
   interaction: DiagramInteraction = {},
 ): string {
-  const { width, height, nodes, edges } = geometry;
+  const { width, nodes, edges } = geometry;
+  // A separate file has a heading above the diagram.
+  const top = overlay.isStandalone === true ? -44 : 0;
+  const height = geometry.height - top;
   const title = overlay.title ?? `${geometry.id} state machine`;
   const states = nodes.filter((node) => node.type === 'state');
   const targets = [...states, ...edges.filter(({ labelBox }) => labelBox !== undefined)].map(({ id }) => id);
   const focus = [interaction.selected, overlay.focus].find((id) => targets.includes(id ?? '')) ?? targets[0] ?? '';
   const options = { ...overlay, ...interaction, focus };
+  // Edges can share a part of their line, which then has the color of the marked edge.
+  const isMarked = ({ id }: PositionedEdge): number => Number(overlay.edges?.[id] !== undefined);
+  const markedLast = edges.toSorted((a, b) => isMarked(a) - isMarked(b));
   const pulses = (interaction.pulses ?? []).flatMap(({ edge, key, delay }) => {
     const points = edges.find(({ id }) => id === edge)?.points;
     return points === undefined
@@ -89,8 +98,8 @@ export function renderSvg(
   });
   return html`<svg
     xmlns="http://www.w3.org/2000/svg"
-    class="${classNames('diagram', width < canvasWidth && 'narrow')}"
-    viewBox="0 0 ${width} ${height}"
+    class="${classNames('diagram', width < inspectedCanvasWidth && 'narrow')}"
+    viewBox="0 ${top} ${width} ${height}"
     width="${width}"
     height="${height}"
     role="group"
@@ -101,11 +110,13 @@ export function renderSvg(
         ? html`<title>${title}</title>
             <style>
               ${unescapedHtml(themeCss + diagramCss)}</style
-            ><rect class="paper" width="${width}" height="${height}" />`
+            ><rect class="paper" y="${top}" width="${width}" height="${height}" /><text class="heading" x="32" y="-15"
+              >${title}</text
+            >`
         : ''
     }
     <g>${nodes.filter((node) => node.type !== 'state').map((node) => renderLane(node, options))}</g>
-    <g>${edges.map((edge) => renderEdge(edge, options))}</g>
+    <g>${markedLast.map((edge) => renderEdge(edge, options))}</g>
     <g>${states.map((node) => renderState(node, options))}</g>
     <g>${edges.map((edge) => renderEdgeLabel(edge, options))}</g>
     <g>${pulses}</g>
@@ -145,12 +156,21 @@ function renderState(node: PositionedNode, options: RenderOptions): Html {
   const body = html`<title>${node.description}</title>
     <rect x="${x}" y="${y}" width="${width}" height="${height}" rx="8" />
     <rect class="ring" x="${x - 4}" y="${y - 4}" width="${width + 8}" height="${height + 8}" rx="12" />
+    ${node.isFinal && html`<rect class="inner" x="${x + 3}" y="${y + 3}" width="${width - 6}" height="${height - 6}" rx="5" />`}
     <text class="name" x="${centerX}" y="${centerY + (note === '' ? 5 : -4)}">${shortStateName(id)}</text>
     ${note === '' ? '' : html`<text class="note" x="${centerX + iconWidth / 2}" y="${centerY + 15}">${note}</text>`}
     ${iconWidth === 0 || health === undefined ? '' : renderSvgIcon(health, left, centerY + 4)}
     ${node.isInitial ? html`<path class="initial" d="M${x - 22} ${centerY}a4 4 0 1 0 0-.1m8 .1h8v-3l5 3-5 3v-3" />` : ''}`;
-  const label = [id.replace('.', ' '), note, isCurrent && 'current state'].filter(Boolean).join(', ');
-  const classes = classNames('state', health, isCurrent && 'here', node.category === 'fault' && 'fault');
+  const label = [id.replace('.', ' '), note, node.isFinal && 'final state', isCurrent && 'current state']
+    .filter(Boolean)
+    .join(', ');
+  const classes = classNames(
+    'state',
+    health,
+    isCurrent && 'here',
+    node.category === 'fault' && 'fault',
+    node.isFinal && 'final',
+  );
   return renderTarget(id, html`class="${classes}" data-state="${id}" aria-label="${label}"`, body, options);
 }
 

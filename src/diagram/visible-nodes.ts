@@ -18,15 +18,12 @@ export interface VisibleNodes {
  * @param current The current state of each region.
  * @param subject The ID of a state or an edge that must be visible.
  * @param expanded The IDs of the lanes (boxes of states) to show completely.
- * @param skipped The workflow states that have nothing to do. A path is hidden from the point at which only
- * such states remain.
  */
 export function selectVisibleNodes(
   graph: StateMachineGraph,
   current: readonly string[],
   subject: string,
   expanded: readonly string[],
-  skipped: readonly string[] = [],
 ): VisibleNodes {
   const { nodes, edges } = graph;
   const edge = edges.find(({ id }) => id === subject);
@@ -39,18 +36,16 @@ export function selectVisibleNodes(
   const onBranch = new Set(
     required.flatMap(({ id }) => [...follow(graph, id, 'from', 'to'), ...follow(graph, id, 'to', 'from')]),
   );
-  const isUnused = (id: string): boolean =>
-    [...follow(graph, id, 'from', 'to')].every(
-      (later) => skipped.includes(later) && !required.some((node) => node.id === later),
-    );
   const isRelevant = (node: GraphNode): boolean =>
     requiredLanes.has(laneOf(node)) &&
-    (node.category === undefined || !activeLanes.has(laneOf(node)) || (onBranch.has(node.id) && !isUnused(node.id)));
+    (node.category === undefined || !activeLanes.has(laneOf(node)) || onBranch.has(node.id));
   const showsLifecycle = requiredLanes.has('Deleting') || expanded.includes('Deleting');
   return {
-    // Edges outside the normal sequence of states are rarely taken. Show one only if it is the subject, or if the
-    // `Paused` and `Deleting` states are shown.
-    edges: edges.filter((each) => each.direction !== 'other' || each === edge || showsLifecycle),
+    // Edges outside the normal sequence of states are rarely taken. Show one only if it is the subject, if it ends
+    // an operation, or if the `Paused` and `Deleting` states are shown.
+    edges: edges.filter(
+      (each) => each.direction !== 'other' || each === edge || each.to === 'Failed' || showsLifecycle,
+    ),
     nodes: nodes
       .filter((node) => isRelevant(node) || expanded.includes(laneOf(node)))
       .sort((a, b) => Number(activeLanes.has(laneOf(b))) - Number(activeLanes.has(laneOf(a)))),
@@ -73,7 +68,12 @@ function laneOf({ id, parent }: GraphNode): string {
  * Returns `start` and all states that are connected to it through forward edges. Pass `'from', 'to'` for the states
  * after `start`, or `'to', 'from'` for the states before it.
  */
-function follow({ edges }: StateMachineGraph, start: string, near: 'from' | 'to', far: 'from' | 'to'): Set<string> {
+export function follow(
+  { edges }: StateMachineGraph,
+  start: string,
+  near: 'from' | 'to',
+  far: 'from' | 'to',
+): Set<string> {
   const found = new Set([start]);
   for (const id of found)
     for (const edge of edges) if (edge.direction === 'forward' && edge[near] === id) found.add(edge[far]);

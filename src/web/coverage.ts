@@ -1,5 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { DiagramLayout } from '../diagram/geometry.ts';
+import { buildStateMachineGraph } from '../diagram/graph.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
 import type { DiagramOverlay, EdgeAnnotation } from '../diagram/svg.ts';
 import coverageByKind from './generated/coverage.json' with { type: 'json' };
 
@@ -32,14 +34,19 @@ export function hashTransitions({ edges }: { edges: readonly Record<'from' | 'to
  * Returns the transition coverage of a state machine. If the kind's entry is missing or outdated, the result is another
  * entry with the same transitions. A new service with the standard transitions therefore needs no entry of its own.
  */
-export function findTransitionCoverage(diagram: DiagramLayout): TransitionCoverage | undefined {
+export function findTransitionCoverage(kind: KindDefinition): TransitionCoverage | undefined {
+  if (coverages.has(kind)) return coverages.get(kind);
   const entries: TransitionCoverage[] = Object.values(coverageByKind);
-  const transitions = hashTransitions(diagram);
-  return (
-    entries.find(({ hash }) => hash === diagram.hash) ??
-    entries.find(({ transitionsHash }) => transitionsHash === transitions)
-  );
+  const graph = buildStateMachineGraph(kind);
+  const transitions = hashTransitions(graph);
+  const coverage =
+    entries.find(({ hash }) => hash === graph.hash) ??
+    entries.find(({ transitionsHash }) => transitionsHash === transitions);
+  coverages.set(kind, coverage);
+  return coverage;
 }
+
+const coverages = new WeakMap<KindDefinition, TransitionCoverage | undefined>();
 
 /**
  * Builds an overlay that marks the edges covered by the model-based tests. An edge that bundles several transitions is

@@ -236,7 +236,7 @@ function findBlockedResources(
 }
 
 /** Returns a function that summarizes a custom resource in `namespace`, if it exists and the user may list it. */
-export function createSummaryLookup(view: OperatorView, authorizer: Authorizer, namespace: string) {
+function createSummaryLookup(view: OperatorView, authorizer: Authorizer, namespace: string) {
   return (ref: ResourceRef): ResourceSummary | undefined => {
     const found = findVisibleResource(view, authorizer, namespace, ref);
     return found && summarizeResource(found.kind, found.cr);

@@ -62,6 +62,7 @@ it.each([
     const { body } = await requestPath(`/api/v1${controlPlanePath}/why`);
     const { text } = await requestPath(controlPlanePath);
     const why = await captureCliOutput('why', 'oscp/cloud');
+    expect(why).toMatch(/^✕ /);
     expect(body['message']).toBe(expectedMessage);
     expect(visibleText(/<p[^>]*id="message"[^>]*>(.*?)<\/p>/s.exec(text)?.[1] ?? '')).toBe(expectedMessage);
     expect(why.split('\n')[1]).toBe(expectedMessage);
@@ -156,6 +157,13 @@ describe('a control plane in which Placement is not Ready and blocks Nova', () =
       exists: true,
       owned: true,
     });
+  });
+
+  it('omits the states of absent services from exported diagrams', async () => {
+    const { text } = await requestPath(`/api/v1${controlPlanePath}/graph.mmd`);
+    expect(text).toContain('Upgrade_UpgradingGlance --> Upgrade_UpgradingPlacement');
+    expect(text).not.toMatch(/Cinder|Heat/);
+    expect(await captureCliOutput('graph', 'oscp/cloud')).toContain(text);
   });
 
   it('omits resources that the user may not see', async () => {

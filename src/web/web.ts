@@ -81,7 +81,7 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
   addPage('/', (authorizer, query) => renderOverviewPage(context, authorizer, query['namespace']));
   addPage('/statemachines', () => renderStateMachineListPage(context));
   addPage('/statemachines/:kind', (authorizer, query, request) =>
-    renderStateMachinePage(context, authorizer, String(request.params['kind']), query['overlay'] === 'coverage'),
+    renderStateMachinePage(context, authorizer, String(request.params['kind']), query),
   );
   addPage('/resources', (authorizer, query) => renderResourceListPage(context, authorizer, query));
   addPage('/resources/:kind/:namespace/:name{/:tab}', (authorizer, query, request) =>

@@ -128,6 +128,20 @@ describe('the statechart of a service', () => {
     expect(queryOf(page, 'select')).toBeNull();
   });
 
+  it('steps through a workflow on the page of the kind', async () => {
+    const page = await openPage('/statemachines/Keystone');
+    await page.locator('.choice strong', { hasText: 'Upgrade' }).click();
+    await page.locator('.choice', { hasText: 'older release requested' }).click();
+    await waitForState(page, 'Upgrade.RollingBackAPI');
+    expect(await page.locator('#details .effects').innerText()).toContain('Deployment api');
+    expect(await findAccessibilityViolations(page)).toEqual([]);
+    await page.locator('.label.possible').click();
+    await waitForState(page, 'Upgrade.RolledBack');
+    await page.locator('#walk-back').click();
+    await waitForState(page, 'Upgrade.RollingBackAPI');
+    expect((await fetch(`${harness.url}/statemachines/Keystone?walk=Pending+Ready`)).status).toBe(400);
+  });
+
   it('collapses an idle region until the user expands it', async () => {
     const page = await openPage(keystone);
     expect(await page.locator('[data-frame]').count()).toBe(1);
@@ -266,7 +280,7 @@ describe('a control plane', () => {
     await page.locator('#details.selected').waitFor();
   });
 
-  it('marks the phase of a failing service as unhealthy instead of done', async () => {
+  it('marks the phase of a failing service as failing instead of done', async () => {
     const page = await openPage(`${cloud}/machine`);
     harness.world.faults.inject('pod-crash:cloud-keystone-api');
     await page.locator('.state.failed[data-state="IdentityReady"]').waitFor();
@@ -288,13 +302,23 @@ describe('a control plane', () => {
     expect(await findAccessibilityViolations(page)).toEqual([]);
   });
 
-  it('omits the upgrade state of a disabled service until the user expands the lane', async () => {
+  it('draws one box for each step of the upgrade, and a final state', async () => {
     const page = await openPage(`${cloud}/machine`);
-    await page.locator('[data-state="Upgrade.PointOfNoReturn"]').waitFor();
-    const barbican = page.locator('[data-state="Upgrade.UpgradingBarbican"]');
-    expect(await barbican.count()).toBe(0);
+    expect(await page.locator('[data-state^="Upgrade."]:not(.final, [data-state$=Idle])').count()).toBe(6);
+    expect(await page.locator('[data-state="Upgrade.PointOfNoReturn"] .note').textContent()).toBe('step 6');
     await page.locator('#lane-Upgrade').click();
-    expect(await barbican.locator('.note').textContent()).toBe('skipped');
+    await page.locator('.final[data-state="Upgrade.RolledBack"]').waitFor();
+    expect(await page.locator('[data-state$="Cinder"]').count()).toBe(0);
+  });
+
+  it('labels a service with its running release while a Job of the new release runs', async () => {
+    const page = await openPage('/resources/Glance/openstack/cloud-glance');
+    await page.locator('#details .objects li', { hasText: /Pod\/cloud-glance-db-sync\S+\s+Running/ }).waitFor();
+    await page.goto(harness.url + cloud);
+    expect(await page.locator('[data-service="Keystone"] .release').allTextContents()).toContainEqual(
+      expect.stringContaining('2026.1'),
+    );
+    expect(await page.locator('[data-service="Glance"] .release').allTextContents()).toEqual(['2025.1']);
   });
 
   it('shows a blocked upgrade in the same color in the progress bar and in the diagram', async () => {
@@ -304,6 +328,15 @@ describe('a control plane', () => {
     await page.locator('main:has(.workflow.waiting) .region.waiting[data-frame="Upgrade"]').waitFor();
     expect(await page.locator('.workflow-step').innerText()).toBe('Step 2 of 6, blocked');
     expect(await page.locator('[data-frame="Upgrade"] .note').textContent()).toMatch(/^Blocked at step 2 of 6/);
+    await page.locator('#details .attempts', { hasText: 'Job/cloud-glance-db-sync' }).waitFor();
+    expect(await page.locator('#details h3').allInnerTexts()).toEqual([
+      'Guard',
+      'Attempts',
+      'Objects',
+      'Effects',
+      'Holds',
+    ]);
+    expect(await bottomOf(page, '#details .holds')).toBeLessThan(900);
     expect(await findAccessibilityViolations(page)).toEqual([]);
   });
 });

@@ -1,4 +1,5 @@
-import { getDiagram } from '../../diagram/layout.ts';
+import { listStatesOfAbsentServices } from '../../diagnosis/owned.ts';
+import { getResourceDiagram } from '../../diagram/layout.ts';
 import { renderMermaid } from '../../diagram/mermaid.ts';
 import { renderSvg } from '../../diagram/svg.ts';
 import { buildResourceOverlay, currentMoment } from '../../diagram/overlay.ts';
@@ -16,10 +17,10 @@ export const graphCommand: CommandDefinition<{ output: 'mermaid' | 'svg' | 'json
   examples: { 'Save the diagram as an image': 'graph -n openstack nova/cloud-nova -o svg > nova.svg' },
   async run(context, { output }) {
     const { kind, summary, cr } = (await loadResource(context, 'file')).entry;
-    const geometry = getDiagram(kind);
+    const geometry = getResourceDiagram(kind, listStatesOfAbsentServices(kind, cr), summary.workflowStates);
     const overlay = { ...buildResourceOverlay(geometry, currentMoment(cr, summary)), isStandalone: true };
     const renderers = {
-      mermaid: () => renderMermaid(geometry, [summary.state]),
+      mermaid: () => renderMermaid(geometry, [summary.state, ...(summary.workflowStates ?? [])]),
       svg: () => renderSvg(geometry, overlay),
       json: () => toJson({ ...geometry, overlay }),
     };

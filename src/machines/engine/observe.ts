@@ -90,6 +90,8 @@ export interface ObservedState {
    * The IDs of the workflow states that the current spec skips, as `<workflow>.<state>`.
    */
   readonly skippedStates?: readonly string[];
+  /** The IDs of the applied resources that the current spec does not use. */
+  readonly unusedResources?: readonly string[];
   /** The hash of the `request` of each workflow that declares one, and whether it is refused. */
   readonly workflowRequests?: Readonly<Record<string, { readonly hash: string; readonly isRefused: boolean }>>;
 }
@@ -151,6 +153,7 @@ export function observeCustomResource(
     },
     hasWorkflowProgress,
     ...describeWorkflows(kind, scope),
+    unusedResources: listUnusedResources(observedResources),
     actions,
     locks: lockAttempts.map(({ claim }) => claim),
     checkpoint: nextCheckpoint,
@@ -174,6 +177,12 @@ export function observeCustomResource(
     pauseCause,
     toleratedImageMessage: describeToleratedImage(kind, scope),
   };
+}
+
+function listUnusedResources(observed: readonly ObservedResource[]): string[] {
+  return [...Map.groupBy(observed, ({ declarationId }) => declarationId)].flatMap(([id, instances]) =>
+    instances.every(({ managed, observation }) => managed.verb === 'apply' && observation.isUnneeded) ? id : [],
+  );
 }
 
 /** A finished operation has nothing to pause. */

@@ -55,6 +55,8 @@ export interface OperatorDeclaration<Annotations> {
   readonly plugin?: string;
   /** What users notice when a workload restarts or a Job runs, by `KIND/ID` of its managed resource. A plan lists it. */
   readonly impacts?: Readonly<Record<string, Impact>>;
+  /** Returns the release that an image contains, or undefined if it is unknown. The web UI shows it. */
+  readonly releaseOfImage?: (image: string) => string | undefined;
   /** Explains why a custom resource is paused. Returns undefined if a user paused it. */
   readonly explainPause?: (scope: PauseContext) => PauseCause | undefined;
 }

@@ -62,6 +62,11 @@ export interface WorkflowState<State extends string, GuardName extends string, S
   /** Set if a run that ends in this state has left or restored the previous configuration. Its outcome is `RolledBack`. */
   readonly rollsBack?: boolean;
   /**
+   * Set on a state without transitions that does not end a run. Diagrams then draw its return to the initial state with
+   * this label, such as `recent backup exists`, instead of an arrow to an outcome.
+   */
+  readonly waitsUntil?: string;
+  /**
    * The IDs of the managed resources whose actions this state invokes. The order of the reconcile steps still applies,
    * and a paused custom resource runs nothing.
    */

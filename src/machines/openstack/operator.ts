@@ -5,6 +5,7 @@ import { secretEncodings } from './config/secret-encodings.ts';
 import { describeRestore } from './database/restore-state.ts';
 import { jobOutputPatterns } from './job-outputs.ts';
 import { runbook } from './runbook/runbook.ts';
+import { releaseInImageTag } from './upgrade/releases.ts';
 
 export const API_GROUP = 'openstack.k8s.io';
 export const API_VERSION = 'v1alpha1';
@@ -94,6 +95,7 @@ export const openStackOperator = defineOperator({
       message: 'The backup replaces all databases, and the rebuild of OVN interrupts the traffic of instances',
     },
   },
+  releaseOfImage: releaseInImageTag,
   explainPause: (scope) => {
     const { metadata, spec }: StoredResource<{ mariadbRef: string }> = scope.cr;
     const name = metadata.annotations?.[annotations.restore];

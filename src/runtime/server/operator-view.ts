@@ -62,6 +62,8 @@ export interface ResourceEvaluation {
   readonly decision: MachineDecision;
   /** The IDs of the workflow states, such as the phases of an upgrade, that have nothing to do for the current spec. */
   readonly skippedStates: readonly string[];
+  /** The IDs of the applied resources that the current spec does not use. */
+  readonly unusedResources: readonly string[];
 }
 
 type ViewContext = Pick<
@@ -129,12 +131,13 @@ export function createOperatorView(context: ViewContext): {
       if (typeof parsed === 'string') return parsed;
       const termination = await getTerminationState(context, kind, cr, signal);
       const snapshot = await buildClusterSnapshot(context, kind, parsed, undefined, termination, signal);
-      const { machineInput, skippedStates = [] } = observeCustomResource(kind, parsed, snapshot);
+      const { machineInput, skippedStates = [], unusedResources = [] } = observeCustomResource(kind, parsed, snapshot);
       const decision = nextState(kind, readStoredStatus(cr)?.machine, machineInput);
       return {
         machineInput,
         decision,
         skippedStates,
+        unusedResources,
       };
     },
     subscribe: (listener) => {

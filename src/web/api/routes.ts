@@ -14,6 +14,7 @@ import {
 } from '../context.ts';
 import { buildCoverageOverlay, findTransitionCoverage } from '../coverage.ts';
 import { DependencyGraph, buildDependencyGraph } from '../dependencies.ts';
+import { getResourceDiagram } from '../../diagram/layout.ts';
 import { renderMermaid } from '../../diagram/mermaid.ts';
 import { renderSvg, type DiagramOverlay } from '../../diagram/svg.ts';
 import { EventSummary, summarizeEvents } from '../../diagnosis/events.ts';
@@ -28,8 +29,7 @@ import { getTransitionHistory } from '../../diagnosis/history/replay.ts';
 import { sendTextResponse } from '../send.ts';
 import { Plan, PlanError } from '../../plan/schema.ts';
 import { previewChange, PreviewRequest } from '../preview.ts';
-import { ResourceDiagnosis, createSummaryLookup, diagnoseResource } from '../diagnosis.ts';
-import { findRootCause } from '../../diagnosis/root-cause.ts';
+import { ResourceDiagnosis, diagnoseResource } from '../diagnosis.ts';
 import { buildOpenApiDocument } from './openapi.ts';
 import { HttpProblemError, sendProblemDetails } from './problem.ts';
 import type { ApiRequest, ApiRoute } from './route.ts';
@@ -99,9 +99,9 @@ export const apiRoutes: readonly ApiRoute[] = [
     query: OverlayQuery,
     responseSchema: diagramMediaTypes,
     handle: ({ context, authorizer, params, query, response }) => {
-      const { geometry } = requireStateMachine(context, params['kind'] ?? '');
+      const { kind, geometry } = requireStateMachine(context, params['kind'] ?? '');
       const { overlay: overlayName } = query as z.infer<typeof OverlayQuery>;
-      const testCoverage = findTransitionCoverage(geometry);
+      const testCoverage = findTransitionCoverage(kind);
       const covered = testCoverage === undefined ? {} : buildCoverageOverlay(geometry, testCoverage);
       const counts = () =>
         buildStateCountOverlay(geometry, listVisibleSummaries(context, authorizer, { kind: geometry.id }));
@@ -197,9 +197,11 @@ export const apiRoutes: readonly ApiRoute[] = [
     '/graph.{format}',
     'Get the state diagram of a resource, with the current state highlighted, as svg, mmd (Mermaid) or json.',
     diagramMediaTypes,
-    ({ cr, summary, geometry }, { context, authorizer, params, response }) => {
-      const cause = findRootCause(summary, createSummaryLookup(context.view, authorizer, summary.namespace));
-      const overlay = buildResourceOverlay(geometry, currentMoment(cr, summary, cause?.health));
+    async ({ kind, cr, summary }, { context, params, request, response }) => {
+      const evaluation = await context.view.evaluate(kind, cr, abortSignalForRequest(request));
+      const skipped = typeof evaluation === 'string' ? [] : evaluation.skippedStates;
+      const geometry = getResourceDiagram(kind, skipped, summary.workflowStates);
+      const overlay = buildResourceOverlay(geometry, currentMoment(cr, summary));
       sendDiagram(response, params['format'], geometry, overlay, [summary.state, ...(summary.workflowStates ?? [])]);
     },
   ),
@@ -246,7 +248,7 @@ function describeStateMachine(
   const { kind, geometry } = requireStateMachine(context, name);
   const visible = context.view.all(kind).filter((cr) => authorizer.canView(cr.kind, cr.metadata.namespace ?? ''));
   const counts = countResourcesByState(kind, geometry, visible);
-  const testCoverage = findTransitionCoverage(geometry);
+  const testCoverage = findTransitionCoverage(kind);
   const coverage = testCoverage && {
     transitions: testCoverage.transitions,
     byClusterChange: testCoverage.byClusterChange.length,

@@ -12,7 +12,7 @@ import {
 const healthDescriptions = {
   active: 'The operator is creating, updating or deleting objects. The status message shows the current step.',
   done: 'All steps are complete and healthy.',
-  waiting: 'The resource is waiting for another resource.',
+  waiting: 'The resource is waiting for a dependency.',
   failed: 'An operation or a component failed. It is retried automatically.',
   actionRequired: 'Manual intervention is required. The resource page shows the suggested action.',
   unknown: 'The operator has not reconciled the current spec. Check that the operator is running.',
@@ -58,7 +58,8 @@ export function renderHelpPage(): WebPage {
           html`<p>
             Each box is a state, and each arrow is a transition. The label of an arrow is its guard: the state machine
             takes the transition as soon as the guard is true. On a resource page, the diagram highlights the current
-            state and the transition that is blocked. Select a state or a transition to see its details.
+            state and the transition that is blocked. Select a state or a transition to inspect it. A box with a double
+            border is a final state.
           </p>`,
         )}
       </div>

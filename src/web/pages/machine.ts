@@ -1,12 +1,14 @@
 import type { Authorizer } from '../access/access.ts';
 import { requireStateMachine, listVisibleSummaries, type WebContext } from '../context.ts';
 import { buildCoverageOverlay, findTransitionCoverage } from '../coverage.ts';
-import { getDiagram } from '../../diagram/layout.ts';
+import { getDiagram, layoutStateMachine } from '../../diagram/layout.ts';
+import { inspectedCanvasWidth } from '../../diagram/geometry.ts';
 import { renderSvg } from '../../diagram/svg.ts';
 import { html, unescapedHtml } from '../../markup/html.ts';
 import { paginateSummaries } from '../../diagnosis/summary.ts';
 import { buildStateCountOverlay } from '../../diagram/overlay.ts';
-import type { WebPage } from './page.ts';
+import type { PageQuery, WebPage } from './page.ts';
+import { renderWalk, renderWalkStart } from './step-through.ts';
 import { renderCanvas, renderLegend, renderZoomControls } from './canvas.ts';
 import {
   renderCard,
@@ -31,7 +33,8 @@ export function renderStateMachineListPage({ view }: WebContext): WebPage {
             <div>
               <h2><a href="/statemachines/${kind}">${kind}</a></h2>
               <span class="note"
-                >${nodes.filter(({ type }) => type === 'state').length} states, ${edges.length} transitions</span
+                >${nodes.filter(({ type, isOutcome }) => type === 'state' && !isOutcome).length} states, ${edges.length}
+                transitions</span
               >
             </div>
           </header>
@@ -49,38 +52,47 @@ export function renderStateMachinePage(
   context: WebContext,
   authorizer: Authorizer,
   name: string,
-  withCoverage: boolean,
+  query: PageQuery,
 ): WebPage {
+  const withCoverage = query['overlay'] === 'coverage';
   const { kind, geometry } = requireStateMachine(context, name);
   const summaries = listVisibleSummaries(context, authorizer, { kind: geometry.id });
-  const coverage = findTransitionCoverage(geometry);
-  const states = geometry.nodes.filter(({ type }) => type === 'state');
+  const coverage = findTransitionCoverage(kind);
+  const states = geometry.nodes.filter(({ type, isOutcome }) => type === 'state' && !isOutcome);
   const link = (state: string): string => withQuery('/resources', { kind: geometry.id, state });
   const { items, remaining } = paginateSummaries(context.view.kinds, summaries, 50, undefined);
-  const svg = renderSvg(
-    geometry,
-    {
-      ...buildStateCountOverlay(geometry, summaries),
-      ...(withCoverage && coverage !== undefined ? buildCoverageOverlay(geometry, coverage) : {}),
-    },
-    { href: (id) => (states.some((state) => state.id === id) ? link(id) : undefined) },
-  );
+  const walk = query['walk'] === undefined ? undefined : renderWalk(kind, geometry, query['walk']);
+  const svg =
+    walk?.svg ??
+    renderSvg(
+      layoutStateMachine(geometry, geometry, false, inspectedCanvasWidth),
+      {
+        ...buildStateCountOverlay(geometry, summaries),
+        ...(withCoverage && coverage !== undefined ? buildCoverageOverlay(geometry, coverage) : {}),
+      },
+      { href: (id) => (states.some((state) => state.id === id) ? link(id) : undefined) },
+    );
   const stateRows = states.map(({ id, description, effects }) => [
     html`<a class="mono" href="${link(id)}">${id}</a>`,
     description,
     html`<span class="mono">${effects.join(', ')}</span>`,
   ]);
   const body = html`${renderPageHeader(geometry.id, kind.declaration.description)}
-    <section class="card chart" aria-label="Diagram">
-      <div class="chart-toolbar">
-        <p class="note">The regions run in parallel. Select a state to list the resources in it.</p>
-        ${renderZoomControls()} ${renderDownloadLinks(`/api/v1/statemachines/${geometry.id}/diagram`, geometry.id)}
-      </div>
-      ${renderCanvas('diagram', unescapedHtml(svg))}
-      <div class="chart-footer">
-        ${renderLegend(withCoverage ? { taken: 'Covered by model tests', blocked: 'Not covered' } : { back: 'Step runs again' })}
-      </div>
-    </section>
+    <div class="inspected">
+      <section class="card chart" aria-label="Diagram" data-in-place>
+        <div class="chart-toolbar">
+          <p class="note">
+            ${walk ? 'Select a blue transition to take it.' : 'The regions run in parallel. Select a state to list the resources in it.'}
+          </p>
+          ${renderZoomControls()} ${renderDownloadLinks(`/api/v1/statemachines/${geometry.id}/diagram`, geometry.id)}
+        </div>
+        ${renderCanvas('diagram', unescapedHtml(svg))}
+        <div class="chart-footer">
+          ${renderLegend(withCoverage ? { taken: 'Covered by model tests', blocked: 'Not covered' } : { back: 'Step runs again', final: 'Final state' })}
+        </div>
+      </section>
+      ${walk?.inspector ?? renderWalkStart(geometry)}
+    </div>
     ${renderCard('Resources', html`${items.length === 0 ? html`<p class="note">No resources of this kind.</p>` : renderResourceTable(items)}${remaining > 0 && html`<p><a href="/resources?kind=${geometry.id}">and ${remaining} more</a></p>`}`)}
     <details class="card" id="definition" ${withCoverage && html`open`}>
       <summary>Definition</summary>

@@ -119,7 +119,8 @@ function listIncidents(all: readonly ResourceSummary[]): Incident[] {
     cause !== undefined &&
     (keys ??= new Set(all.map(formatResourceKey))).has(formatResourceKey({ ...cause, namespace }));
   return groupIntoIncidents(all).filter(
-    ({ root }) => !isExpected(root.health) && !(root.health === 'waiting' && exists(root)),
+    ({ root }) =>
+      !isExpected(root.health) && !(root.cause?.needs === 'Dependency' && root.health !== 'unknown' && exists(root)),
   );
 }
 

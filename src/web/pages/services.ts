@@ -12,6 +12,7 @@ import {
   type OwnedResourceNode,
   type OwnedResourceStage,
 } from '../../diagnosis/owned.ts';
+import { describeRunningRelease } from '../running-release.ts';
 import type { ResourceHealth } from '../../diagnosis/health.ts';
 import { linkifyResourceNames } from './linkify.ts';
 import { resourcePagePath, renderHealthBadge, isDown, renderResourceBadge } from './components.ts';
@@ -35,7 +36,8 @@ export function renderOwnedResourcesSection(
   // upgrade, that field lists several releases, so it matches no single service.
   const isUpgrading =
     services?.some((service) => service.release !== undefined && service.release !== release) === true;
-  const releases = new Map(isUpgrading ? services?.map((service) => [service.name, service.release]) : []);
+  const releaseOf = (ref: ResourceRef) =>
+    (isUpgrading && describeRunningRelease(context.view, { ...ref, namespace })) || undefined;
   const link = ({ kind: refKind, name }: ResourceRef): Html =>
     html`<a href="${resourcePagePath({ kind: refKind, namespace, name })}">${refKind}/${name}</a>`;
   return html`<section aria-label="Services by phase" id="services">
@@ -58,7 +60,7 @@ export function renderOwnedResourcesSection(
             class="${countReadyMembers(stage.members) === stage.members.length ? '' : 'open'}"
           >
             <h3>${index + 1}. ${stage.step} ${renderStageBadge(stage)}</h3>
-            ${stage.members.map((member) => renderServiceCard(member, link, (text) => linkifyResourceNames(context, authorizer, cr, text), releases.get(member.name)))}
+            ${stage.members.map((member) => renderServiceCard(member, link, (text) => linkifyResourceNames(context, authorizer, cr, text), releaseOf(member)))}
           </section>`,
       )}
     </div>

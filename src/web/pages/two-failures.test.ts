@@ -58,6 +58,19 @@ it('names the dependency that makes a failing service unavailable', async () => 
   expect(await textOf('/', glanceIncident)).toEqual(mentioning('Job/cloud-glance-db-sync', 'Keystone/cloud-keystone'));
 });
 
+it('does not draw a service that waits for a dependency as failing', async () => {
+  const diagram = await markupOf('/resources/Nova/default/cloud-nova', /id="diagram".*?<\/svg>/s);
+  expect(diagram).toMatch(/class="state waiting"\s+data-state="Deployed"/);
+  expect(diagram).not.toMatch(/class="[^"]*(failed|actionRequired)/);
+});
+
+it('draws an arrow for each dependency of Nova', async () => {
+  const nova = await markupOf(controlPlane, /data-service="Nova".*?<\/svg>/s);
+  const dependencies = nova.match(/(?<=depends on |waiting for )\w+/g) ?? [];
+  expect(dependencies).toEqual(expect.arrayContaining(['MariaDB', 'RabbitMQ']));
+  expect(nova.match(/class="edge /g)).toHaveLength(dependencies.length);
+});
+
 it('marks a waiting service as unavailable in the resource list', async () => {
   expect(await textOf('/resources', /<tr[^>]*data-key="Nova.*?<\/tr>/s)).toContain('Waiting Unavailable');
 });

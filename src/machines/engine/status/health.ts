@@ -19,6 +19,8 @@ export interface HealthInput extends Partial<Pick<CustomResourceStatus, 'workflo
   readonly isPaused: boolean;
   /** True if a Job has failed and no retry has succeeded yet. */
   readonly isRetrying: boolean;
+  /** The custom resources that are components of this one, from `status.services`. */
+  readonly services?: readonly { kind: string; name: string; state: string; failing?: boolean }[];
 }
 
 export interface HealthAssessment {
@@ -40,10 +42,20 @@ export function assessHealth({ plan }: KindDefinition, input: HealthInput): Heal
   return { label: activity, activity, health: isPaused ? 'paused' : 'active' };
 }
 
-function healthWithoutChange({ state, cause, isReady, isStalled, isPaused, isRetrying }: HealthInput): ResourceHealth {
+function healthWithoutChange(input: HealthInput): ResourceHealth {
+  const { state, cause, isReady, isStalled, isPaused, isRetrying } = input;
   if (isPaused) return 'paused';
   if (isReady) return 'done';
-  if (cause?.needs === 'Dependency') return 'waiting';
+  if (cause?.needs === 'Dependency') return healthOfComponents(input) ?? 'waiting';
   if (isStalled || cause?.needs === 'UserAction') return 'actionRequired';
   return state === 'Degraded' || isRetrying || cause?.needs === 'Retry' ? 'failed' : 'active';
+}
+
+/** A component is a part of its owner, not a dependency. The owner is therefore failing or in progress with it. */
+function healthOfComponents({ state, cause, services, isStalled }: HealthInput): ResourceHealth | undefined {
+  const components: HealthInput['services'] = Array.isArray(services) ? services : [];
+  const awaited = components.find(({ kind, name }) => kind === cause?.kind && name === cause.name);
+  if (awaited === undefined || awaited.state === 'Paused' || state.startsWith('Deleting')) return undefined;
+  if (isStalled) return 'actionRequired';
+  return state === 'Degraded' || components.some(({ failing }) => failing) ? 'failed' : 'active';
 }

@@ -6,7 +6,7 @@ import { type ManagedResource, type Observation, unneeded } from '../../engine/m
 import { buildManagedObject } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady, dependencyUnavailable } from '../../engine/status/dependencies.ts';
-import { readStatusCheckpoint, readStoredStatus } from '../../engine/status/stored-status.ts';
+import { readStatusCheckpoint, readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
 import { specRelease } from '../../openstack/upgrade/releases.ts';
 import { isLastApplied, serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
@@ -210,10 +210,15 @@ export function getComponentStatus<Spec>(
     name,
     ready: isReady,
     state: status.state ?? 'Pending',
+    ...(hasOwnFailure(status) && { failing: true }),
     ...(status.step === undefined ? {} : { step: status.step.slice(0, 64) }),
     ...(release === undefined || kind.plan.api === undefined ? {} : { release: release.slice(0, 16) }),
     ...(isReady || status.waitingFor === undefined ? {} : { waitingFor: status.waitingFor.slice(0, 300) }),
   };
+}
+
+function hasOwnFailure({ cause, machine }: NonNullable<StoredResource['status']>): boolean {
+  return cause?.needs === 'Retry' || cause?.needs === 'UserAction' || Object.keys(machine?.attempts ?? {}).length > 0;
 }
 
 export const componentStatusSchema = z.object({
@@ -224,6 +229,7 @@ export const componentStatusSchema = z.object({
     .string()
     .max(64)
     .describe('Current reconciliation state of the component, such as Pending, Ready, Upgrading or Degraded.'),
+  failing: z.boolean().optional().describe('Whether the component reports an error of its own.'),
   step: z
     .string()
     .max(64)

@@ -146,6 +146,7 @@ export function defineTlsMigration(
       },
       Canceling: {
         description: 'TLS was disabled before the APIs had certificates, so all APIs return to HTTP at the same time.',
+        rollsBack: true,
         runs: serviceIds,
       },
     },

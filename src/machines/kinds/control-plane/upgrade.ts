@@ -341,11 +341,13 @@ function buildWorkflow(
       },
       [waitingForBackupState]: {
         description: 'No service has changed yet. The upgrade starts as soon as a recent backup exists.',
+        waitsUntil: 'backup exists',
       },
       ...states,
       [rollbackRejectedState]: {
         description: 'A service cannot return to the older release. Set spec.release back to the newer release.',
         category: 'fault',
+        waitsUntil: 'release corrected',
       },
     },
   });

@@ -137,6 +137,7 @@ export const nodeMaintenance = defineWorkflow({
     Drained: { description: 'The drained nodes have no instances and can be rebooted.', category: 'idle' },
     Blocked: {
       description: 'An instance cannot move. The drain waits, and the Job retries the migration.',
+      waitsUntil: 'instance can move',
       runs: [jobId],
       progress: (scope: Scope) => ({ ...drainProgress(scope), message: describeBlockedDrain(scope) }),
     },

@@ -190,6 +190,7 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<S
     states[releaseRejectedState] = {
       description: 'The requested release cannot run on this database. The Pods keep their current release.',
       category: 'fault',
+      waitsUntil: 'release corrected',
     };
   }
   const workflow = defineWorkflow<Spec, string, string>({

@@ -102,7 +102,9 @@ export function defineQuorumCluster<Spec>(options: QuorumClusterOptions<Spec>): 
       transitions: [when('quorum lost', 'NoQuorum')],
     }),
     NoQuorum: active('Half or more of the members are not ready, so the cluster has no quorum.', { category: 'fault' }),
-    WaitingToScale: active('Scaling waits until the members are ready and up to date.'),
+    WaitingToScale: active('Scaling waits until the members are ready and up to date.', {
+      waitsUntil: 'members updated',
+    }),
     Healthy: { description: 'The cluster has the requested members, and all are ready.', category: 'idle' as const },
   };
   const membership = defineWorkflow<Spec, string, string>({

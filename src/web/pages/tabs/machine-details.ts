@@ -2,10 +2,12 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { Label } from '../../../machines/engine/annotations.ts';
 import type { GuardResult } from '../../../machines/engine/machine/guards.ts';
 import { evaluateGuard, getGuards } from '../../../machines/engine/machine/next-state.ts';
+import { readStoredStatus } from '../../../machines/engine/status/stored-status.ts';
+import { healthBySeverity } from '../../../diagnosis/incidents.ts';
 import { summarizeChild } from '../../../diagnosis/children.ts';
 import { shortStateName } from '../../../diagram/geometry.ts';
 import type { GraphEdge, GraphNode } from '../../../diagram/graph.ts';
-import { laneTitle, type DiagramOverlay } from '../../../diagram/svg.ts';
+import { laneTitle, type DiagramOverlay, type StateAnnotation } from '../../../diagram/svg.ts';
 import { formatStepDuration } from '../../../diagnosis/duration.ts';
 import { listStateVisits, type ReplayFrame, type StateVisit } from '../../../diagnosis/history/replay.ts';
 import { html, type Html } from '../../../markup/html.ts';
@@ -13,6 +15,8 @@ import { findEdge, type MachineMoment } from '../../../diagram/overlay.ts';
 import { renderElapsedSince, renderHealthBadge, renderHealthIcon, renderIcon, renderTimestamp } from '../components.ts';
 import { describeTrigger } from '../history.ts';
 import { linkifyResourceNames } from '../linkify.ts';
+import { listStateResources, renderSection, renderStateWork } from '../state-work.ts';
+import { findVisibleResource } from '../../diagnosis.ts';
 import type { ResourceTabContext } from './tab.ts';
 
 export interface MachineDetailsView {
@@ -38,15 +42,15 @@ interface Details {
   readonly facts: readonly Fact[];
   /** The edges whose guards the details panel lists. */
   readonly edges: readonly GraphEdge[];
-  /** The ID of the state whose Kubernetes objects the details panel lists. */
+  /** The ID of the state whose effects, holds and Kubernetes objects the details panel lists. */
   readonly step: string;
   /** True if the resource is in this state or waits for this transition. */
   readonly isCurrent: boolean;
 }
 
-const maxListedObjects = 8;
+const maxListedObjects = 4;
 
-/** Renders the details panel for one state or transition, with its timing, guards and Kubernetes objects. */
+/** Renders the inspector of one state or transition, with its timing, guards, attempts, objects, effects and holds. */
 export function renderMachineDetails(tab: ResourceTabContext, view: MachineDetailsView): Html {
   const { nodes, edges } = tab.geometry;
   const edge = edges.find(({ id }) => id === view.subject);
@@ -65,7 +69,7 @@ export function renderMachineDetails(tab: ResourceTabContext, view: MachineDetai
       <h2>${details.title}</h2>
       ${view.isSelected && html`<a class="button icon-only" id="details-close" href="${view.link(undefined)}" aria-label="Close details" title="Close details">${renderIcon('x')}</a>`}
     </div>
-    ${details.message && html`<p class="callout">${details.message}</p>`}
+    ${details.message && html`<p class="callout"><span>${details.message}</span></p>`}
     <div class="details-columns">
       <div>
         <p class="note">${details.description}</p>
@@ -77,13 +81,15 @@ export function renderMachineDetails(tab: ResourceTabContext, view: MachineDetai
           )}
         </dl>
       </div>
-      ${view.frame === undefined ? html`${renderGuards(tab, view, details)}${renderObjects(tab, details)}` : html`<p class="note">The history records transitions and their causes. Guard values and objects are shown only for the current state.</p>`}
+      ${view.frame === undefined ? html`${renderGuards(tab, view, details)}${renderAttempts(tab, details)}${renderObjects(tab, details)}` : html`<p class="note">The history records transitions and their causes. Guard values and objects are shown only for the current state.</p>`}
+      ${renderStateWork(tab.kind, tab.geometry, details.step, typeof tab.evaluation === 'string' ? [] : tab.evaluation.unusedResources)}
     </div>
   </section>`;
 }
 
 function describeState(tab: ResourceTabContext, view: MachineDetailsView, node: GraphNode): Details {
-  const { health, note, isCurrent = false } = view.overlay.states?.[node.id] ?? {};
+  const annotation = view.overlay.states?.[node.id] ?? {};
+  const { isCurrent = false } = annotation;
   const visits = listStateVisits(tab.cr, view.moment.frames);
   const own = visits.filter(({ state }) => state === node.id);
   const isStep = tab.kind.stepNames.includes(node.id);
@@ -93,20 +99,32 @@ function describeState(tab: ResourceTabContext, view: MachineDetailsView, node: 
   const work = visits.findLast(
     ({ state, next }) => state === chain[chain.indexOf(node.id) - 1] && (next ?? node.id) === node.id,
   );
+  const message = view.frame === undefined ? renderStatusMessage(tab, view, node.id) : undefined;
   return {
-    title: html`<span class="note">${isCurrent ? 'Current state' : 'State'}</span> ${laneTitle(node.id)}
-      ${health !== undefined && renderHealthBadge(health, health === 'done' && note !== 'current' ? 'done' : undefined)}`,
-    description: describeNode(tab, node),
-    message: view.frame === undefined ? renderStatusMessage(tab, view, node.id) : undefined,
+    title: renderStateTitle(node, annotation),
+    // The message of a workflow is a more specific description of its state.
+    description: message && !isStep ? '' : describeNode(tab, node),
+    message,
     facts: [
       ['Step duration', isStep && renderVisitDuration(tab, view, work)],
-      ['Time in state', (isCurrent || !isStep) && (renderVisitDuration(tab, view, own.at(-1)) || 'No visit recorded')],
+      [
+        'Time in state',
+        (isCurrent || !isStep) &&
+          !node.isOutcome &&
+          (renderVisitDuration(tab, view, own.at(-1)) || 'No visit recorded'),
+      ],
       ['Recorded visits', own.length > 1 && String(own.length)],
     ],
     edges: listRelevantEdges(tab, view, node.id),
     step: node.id,
     isCurrent,
   };
+}
+
+function renderStateTitle({ id, isFinal }: GraphNode, { health, note, isCurrent }: StateAnnotation): Html {
+  const label = health === 'done' && note !== 'current' ? 'done' : note === 'blocked' ? note : undefined;
+  return html`<span class="note">${isCurrent ? 'Current state' : isFinal ? 'Final state' : 'State'}</span>
+    ${shortStateName(laneTitle(id))} ${health !== undefined && renderHealthBadge(health, label)}`;
 }
 
 /** Returns the edges whose guards the details panel lists for the state `id`. */
@@ -140,11 +158,12 @@ function describeEdge(tab: ResourceTabContext, view: MachineDetailsView, edge: G
     mark === 'blocked' ? state === edge.from : state === taken?.from && next === taken.to,
   );
   const isBlocked = mark === 'blocked';
+  const work = findWorkingState(tab, edge);
   return {
     title: html`<span class="note">${isBlocked ? 'Next transition' : 'Transition'}</span>
-      ${edge.transitions.length > 1 && taken === undefined ? `${laneTitle(edge.from)} and other states` : shortStateName(laneTitle(taken?.from ?? edge.from))}
+      ${edge.transitions.some(({ from }) => from !== edge.from) && taken === undefined ? `${laneTitle(edge.from)} and other states` : shortStateName(laneTitle(taken?.from ?? edge.from))}
       → ${shortStateName(edge.to)} ${health !== undefined && renderHealthBadge(health)}`,
-    description: describeWork(tab, edge),
+    description: work === undefined ? '' : describeNode(tab, work),
     facts: [
       ['Blocked by', isBlocked && renderBlocker(tab, view, edge)],
       [
@@ -154,19 +173,18 @@ function describeEdge(tab: ResourceTabContext, view: MachineDetailsView, edge: G
       ...(isBlocked ? [] : describeLastUse(tab, view, taken)),
     ],
     edges: [edge],
-    step: edge.to,
+    step: work?.id ?? edge.to,
     isCurrent: isBlocked,
   };
 }
 
 /**
- * Describes the work that must finish before an edge is taken. For a forward edge that leaves a step of a workflow,
- * this is the description of the source state. For all other edges, it is the description of the target state.
+ * Returns the state whose work must finish before an edge is taken. That is the source of an edge that leaves a step of
+ * a workflow, and the target of any other edge.
  */
-function describeWork(tab: ResourceTabContext, { from, to, direction }: GraphEdge): string {
+function findWorkingState(tab: ResourceTabContext, { from, to }: GraphEdge): GraphNode | undefined {
   const [source, target] = [from, to].map((id) => tab.geometry.nodes.find((node) => node.id === id));
-  const node = source?.category === 'planned' && direction === 'forward' ? source : target;
-  return node === undefined ? '' : describeNode(tab, node);
+  return source?.category === 'planned' ? source : target;
 }
 
 /**
@@ -231,7 +249,7 @@ function renderGuards(
         <a href="${link(edge.id)}">${edge.label}</a>
         ${!isOnlyEdge && html`<span class="note">→ ${shortStateName(edge.to)}</span>`}
         ${isOnlyEdge && stateMessage === undefined && message !== edge.label && html`<p>${linkify(tab, message)}</p>`}
-        ${isOnlyEdge && path.includes('.') && html`<p class="note"><code>${path}</code> is <code>${value}</code>${!satisfied && html`, expected <code>${expected}</code>`}</p>`}
+        ${isOnlyEdge && path.endsWith('.progress') && html`<p class="note"><code>${path}</code> is <code>${value}</code>${!satisfied && html`, expected <code>${expected}</code>`}</p>`}
       </div>
     </li>`;
   });
@@ -245,28 +263,56 @@ function renderGuards(
       </div>`;
 }
 
+/** Returns the objects that a step or a workflow state manages. */
+function listStateObjects({ kind, children }: ResourceTabContext, state: string): KubeObject[] {
+  const ids = kind.managedResources.map(({ id }) => id).sort((a, b) => b.length - a.length);
+  const declared = listStateResources(kind, state);
+  return children.shown.filter(({ metadata }) => {
+    const component = metadata.labels?.[Label.component] ?? '';
+    return declared.some(({ id }) => id === findDeclarationId(ids, component));
+  });
+}
+
+/** `ids` must be sorted by length, longest first. One declaration can expand to several objects, such as `compute-gpu`. */
+function findDeclarationId(ids: readonly string[], component: string): string | undefined {
+  return ids.find((id) => component === id || component.startsWith(`${id}-`));
+}
+
+/** Renders the failed attempts of the Jobs of a state, including those of the custom resources that it manages. */
+function renderAttempts(tab: ResourceTabContext, { step, isCurrent }: Details): Html | '' {
+  const ids = listStateResources(tab.kind, step).map(({ id }) => id);
+  const items = [tab.cr, ...listStateObjects(tab, step)].flatMap((owner) => {
+    const { attempts = {}, retryAt } = readStoredStatus(owner)?.machine ?? {};
+    const retry = retryAt && html`, next retry <time datetime="${retryAt}" data-until>${retryAt}</time>`;
+    return Object.entries(attempts)
+      .filter(([job]) => owner !== tab.cr || (ids.length === 0 ? isCurrent : findDeclarationId(ids, job)))
+      .map(
+        ([job, { failures }]) => html`Job/${owner.metadata.name}-${job}: <strong>${failures} failed</strong>${retry}`,
+      );
+  });
+  return renderSection('Attempts', items);
+}
+
 /**
- * Renders the Kubernetes objects of a provisioning step, unhealthy objects first. For a current state that is not a
- * provisioning step, it renders the resource's unhealthy objects instead.
+ * Renders the Kubernetes objects of a state and the dependency that it waits for, least healthy first. A current state
+ * that is not a provisioning step also lists all other objects that are not ready.
  */
 function renderObjects(tab: ResourceTabContext, { step, isCurrent }: Details): Html | '' {
-  const { kind, children, context } = tab;
-  const ids = kind.managedResources.map(({ id }) => id).sort((a, b) => b.length - a.length);
-  const declared = kind.plan.steps[step]?.resources;
-  const isInStep = ({ metadata }: KubeObject): boolean => {
-    const component = metadata.labels?.[Label.component] ?? '';
-    const owner = ids.find((id) => component === id || component.startsWith(`${id}-`));
-    return declared?.some(({ id }) => id === owner) ?? isCurrent;
-  };
-  const objects = children.shown
-    .filter(isInStep)
+  const { children, context, authorizer, diagnosis, summary } = tab;
+  const status = diagnosis.steps.find(({ name }) => name === step);
+  const awaited = status?.reason === 'DependencyNotReady' ? status.involvedObject : undefined;
+  const dependency = awaited && findVisibleResource(context.view, authorizer, summary.namespace, awaited)?.cr;
+  const unready = (isCurrent && status === undefined ? children.shown : []).filter(
+    (object) => summarizeChild(object, context.view.kinds).health !== 'done',
+  );
+  const objects = [...new Set([...(dependency ? [dependency] : []), ...listStateObjects(tab, step), ...unready])]
     .map((object) => summarizeChild(object, context.view.kinds))
-    .filter(({ health }) => declared !== undefined || health !== 'done')
-    .sort((a, b) => Number(a.health === 'done') - Number(b.health === 'done'));
+    .sort((a, b) => Number(a.message === undefined) - Number(b.message === undefined))
+    .sort((a, b) => healthBySeverity.indexOf(a.health) - healthBySeverity.indexOf(b.health));
   if (objects.length === 0) return '';
   const remaining = objects.length - maxListedObjects;
   return html`<div>
-    <h3>${declared === undefined ? 'Objects that are not ready' : 'Objects'}</h3>
+    <h3>Objects</h3>
     <ul class="objects">
       ${objects.slice(0, maxListedObjects).map(
         ({ kind: objectKind, name, health, message = '' }) =>

@@ -1,6 +1,6 @@
 import { HttpProblemError } from '../../api/problem.ts';
-import { shortStateName, type DiagramLayout } from '../../../diagram/geometry.ts';
-import { layoutStateMachine } from '../../../diagram/layout.ts';
+import { inspectedCanvasWidth, shortStateName, type DiagramLayout } from '../../../diagram/geometry.ts';
+import { getResourceDiagram, layoutStateMachine } from '../../../diagram/layout.ts';
 import { selectVisibleNodes, type VisibleNodes } from '../../../diagram/visible-nodes.ts';
 import { renderSvg, type DiagramInteraction } from '../../../diagram/svg.ts';
 import { findFrameIndex, listStateVisits, type ReplayFrame } from '../../../diagnosis/history/replay.ts';
@@ -34,23 +34,24 @@ const pulseWindowMs = 5_000;
  * @throws A 400 `HttpProblemError` if `at` is not a time.
  */
 export function renderMachineTab(tab: ResourceTabContext): Html {
-  const { context, geometry, cr, summary, diagnosis, request, query, href } = tab;
+  const { context, kind, cr, summary, request, query, href } = tab;
   const { at, select, show } = query;
   const link: LinkBuilder = (changes) => withQuery(href, { at, select, show, ...changes });
-  const now = currentMoment(cr, summary, diagnosis.cause?.health);
+  const now = currentMoment(cr, summary);
   const { requested, index, moment, frame } = selectMoment(now, at);
   const skipped = listSkippedStates(tab, now, moment);
-  const overlay = buildResourceOverlay(geometry, moment, skipped);
+  const geometry = getResourceDiagram(kind, skipped, moment.workflowStates);
+  const overlay = buildResourceOverlay(geometry, moment);
   const selected = [...geometry.nodes, ...geometry.edges].find(({ id }) => id === select)?.id;
   const subject = selected ?? (frame && findEdge(geometry, frame)?.id) ?? overlay.focus ?? moment.state;
   const expanded = show?.split(',') ?? [];
-  const visible = selectVisibleNodes(geometry, [moment.state, ...moment.workflowStates], subject, expanded, skipped);
+  const visible = selectVisibleNodes(geometry, [moment.state, ...moment.workflowStates], subject, expanded);
   // Prefix the label of a blocked edge with `until`. Otherwise, a label such as `all healthy` would suggest that the
   // guard is already true.
   const edges = visible.edges.map((edge) =>
     overlay.edges?.[edge.id]?.mark === 'blocked' && edge.text !== '' ? { ...edge, text: `until ${edge.text}` } : edge,
   );
-  const layout = layoutStateMachine(geometry, { ...visible, edges }, hasNarrowScreen(request));
+  const layout = layoutStateMachine(geometry, { ...visible, edges }, hasNarrowScreen(request), inspectedCanvasWidth);
   const recent = frame
     ? [frame]
     : now.frames.filter((each) => context.view.now() - Date.parse(each.at) < pulseWindowMs);
@@ -68,10 +69,10 @@ export function renderMachineTab(tab: ResourceTabContext): Html {
       ${renderCanvas('diagram', unescapedHtml(svg))}
       <div class="chart-footer">
         ${renderLaneToggles(visible, moment, expanded, link)}
-        ${renderLegend({ taken: 'Taken', blocked: 'Waiting', back: 'Step runs again' })}
+        ${renderLegend({ taken: 'Taken', blocked: 'Waiting', back: 'Step runs again', final: 'Final state' })}
       </div>
     </section>
-    ${renderMachineDetails(tab, { subject, overlay, moment, frame, isSelected: selected !== undefined, link: (id) => link({ select: id }) })}`;
+    ${renderMachineDetails({ ...tab, geometry }, { subject, overlay, moment, frame, isSelected: selected !== undefined, link: (id) => link({ select: id }) })}`;
 }
 
 /**
@@ -86,20 +87,17 @@ function selectMoment(now: MachineMoment, at: string | undefined) {
 }
 
 /**
- * Returns the states of active workflows that have nothing to do for the current spec. When the page shows a past
+ * Returns the workflow states that have nothing to do for the current spec. When the page shows a past
  * state, it excludes the states in which the resource spent time, because the spec may have been different then.
  */
 function listSkippedStates(
-  { evaluation, geometry, cr }: ResourceTabContext,
+  { evaluation, cr }: ResourceTabContext,
   now: MachineMoment,
   moment: MachineMoment,
 ): string[] {
   if (typeof evaluation === 'string') return [];
-  const active = geometry.nodes.filter(({ id, category }) => moment.workflowStates.includes(id) && category !== 'idle');
   const worked = moment === now ? [] : listStateVisits(cr, now.frames).filter(({ start, end }) => end !== start);
-  return evaluation.skippedStates.filter(
-    (id) => active.some(({ parent }) => id.startsWith(`${parent}.`)) && !worked.some(({ state }) => state === id),
-  );
+  return evaluation.skippedStates.filter((id) => !worked.some(({ state }) => state === id));
 }
 
 function requireFrameIndex(frames: readonly ReplayFrame[], at: string): number {

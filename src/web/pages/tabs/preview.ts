@@ -1,6 +1,6 @@
 import { parse as parseYaml, stringify } from 'yaml';
 import type { WithPodTemplate } from '../../../kube/object.ts';
-import { layoutStateMachine } from '../../../diagram/layout.ts';
+import { getResourceDiagram, layoutStateMachine } from '../../../diagram/layout.ts';
 import { buildPathOverlay } from '../../../diagram/overlay.ts';
 import { renderSvg } from '../../../diagram/svg.ts';
 import { selectVisibleNodes } from '../../../diagram/visible-nodes.ts';
@@ -136,11 +136,16 @@ function renderSection(section: PlanSection): Html {
   return html`<pre class="yaml" tabindex="0">${lines}</pre>`;
 }
 
-function renderPredictedPath({ geometry, summary, request }: ResourceTabContext, plan: Plan): Html | false {
+function renderPredictedPath({ kind, evaluation, summary, request }: ResourceTabContext, plan: Plan): Html | false {
   const paths = plan.paths
     .filter(({ resource }) => resource === `${summary.kind}/${summary.name}`)
     .map(({ workflow, states }) => states.map((state) => (workflow ? `${workflow}.${state}` : state)));
   if (paths.length === 0) return false;
+  const geometry = getResourceDiagram(
+    kind,
+    typeof evaluation === 'string' ? [] : evaluation.skippedStates,
+    paths.flat(),
+  );
   const layout = layoutStateMachine(
     geometry,
     selectVisibleNodes(geometry, paths.flat(), '', []),

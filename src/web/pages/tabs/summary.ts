@@ -1,7 +1,7 @@
 import type { Condition } from '../../../kube/object.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import { selectBlockingStep } from '../../diagnosis.ts';
-import { stepProgressLabel, type ResourceHealth } from '../../../diagnosis/health.ts';
+import { healthLabels, stepProgressLabel, type ResourceHealth } from '../../../diagnosis/health.ts';
 import { html, type Html } from '../../../markup/html.ts';
 import { getResourceWarnings } from '../../../diagnosis/warnings.ts';
 import {
@@ -48,13 +48,7 @@ function renderSteps({ context, authorizer, cr, summary, diagnosis: { steps } }:
     const otherHealth: ResourceHealth = isDone ? (step.healthy ? 'done' : 'waiting') : 'unknown';
     const health = step === current && summary.health !== 'done' ? summary.health : otherHealth;
     const label =
-      isDone && !step.healthy
-        ? step !== current
-          ? 'not ready'
-          : health === 'active'
-            ? 'updating'
-            : 'unhealthy'
-        : stepProgressLabel(step.progress);
+      health === 'done' ? 'done' : health === 'unknown' ? stepProgressLabel(step.progress) : healthLabels[health];
     return [
       html`<span class="mono">${step.name}</span>`,
       health === 'unknown' ? html`<span class="note">${label}</span>` : renderHealthBadge(health, label),

@@ -1,4 +1,3 @@
-import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import { buildDependencyGraph } from '../../dependencies.ts';
 import { html, type Html } from '../../../markup/html.ts';
 import { formatResourceKey } from '../../../diagnosis/keys.ts';
@@ -29,7 +28,6 @@ export function renderTopologyTab({
       namespace,
       name: member.name,
       summary: member.summary,
-      release: findRelease(cr, member.name),
     }));
   if (nodes.length === 0)
     return html`<div class="card">
@@ -56,15 +54,8 @@ export function renderTopologyTab({
     </div>
     ${renderCanvas('diagram', renderTopologySvg(context, nodes, edges, hasNarrowScreen(request)))}
     <div class="chart-footer">
-      <span class="note">Select a service to open its state machine.</span>${renderTopologyLegend()}
+      <span class="note">Point at a service to highlight its dependencies. Select it to open its state machine.</span
+      >${renderTopologyLegend()}
     </div>
   </section>`;
-}
-
-/** Returns the release of a service from the control plane's `status.services`. */
-function findRelease(
-  cr: StoredResource<unknown, { services: readonly { readonly name: string; readonly release?: string }[] }>,
-  name: string,
-): string | undefined {
-  return cr.status?.services?.find((service) => service.name === name)?.release;
 }
