@@ -221,11 +221,11 @@ function numberLaterSteps(graph: StateMachineGraph, state: string, { step, total
 }
 
 /**
- * Returns the health to show for an active workflow. A workflow in a fault state is `failed`. Any other workflow is
+ * Returns the health to show for an active workflow. A workflow in a fault state has failed. Any other workflow is
  * `waiting` while the resource has failed or is waiting, because the workflow cannot advance then.
  */
 export function workflowHealth(category: 'planned' | 'fault', resourceHealth: ResourceHealth): ResourceHealth {
-  if (category === 'fault') return 'failed';
+  if (category === 'fault') return isFailure(resourceHealth) ? resourceHealth : 'failed';
   if (resourceHealth === 'paused') return 'paused';
   return isFailure(resourceHealth) || resourceHealth === 'waiting' ? 'waiting' : 'active';
 }
