@@ -15,7 +15,8 @@ export function morphElement(old: Element, next: Element | string): void {
     .map((element) => ({ element, left: element.scrollLeft, top: element.scrollTop }));
   void Idiomorph.morph(old, next, {
     morphStyle: 'outerHTML',
-    ignoreActiveValue: true,
+    // This option also skips the children of the focused element, so a focused link would keep its old text.
+    ignoreActiveValue: focused?.matches('input, textarea, select') === true,
     restoreFocus: true,
     callbacks: {
       beforeNodeMorphed: (node, other) =>
