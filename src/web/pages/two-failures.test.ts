@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { mentioning, visibleText } from '../../../test/support/messages.ts';
 import { createReadyCluster, type TestCluster } from '../../../test/support/test-cluster.ts';
 import { startTestWebServer, type TestWebServer } from '../../../test/support/web-server.ts';
+import { listRuns } from '../../machines/engine/status/run.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import { loopbackAuthenticator } from '../access/access.ts';
 
@@ -85,4 +86,11 @@ it('lists two consecutive outages separately', async () => {
   expect(await textOf('/resources/MariaDB/default/cloud-mariadb/timeline', /<h2>Outages.*?<\/p>/s)).toMatch(
     /Unavailable 2 times, for \d/,
   );
+});
+
+it('replays an outage with the health that each step had, and highlights the transition', async () => {
+  const at = listRuns(cloud.cr('OpenStackControlPlane', 'cloud')!).find(({ type }) => type === 'Outage')?.startTime;
+  const path = `${controlPlane}/machine?at=${at}`;
+  expect(await markupOf(path, /<[^<]*data-state="InfrastructureReady"[^>]*>/)).toMatch(/state (failed|actionRequired)/);
+  expect(await markupOf(path, /<[^<]*data-label="Ready&gt;Degraded"[^>]*>/)).toContain('aria-current');
 });

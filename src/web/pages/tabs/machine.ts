@@ -42,8 +42,8 @@ export function renderMachineTab(tab: ResourceTabContext): Html {
   const skipped = listSkippedStates(tab, now, moment);
   const geometry = getResourceDiagram(kind, skipped, moment.workflowStates);
   const overlay = buildResourceOverlay(geometry, moment);
-  const selected = [...geometry.nodes, ...geometry.edges].find(({ id }) => id === select)?.id;
-  const subject = selected ?? (frame && findEdge(geometry, frame)?.id) ?? overlay.focus ?? moment.state;
+  const selected = [...geometry.nodes, ...geometry.edges].find(({ id }) => id === select)?.id ?? findTaken(geometry, frame);
+  const subject = selected ?? overlay.focus ?? moment.state;
   const expanded = show?.split(',') ?? [];
   const visible = selectVisibleNodes(geometry, [moment.state, ...moment.workflowStates], subject, expanded);
   // Prefix the label of a blocked edge with `until`. Otherwise, a label such as `all healthy` would suggest that the
@@ -72,7 +72,12 @@ export function renderMachineTab(tab: ResourceTabContext): Html {
         ${renderLegend({ taken: 'Taken', blocked: 'Waiting', back: 'Step runs again', final: 'Final state' })}
       </div>
     </section>
-    ${renderMachineDetails({ ...tab, geometry }, { subject, overlay, moment, frame, isSelected: selected !== undefined, link: (id) => link({ select: id }) })}`;
+    ${renderMachineDetails({ ...tab, geometry }, { subject, overlay, moment, frame, isSelected: selected !== undefined && selected === select, link: (id) => link({ select: id }) })}`;
+}
+
+/** Returns the ID of the edge that a frame took, or of its target if the workflow passed several states at once. */
+function findTaken(geometry: DiagramLayout, frame: ReplayFrame | undefined): string | undefined {
+  return frame && (findEdge(geometry, frame) ?? geometry.nodes.find(({ id }) => id === frame.to))?.id;
 }
 
 /**
