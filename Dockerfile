@@ -1,6 +1,9 @@
 # The operator image: a single bundle on Node.js 24. It runs as a non-root user and supports a read-only root file system.
-# For a published image, pin the base image by digest: --build-arg NODE_IMAGE=node:24-trixie-slim@sha256:…
-ARG NODE_IMAGE=docker.io/library/node:24-trixie-slim
+# To use another base image, such as a mirror, pass --build-arg NODE_IMAGE=IMAGE.
+ARG NODE_IMAGE=pinned
+# Dependabot updates only images that a FROM line names directly.
+FROM docker.io/library/node:24-trixie-slim@sha256:50c3b2f6988dfc307b86e5301d69611af31f4789bdf232863b07d3b02fe55ae0 AS pinned
+
 FROM ${NODE_IMAGE} AS build
 WORKDIR /src
 COPY package.json package-lock.json .npmrc ./

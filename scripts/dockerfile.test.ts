@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
 it('includes every path that the Dockerfile copies in the build context', () => {
@@ -7,4 +7,17 @@ it('includes every path that the Dockerfile copies in the build context', () => 
   const sources = copyInstructions.flatMap(([, names = '']) => names.split(' '));
   expect(sources).toContain('src');
   expect(sources.filter((name) => !dockerignoreLines.includes(`!${name}`))).toEqual([]);
+});
+
+it('excludes no source file from the build context, because plans need even the sandbox', () => {
+  expect(readFileSync('.dockerignore', 'utf8').match(/^[^!\n].*/gm)).toEqual(['*', '**/*.test.ts']);
+});
+
+it.each([
+  ['Dockerfile', /^FROM [^$]\S+/gm, /@sha256:[0-9a-f]{64}$/],
+  ['.github/**/*.yml', /uses: [^.].*/g, /@[0-9a-f]{40} # v[\d.]+$/],
+])('pins the base images or actions in %s by digest', (files, reference, pinned) => {
+  const references = globSync(files).flatMap((file) => readFileSync(file, 'utf8').match(reference) ?? []);
+  expect(references).not.toEqual([]);
+  expect(references.filter((each) => !pinned.test(each))).toEqual([]);
 });

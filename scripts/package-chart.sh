@@ -4,7 +4,7 @@
 set -euo pipefail
 usage='usage: package-chart.sh CHART_DIR VERSION IMAGE_REPOSITORY IMAGE_DIGEST OUTPUT_DIR'
 source=${1:?$usage} version=${2:?$usage} repository=${3:?$usage} digest=${4:?$usage} out=${5:?$usage}
-helm=$("$(dirname "$0")/../cluster/tool.sh" helm)
+helm=$(command -v helm || "$(dirname "$0")/../cluster/tool.sh" helm)
 
 chart=$(mktemp -d); trap 'rm -rf "$chart"' EXIT
 cp -rL "$source/." "$chart"

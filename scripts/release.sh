@@ -2,20 +2,20 @@
 # Usage: release.sh REGISTRY[/PATH]
 # Builds the operator image and the Helm chart, and pushes them as openstack-operator and charts/openstack-operator.
 # Log in first with `skopeo login` and `helm registry login`. A registry on localhost is accessed over plain HTTP. The
-# script requires root. It writes the chart, kubectl-openstack and a CycloneDX SBOM of the image to dist/release.
+# script writes the chart, kubectl-openstack, and the reference and CycloneDX SBOM of the image to dist/release.
 #
 # The image is built from the Dockerfile with the first of docker, podman and buildah that works. Without a builder,
-# cluster/images/operator.sh assembles an image with the same bundle and entry point from Debian packages.
+# cluster/images/operator.sh assembles an image with the same bundle and entry point from Debian packages. Only that
+# fallback and the installation of a missing skopeo or jq require root.
 # Environment: BUILDER (docker, podman, buildah or none) selects the builder. NODE_IMAGE overrides the base image.
 cluster=$(cd "$(dirname "$0")/../cluster" && pwd)
 . "$cluster/env.sh"
-require_root
 cd "$cluster/.."
 # shellcheck disable=SC2031 # The word PATH in the message is not the variable.
 registry=${1:?usage: release.sh REGISTRY[/PATH]}; registry=${registry#oci://}; registry=${registry%/}
+hash skopeo jq 2>/dev/null || "$cluster/deps.sh" release
 version=$(jq -r .version package.json)
-"$cluster/deps.sh" release
-helm=$("$cluster/tool.sh" helm)
+helm=$(command -v helm || "$cluster/tool.sh" helm)
 http=; tls=true
 case $registry in localhost[:/]* | 127.*) http=--plain-http tls=false;; esac
 
@@ -44,6 +44,9 @@ read_dpkg_status() {
   done
 }
 
+builder=${BUILDER:-$(find_builder)}
+[ "$builder" != none ] || [ "$(id -u)" = 0 ] || die "no container builder works for this user. Install Docker, Podman or Buildah, or run this command as root on Debian"
+
 node scripts/build.ts >/dev/null
 out=dist/release; mkdir -p "$out"
 # npm names the project after its directory, and adds a random serial number and a timestamp. Normalize these fields so
@@ -51,7 +54,6 @@ out=dist/release; mkdir -p "$out"
 npm sbom --omit=dev --sbom-format=cyclonedx | jq --arg name "$(jq -r .name package.json)" '(.metadata.component | ."bom-ref") as $root_ref
   | del(.serialNumber, .metadata.timestamp) | .metadata.component.name = $name
   | walk(if . == $root_ref then "\($name)@\($ARGS.named.version)" else . end)' --arg version "$version" >dist/sbom.cdx.json
-builder=${BUILDER:-$(find_builder)}
 if [ "$builder" = none ]; then
   log_step "No container builder is available. Assembling the image from Debian packages instead of the Dockerfile"
   "$cluster/images/operator.sh" dist --no-load
@@ -63,6 +65,7 @@ else
 fi
 skopeo copy --quiet --retry-times 3 --dest-tls-verify=$tls --digestfile "$out/digest" "docker-archive:$image" "docker://$registry/openstack-operator:$version"
 digest=$(cat "$out/digest")
+echo "$registry/openstack-operator@$digest" >"$out/image.txt"
 cp dist/kubectl-openstack "$out"
 
 scripts/package-chart.sh charts/openstack-operator "$version" "$registry/openstack-operator" "$digest" "$out"
@@ -72,7 +75,9 @@ read_dpkg_status | awk -F': ' '/^(Package|Version|Architecture): / {field[$1] = 
   /^Description: / {latest[field["Package"]] = field["Version"] " " field["Architecture"]}
   END {for (name in latest) print name, latest[name]}' | LC_ALL=C sort | jq -Rn '[inputs | split(" ")
   | {type: "library", name: .[0], version: .[1], purl: "pkg:deb/debian/\(.[0])@\(.[1])?arch=\(.[2])", "bom-ref": "deb/\(.[0])"}]' >"$out/debian.json"
-jq --slurpfile debian "$out/debian.json" '.components += $debian[0]' dist/sbom.cdx.json >"$out/sbom.cdx.json"
+# An attestation needs a serial number. Derive it from the digest, so that it is reproducible.
+serial=urn:uuid:${digest:7:8}-${digest:15:4}-4${digest:19:3}-8${digest:22:3}-${digest:25:12}
+jq --slurpfile debian "$out/debian.json" --arg serial "$serial" '.serialNumber = $serial | .components += $debian[0]' dist/sbom.cdx.json >"$out/sbom.cdx.json"
 rm "$out/debian.json" "$out/digest"
 
 log_step "Pushed the image $registry/openstack-operator@$digest"

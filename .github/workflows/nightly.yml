@@ -17,7 +17,7 @@ jobs:
     outputs:
       parts: ${{ steps.list.outputs.parts }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
         with:
           persist-credentials: false
       - id: list
@@ -38,7 +38,7 @@ jobs:
     env:
       CI_LOG_DIR: /tmp/ci-logs
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
         with:
           persist-credentials: false
           # The operator upgrade tests check out the latest release.
@@ -49,7 +49,7 @@ jobs:
           PART: ${{ matrix.part }}
           TEST_SEED: ${{ inputs.seed }}
       - if: always()
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
         with:
           name: logs-${{ matrix.part }}
           path: ${{ env.CI_LOG_DIR }}

@@ -3,7 +3,7 @@ description: Restores the cached Kubernetes binaries and test images, and instal
 runs:
   using: composite
   steps:
-    - uses: actions/cache@v5
+    - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
         path: |
           ~/.cache/openstack-operator/bin
@@ -11,7 +11,7 @@ runs:
         key: cluster-${{ runner.arch }}-${{ hashFiles('cluster/**') }}
         restore-keys: cluster-${{ runner.arch }}-
     # Helm, Traefik and SeaweedFS come from conda-forge.
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@add3a49764cedee8ee24e82dfde87f5bc2914462 # v2.0.7
       with:
         init-shell: none
     - shell: bash

@@ -12,7 +12,7 @@ const registry = '127.0.0.1:5005';
  * a temporary `bin` directory. They also skip the confirmation prompt.
  */
 const substitutions = (bin: string): readonly (readonly [string, string])[] => [
-  ['sudo skopeo login registry.site && sudo helm registry login registry.site', 'true'],
+  ['skopeo login registry.site && helm registry login registry.site', 'true'],
   ['registry.site', registry],
   ['/usr/local/bin/', bin],
   ['teardown -A', 'teardown -A --yes'],
