@@ -11,7 +11,7 @@ import { systemClock as clock } from '../src/runtime/system.ts';
 import { OperatorProcess } from '../test/api-server/operator.ts';
 import { readCpuSeconds } from './cpu.ts';
 import { startRealCluster, type RealCluster } from '../test/support/real-cluster.ts';
-import { MANAGED_BY } from '../src/machines/openstack/operator.ts';
+import { MANAGED_BY, ENABLED_LABEL } from '../src/machines/openstack/operator.ts';
 
 const memoryLimitMiB = 384;
 const timeoutMs = 180_000;
@@ -148,7 +148,11 @@ export async function createSimulatedNamespace(
     'cell-setup.sim/message': '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77',
     ...delays,
   };
-  await client.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name, annotations } });
+  await client.create(Builtin.Namespace, {
+    apiVersion: 'v1',
+    kind: 'Namespace',
+    metadata: { name, labels: { [ENABLED_LABEL]: 'true' }, annotations },
+  });
   while ((await client.list(Builtin.ServiceAccount, { namespace: name })).items.length === 0) await sleep(50);
 }
 

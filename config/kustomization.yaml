@@ -11,6 +11,7 @@ resources:
   - rbac/generated.yaml
   - rbac/viewer.yaml
   - admission/images.yaml
+  - admission/secrets.yaml
   - policy/account.yaml
   - policy/namespaces.yaml
   - policy/status.yaml

@@ -2,7 +2,14 @@ import { KubernetesLabel, pruneProtectionAnnotations, Label } from '../src/machi
 import { listRotationTargets } from '../src/machines/engine/request-annotations.ts';
 import type { KindDefinition } from '../src/machines/engine/kind.ts';
 import { FORCE_ROTATION_SUFFIX } from '../src/machines/engine/password-rotation.ts';
-import { Annotation, FINALIZER, MANAGED_BY, API_GROUP, openStackOperator } from '../src/machines/openstack/operator.ts';
+import {
+  Annotation,
+  FINALIZER,
+  MANAGED_BY,
+  API_GROUP,
+  openStackOperator,
+  ENABLED_LABEL,
+} from '../src/machines/openstack/operator.ts';
 
 interface Entry {
   /** Describes which objects carry the annotation or label. */
@@ -205,6 +212,12 @@ export function renderAnnotationReference(kinds: readonly KindDefinition[]): str
           'Makes the node a [compute node](../configure/nodes.md). A compute node also needs the network label.',
         ],
         [code(`${API_GROUP}/network`), 'Node', '`<namespace>.<OVNNetwork name>`', 'Runs the OVN agents on the node.'],
+        [
+          code(ENABLED_LABEL),
+          'Namespace',
+          '`"true"`',
+          '[Enables the namespace](../installation/install.md#enable-a-namespace) for the operator.',
+        ],
         [
           code(KubernetesLabel.podSecurity),
           'Namespace',

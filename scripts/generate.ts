@@ -10,6 +10,8 @@ import { renderCliReference } from '../src/cli/run.ts';
 import { renderFlagReference } from '../src/flags.ts';
 import { sandboxFlagGroups } from '../src/sandbox-flags.ts';
 import { renderAnnotationReference } from './annotation-reference.ts';
+import { updateAccountPolicy } from '../src/codegen/account-policy.ts';
+import { buildSecretAdmissionPolicy } from '../src/codegen/secret-policy.ts';
 import { buildCrd } from '../src/codegen/crd.ts';
 import { buildImageAdmissionPolicy } from '../src/codegen/image-policy.ts';
 import { leaderElectionRules, operatorNamespaceRules, buildRbacRules, type PolicyRule } from '../src/codegen/rbac.ts';
@@ -95,6 +97,9 @@ files.set(
   'config/namespaced/reader.yaml',
   toYaml({ apiVersion: `${rbacGroup}/v1`, kind: 'ClusterRole', metadata: readerMetadata, rules: clusterScoped }),
 );
+const accountPolicyPath = 'config/policy/account.yaml';
+files.set(accountPolicyPath, updateAccountPolicy(readFileSync(accountPolicyPath, 'utf8'), namespaced));
+files.set('config/admission/secrets.yaml', toYaml(...buildSecretAdmissionPolicy(kinds)));
 files.set(
   'config/admission/images.yaml',
   toYaml(...buildImageAdmissionPolicy(kinds, defaultOperatorConfig.imagePrefix)),

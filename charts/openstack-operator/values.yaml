@@ -57,8 +57,8 @@ volumes: []
 # Volume mounts for the operator container.
 volumeMounts: []
 
-# Namespaces that the operator manages. `Cluster` manages all namespaces. `Namespace` manages only the namespace of the
-# Helm release, and grants the operator no permissions outside it.
+# Namespaces that the operator manages. `Cluster` manages all enabled namespaces. `Namespace` manages only the namespace
+# of the Helm release, and grants the operator no permissions outside it.
 scope: Cluster
 
 # Settings for the OpenStack services that the operator deploys.

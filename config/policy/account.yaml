@@ -13,22 +13,113 @@ spec:
   failurePolicy: Fail
   matchConstraints:
     resourceRules:
+      # BEGIN: `npm run generate` derives these rules from the operator's ClusterRole. Do not edit them.
+      - apiGroups: ['openstack.k8s.io']
+        apiVersions: ['*']
+        operations: [UPDATE]
+        resources:
+          - openstackbackupschedules
+          - openstackcontrolplanes
+          - openstackrestores
+      - apiGroups: ['openstack.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - barbicans
+          - cinders
+          - glances
+          - heats
+          - horizons
+          - keystones
+          - mariadbs
+          - memcacheds
+          - neutrons
+          - novas
+          - openstackbackups
+          - ovnnetworks
+          - placements
+          - rabbitmqs
+      - apiGroups: ['networking.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - networkpolicies
       - apiGroups: ['']
         apiVersions: ['*']
         operations: [CREATE, UPDATE, DELETE]
-        resources: [secrets, services, persistentvolumeclaims, pods]
-      - apiGroups: [apps]
+        resources:
+          - secrets
+      - apiGroups: ['']
         apiVersions: ['*']
         operations: [CREATE, UPDATE, DELETE]
-        resources: [deployments, statefulsets, daemonsets]
-      - apiGroups: [batch]
+        resources:
+          - services
+      - apiGroups: ['apps']
         apiVersions: ['*']
         operations: [CREATE, UPDATE, DELETE]
-        resources: [jobs]
-      - apiGroups: [openstack.k8s.io]
+        resources:
+          - statefulsets
+      - apiGroups: ['']
+        apiVersions: ['*']
+        operations: [DELETE]
+        resources:
+          - pods
+      - apiGroups: ['batch']
         apiVersions: ['*']
         operations: [CREATE, UPDATE, DELETE]
-        resources: ['*']
+        resources:
+          - jobs
+      - apiGroups: ['']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - persistentvolumeclaims
+      - apiGroups: ['policy']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - poddisruptionbudgets
+      - apiGroups: ['apps']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - deployments
+      - apiGroups: ['apps']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - daemonsets
+      - apiGroups: ['cert-manager.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - certificates
+      - apiGroups: ['gateway.networking.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - httproutes
+      - apiGroups: ['networking.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - ingresses
+      - apiGroups: ['']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - configmaps
+      - apiGroups: ['gateway.networking.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - backendtlspolicies
+      - apiGroups: ['events.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE]
+        resources:
+          - events
+      # END
   matchConditions:
     - name: is-operator
       expression: >-
@@ -47,6 +138,10 @@ spec:
         && request.userInfo.username.startsWith('system:serviceaccount:' + request.namespace + ':')
     - name: before
       expression: 'request.operation == "CREATE" ? object : oldObject'
+    # An Event of the operator. Events have no labels or owners.
+    - name: isOwnEvent
+      expression: >-
+        request.resource.resource == 'events' && variables.before.?reportingController.orValue('') == 'openstack-operator'
     - name: after
       expression: 'request.operation == "DELETE" ? oldObject : object'
     # Whether the object's controller is an openstack.k8s.io resource.
@@ -79,15 +174,13 @@ spec:
         && object.metadata.?annotations['openstack.k8s.io/signature'] == oldObject.metadata.?annotations['openstack.k8s.io/signature']
         && object.metadata.?annotations['openstack.k8s.io/allow-adoption-by'] == oldObject.metadata.?annotations['openstack.k8s.io/allow-adoption-by']
   validations:
-    - expression: "!request.namespace.startsWith('kube-')"
-      messageExpression: "variables.target + ': the operator must not modify objects in kube-* namespaces. Use a different namespace for the control plane'"
     - expression: >-
-        variables.isResource || variables.isKey || request.operation == 'DELETE'
+        variables.isResource || variables.isOwnEvent || variables.isKey || request.operation == 'DELETE'
         || (request.operation == 'UPDATE' && (variables.wasAdoptionAllowed || !variables.wasManaged))
         || variables.after.metadata.?labels['app.kubernetes.io/managed-by'].orValue('') == 'openstack-operator'
       messageExpression: "variables.target + ': objects that the operator creates or updates must have the label app.kubernetes.io/managed-by=openstack-operator'"
     # The operator can adopt an object only after a user with write access has allowed the adoption.
-    - expression: variables.isResource || variables.isKey || variables.wasManaged
+    - expression: variables.isResource || variables.isOwnEvent || variables.isKey || variables.wasManaged
       messageExpression: >-
         variables.target + ': the operator must not modify objects that it did not create. To allow adoption,
         annotate the object with openstack.k8s.io/allow-adoption-by'
@@ -193,4 +286,165 @@ metadata:
     app.kubernetes.io/part-of: openstack-operator
 spec:
   policyName: openstack-operator-pods
+  validationActions: [Deny]
+---
+# Confines the operator to the namespaces that an administrator has enabled. It also rejects new custom resources in
+# other namespaces, so that their author gets the error immediately.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: openstack-operator-enabled-namespaces
+  labels:
+    app.kubernetes.io/part-of: openstack-operator
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [openstack.k8s.io]
+        apiVersions: ['*']
+        operations: [CREATE]
+        resources: ['*']
+      # BEGIN: `npm run generate` derives these rules from the operator's ClusterRole. Do not edit them.
+      - apiGroups: ['openstack.k8s.io']
+        apiVersions: ['*']
+        operations: [UPDATE]
+        resources:
+          - openstackbackupschedules
+          - openstackcontrolplanes
+          - openstackrestores
+      - apiGroups: ['openstack.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - barbicans
+          - cinders
+          - glances
+          - heats
+          - horizons
+          - keystones
+          - mariadbs
+          - memcacheds
+          - neutrons
+          - novas
+          - openstackbackups
+          - ovnnetworks
+          - placements
+          - rabbitmqs
+      - apiGroups: ['networking.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - networkpolicies
+      - apiGroups: ['']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - secrets
+      - apiGroups: ['']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - services
+      - apiGroups: ['apps']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - statefulsets
+      - apiGroups: ['']
+        apiVersions: ['*']
+        operations: [DELETE]
+        resources:
+          - pods
+      - apiGroups: ['batch']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - jobs
+      - apiGroups: ['']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - persistentvolumeclaims
+      - apiGroups: ['policy']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - poddisruptionbudgets
+      - apiGroups: ['apps']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - deployments
+      - apiGroups: ['apps']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - daemonsets
+      - apiGroups: ['cert-manager.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - certificates
+      - apiGroups: ['gateway.networking.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - httproutes
+      - apiGroups: ['networking.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - ingresses
+      - apiGroups: ['']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - configmaps
+      - apiGroups: ['gateway.networking.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - backendtlspolicies
+      - apiGroups: ['events.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE]
+        resources:
+          - events
+      # END
+  matchConditions:
+    - name: is-new-resource-or-operator
+      expression: >-
+        (request.resource.group == 'openstack.k8s.io' && request.operation == 'CREATE')
+        || (request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*openstack-operator[^:]*$')
+        && authorizer.group('openstack.k8s.io').resource('keystones').subresource('status').namespace(request.namespace)
+        .check('update').allowed())
+    - name: is-not-signing-key
+      expression: >-
+        !(request.resource.resource == 'secrets' && request.?name.orValue('') == 'openstack-operator-digest-key'
+        && request.userInfo.username.startsWith('system:serviceaccount:' + request.namespace + ':'))
+  variables:
+    # Comma-separated namespaces that are enabled unless their label has another value. The Helm chart inserts the
+    # namespaces that had custom resources before this policy existed.
+    - name: existing
+      expression: "''"
+  validations:
+    - expression: "!request.namespace.startsWith('kube-')"
+      reason: Forbidden
+      message: the operator must not modify objects in kube-* namespaces. Use a different namespace for the control plane
+    - expression: >-
+        namespaceObject.metadata.?labels['openstack.k8s.io/enabled']
+        .orValue(string(request.namespace in variables.existing.split(','))) == 'true'
+      reason: Forbidden
+      messageExpression: >-
+        'the namespace is not enabled for the operator. As a cluster administrator, run: kubectl label --overwrite namespace '
+        + request.namespace + ' openstack.k8s.io/enabled=true'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: openstack-operator-enabled-namespaces
+  labels:
+    app.kubernetes.io/part-of: openstack-operator
+spec:
+  policyName: openstack-operator-enabled-namespaces
   validationActions: [Deny]

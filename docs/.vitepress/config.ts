@@ -185,6 +185,7 @@ export default defineConfig({
           page('Test coverage', '/test-results/coverage'),
           page('Latest test results', '/test-results/latest'),
           page('Disruption test results', '/test-results/disruptions'),
+          page('Security tests', '/test-results/security-claims'),
           page('Storage test results', '/test-results/storage'),
           page('Service and identity test results', '/test-results/services'),
           page('Backup and recovery test results', '/test-results/operations'),

@@ -1,16 +1,27 @@
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { apiVersionOf, type KubeObject } from '../../src/kube/object.ts';
+import { apiVersionOf, type KubeObject, Builtin } from '../../src/kube/object.ts';
 import { connectToRealApiServer } from '../sandbox-conformance/real-target.ts';
-import { resourceTypeOf } from '../scenarios/harness.ts';
+import { resourceTypeOf, ScenarioContext } from '../scenarios/harness.ts';
 import { findCelRule, celMessagePattern, readPolicyRules } from '../support/cel-rules.ts';
 import { applyAll, kubectl } from './kubectl.ts';
-import { testClusterEnv } from './operator.ts';
+import { testClusterEnv, OperatorProcess } from './operator.ts';
+import { ENABLED_LABEL } from '../../src/machines/openstack/operator.ts';
+import { buildRbacRules } from '../../src/codegen/rbac.ts';
+import { kinds } from '../../src/machines/index.ts';
+import { checkNamespace } from '../../src/cli/commands/preflight/installation.ts';
+import { HttpKubeClient } from '../../src/runtime/client/client.ts';
+import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
+import { systemClock as clock } from '../../src/runtime/system.ts';
+import { readReferenceCloud } from '../support/reference-cloud.ts';
+import { startApiServerHarness } from './harness.ts';
+import { roleWithBinding } from './rbac.ts';
 
 const [plain, privileged] = [`plain-${process.pid}`, `privileged-${process.pid}`] as const;
+const disabled = `disabled-${process.pid}`;
 const managedLabels = { 'app.kubernetes.io/managed-by': 'openstack-operator' };
 
 /**
@@ -24,18 +35,20 @@ const missingLabel = deniedBy("labels['app.kubernetes.io/managed-by']");
 const unownedObject = deniedBy('variables.isKey || variables.wasManaged');
 const userResource = deniedBy('!variables.isResource');
 const noServiceAccount = deniedBy('serviceAccountName');
+const notEnabled = deniedBy(ENABLED_LABEL);
 const operatorNamespace = deniedBy('request.userInfo.username');
 
 beforeAll(() => {
-  const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
+  const labels = { [ENABLED_LABEL]: 'true', 'pod-security.kubernetes.io/enforce': 'privileged' };
   applyAll(
-    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: plain } },
+    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: plain, labels: { [ENABLED_LABEL]: 'true' } } },
+    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: disabled } },
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: privileged, labels } },
     object('Secret', { data: { key: 'eA==' } }, { name: 'of-another', labels: {} }),
     object('Memcached', { spec: {} }, { name: 'of-a-person', labels: {} }),
   );
 });
-afterAll(() => void kubectl('delete', 'namespace', plain, privileged, '--wait=false'));
+afterAll(() => void kubectl('delete', 'namespace', plain, privileged, disabled, '--wait=false'));
 
 function object(kind: string, rest: object = {}, metadata: object = {}): KubeObject {
   const common = { name: 'a', namespace: plain, labels: managedLabels };
@@ -144,7 +157,11 @@ describe("the admission policy for the operator's ServiceAccount", () => {
     ['a ServiceAccount token Secret', object('Secret', tokenSecret, defaultAccountMetadata), deniedBy("'Opaque'")],
     ['a workload in kube-system', workload('Deployment', {}, {}, 'kube-system'), systemNamespace],
     ['a Secret in kube-system', object('Secret', {}, { namespace: 'kube-system' }), systemNamespace],
-    ['a workload in its own namespace', workload('Deployment', {}, {}, 'openstack-operator'), operatorNamespace],
+    [
+      'a workload in its own namespace',
+      workload('Deployment', {}, {}, 'openstack-operator'),
+      new RegExp(`${operatorNamespace.source}|${notEnabled.source}`),
+    ],
     ['an object without the managed-by label', object('Secret', {}, { labels: {} }), missingLabel],
     [
       'an ExternalName Service',
@@ -189,6 +206,177 @@ describe("the admission policy for the operator's ServiceAccount", () => {
     expect(await dryRun(operator, 'PATCH', resourcePath, { spec: { replicas: 0 } })).toMatch(userResource);
     expect(await dryRun(operator, 'DELETE', resourcePath)).toMatch(userResource);
   });
+});
+
+describe('every kind that RBAC lets the operator write', () => {
+  const { spec } = workload('Deployment') as KubeObject & { spec: { template: { spec: object } } };
+  const event = { eventTime: '2026-01-01T00:00:00.000000Z', reportingInstance: 'a', action: 'A', reason: 'A' };
+  /** The required fields of each kind. The API server validates an object before it evaluates the policies. */
+  const fields: Record<string, object> = {
+    Deployment: { spec: { ...spec, replicas: 0 } },
+    StatefulSet: { spec: { ...spec, replicas: 0 } },
+    DaemonSet: { spec: workload('DaemonSet', { nodeSelector: { a: 'none' } })['spec'] },
+    Job: { spec: { suspend: true, template: { spec: { ...spec.template.spec, restartPolicy: 'Never' } } } },
+    Pod: { spec: spec.template.spec },
+    Service: { spec: { ports: [{ port: 80 }] } },
+    PersistentVolumeClaim: { spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } } },
+    Ingress: { spec: { rules: [{ host: 'example.org' }] } },
+    Event: { ...event, type: 'Normal', reportingController: 'another' },
+  };
+  const writable = buildRbacRules(kinds).namespaced.flatMap(({ apiGroups: [group], resources, verbs }) =>
+    resources
+      .filter((plural) => !plural.includes('/') && verbs.some((verb) => !['get', 'list', 'watch'].includes(verb)))
+      .map((plural) => ({ group, plural, verbs })),
+  );
+  const builtin = writable.flatMap(({ group, plural, verbs }) =>
+    Object.values(Builtin).flatMap((type) =>
+      type.group === group && type.plural === plural ? { kind: type.kind, verbs } : [],
+    ),
+  );
+  beforeAll(() => {
+    for (const name of [plain, disabled]) kubectl('wait', '-n', name, '--for=create', 'serviceaccount/default');
+  });
+
+  it.each(['account', 'enabled-namespaces'])(
+    'is matched by the policy %s, even if its CRD is not installed',
+    (name) => {
+      const path = '-o=jsonpath={.spec.matchConstraints.resourceRules[*].resources[*]}';
+      const matched = kubectl('get', 'validatingadmissionpolicy', `openstack-operator-${name}`, path).split(' ');
+      expect(matched).toEqual(expect.arrayContaining(['httproutes', ...writable.map(({ plural }) => plural)]));
+    },
+  );
+
+  it.each(builtin)('$kind is writable only if it is managed and its namespace is enabled', async ({ kind, verbs }) => {
+    for (const [namespace, name, expected] of [
+      [plain, 'managed', /^allowed$/],
+      [plain, 'foreign', new RegExp(`${missingLabel.source}|${unownedObject.source}`)],
+      [disabled, 'managed', notEnabled],
+    ] as const) {
+      const metadata = { name, namespace, labels: name === 'managed' ? managedLabels : {} };
+      const manifest = object(kind, { ...fields[kind], regarding: { namespace } }, metadata);
+      const path = collectionPath(kind, namespace);
+      const results = verbs.includes('create') ? [await create(operator, manifest)] : [];
+      const headers = { 'Content-Type': 'application/json' };
+      await server.send({ method: 'POST', path, headers, body: JSON.stringify(manifest) });
+      for (const verb of verbs.filter((each) => ['patch', 'delete'].includes(each)))
+        results.push(await dryRun(operator, verb.toUpperCase(), `${path}/${name}`, verb === 'patch' ? {} : undefined));
+      expect(results).toEqual(results.map(() => expect.stringMatching(expected)));
+    }
+  });
+});
+
+describe('a namespace that is not enabled', () => {
+  const command = `kubectl label --overwrite namespace ${disabled} ${ENABLED_LABEL}=true`;
+  const connect = async (kubeconfig: string) => {
+    const client = new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig }), { fieldManager: 'test', clock });
+    onTestFinished(() => client.close());
+    return client;
+  };
+  const memcached = object('Memcached', { spec: {} }, { namespace: disabled, labels: {} });
+
+  it('rejects a new custom resource with the command to run, and fails the preflight check', async () => {
+    expect(await create(admin, memcached)).toContain(command);
+    const client = await connect(testClusterEnv('KUBECONFIG'));
+    const findings = await checkNamespace(client, disabled, resourceTypeOf('Memcached'), memcached);
+    expect(findings).toMatchObject([{ status: 'failed' }]);
+  });
+
+  it('keeps the command in the error for a Secret', async () => {
+    const client = await connect(testClusterEnv('OPERATOR_KUBECONFIG'));
+    const secret = object('Secret', {}, { namespace: disabled });
+    await expect(client.create(resourceTypeOf('Secret'), secret)).rejects.toThrow(command);
+  });
+
+  it('has the command in the status of an existing resource, which recovers after that command', async () => {
+    const enable = () => kubectl(...command.split(' ').slice(1));
+    enable();
+    await eventually(() => create(admin, memcached)).toBe('allowed');
+    applyAll(memcached);
+    kubectl('label', 'namespace', disabled, `${ENABLED_LABEL}-`);
+    await eventually(() => create(admin, memcached)).toContain(command);
+
+    const harness = await startApiServerHarness(new OperatorProcess(undefined, { watchNamespace: disabled }));
+    onTestFinished(() => harness.end());
+    const scene = new ScenarioContext(harness, disabled);
+    await eventually(async () => JSON.stringify(await scene.get('Memcached', 'a'))).toContain(command);
+    enable();
+    await scene.waitForReady('Memcached', 'a');
+    await eventually(async () => JSON.stringify(await scene.list('Event'))).toContain(
+      '"reportingController":"openstack-operator"',
+    );
+    await scene.delete('Memcached', 'a');
+    await scene.waitForDeletion('Memcached', 'a');
+  });
+});
+
+describe('a user who can edit custom resources and read one Secret', () => {
+  const editor = 'editor';
+  const resource = (kind: string, spec: object) => object(kind, { spec }, { labels: {} });
+  const cloud = (spec: object) => resource('OpenStackControlPlane', { ovnNetwork: {}, ...spec });
+  const ldap = (name: string, index: number) => ({
+    domain: `domain${index}`,
+    urls: ['ldaps://ldap.example.org'],
+    bindDN: 'cn=a',
+    groups: { baseDN: 'dc=a' },
+    users: { baseDN: 'dc=a' },
+    caSecretRef: { name: 'readable' },
+    bindPasswordSecretRef: { name },
+  });
+  beforeAll(async () => {
+    const rules = [
+      { apiGroups: ['openstack.k8s.io'], resources: ['*'], verbs: ['create', 'patch'] },
+      { apiGroups: [''], resources: ['secrets'], resourceNames: ['readable'], verbs: ['get'] },
+    ];
+    applyAll(...roleWithBinding(plain, editor, rules, { kind: 'User', name: editor }));
+    await vi.waitFor(async () => expect(await create(editor, cloud({}))).toBe('allowed'), propagation);
+  });
+
+  it.each<[string, (name: string) => KubeObject]>([
+    ['spec.database.secretName', (secretName) => resource('Placement', { database: { secretName } })],
+    ['spec.tls.caSecretName', (caSecretName) => cloud({ tls: { enabled: true, caSecretName } })],
+    [
+      'spec.keystone.ldap[].bindPasswordSecretRef.name',
+      (name) => cloud({ keystone: { ldap: ['readable', name].map(ldap) } }),
+    ],
+    [
+      'spec.privateKeySecretName',
+      (name) => resource('OpenStackRestore', { controlPlaneRef: 'a', backupRef: 'a', privateKeySecretName: name }),
+    ],
+  ])('cannot set %s to another Secret', async (field, build) => {
+    expect(await create(editor, build('of-another'))).toContain(`${field} must name a Secret`);
+    expect(await create(editor, build('readable'))).toBe('allowed');
+    expect(await create(admin, build('of-another'))).toBe('allowed');
+  });
+
+  it('can keep a reference of another user, but cannot change it or copy it to another field', async () => {
+    applyAll(resource('Keystone', { database: { secretName: 'of-another' } }));
+    const patch = (spec: object) => dryRun(editor, 'PATCH', `${collectionPath('Keystone', plain)}/a`, { spec });
+    expect(await patch({ replicas: 2 })).toBe('allowed');
+    expect(await patch({ database: { secretName: 'third' } })).toContain('Secret/third');
+    expect(await patch({ ldap: [ldap('of-another', 0)] })).toContain('Secret/of-another');
+  });
+
+  it('can add 20 references at once, but no unchecked one after them', async () => {
+    const section = { database: { secretName: 'readable' } };
+    const keystone = { ...section, ldap: Array.from({ length: 8 }, (_, index) => ldap('readable', index)) };
+    const spec = { keystone, glance: section, placement: section, neutron: section };
+    expect(await create(editor, cloud(spec))).toBe('allowed');
+    const larger = cloud({ ...spec, nova: { database: { secretName: 'of-another' } } });
+    expect(await create(editor, larger)).toContain('more than 20');
+    expect(await create(admin, larger)).toBe('allowed');
+  });
+
+  it('cannot create the reference cloud, whose defaults name the Ceph Secrets', async () => {
+    const manifest = cloud(readReferenceCloud().controlPlane.spec);
+    expect(await create(editor, manifest)).toContain('Secret/ceph-');
+    expect(await create(admin, manifest)).toBe('allowed');
+  });
+});
+
+it('lets the built-in view role read custom resources, but not change them', async () => {
+  kubectl('create', 'rolebinding', 'viewer', '-n', plain, '--clusterrole=view', '--user=viewer');
+  await eventually(() => dryRun('viewer', 'GET', resourcePath)).toBe('allowed');
+  expect(await dryRun('viewer', 'PATCH', resourcePath, {})).toContain('cannot patch');
 });
 
 it('rejects a namespace named svc, which could intercept traffic to other namespaces', async () => {
@@ -267,7 +455,7 @@ describe('the admission policy of an operator that was renamed with kustomize', 
     const objects = parseAllDocuments(kubectl('kustomize', folder)).map((each) => each.toJS() as KubeObject);
     const policies = objects.filter(({ kind }) => kind === 'ValidatingAdmissionPolicy');
     const bindings = objects.filter(({ kind }) => kind === 'ValidatingAdmissionPolicyBinding');
-    expect(policies).toHaveLength(5);
+    expect(policies).toHaveLength(7);
     expect(bindings.map(({ spec }) => (spec as { policyName: string }).policyName).toSorted()).toEqual(
       policies.map(({ metadata }) => metadata.name).toSorted(),
     );

@@ -10,7 +10,7 @@ import type { ScenarioSelection } from '../scenarios/selection.ts';
 import { byTier } from '../support/tier.ts';
 import { kubectl } from './kubectl.ts';
 import { isWriteRequest, OperatorProcess, testClusterEnv, readOperatorRequests } from './operator.ts';
-import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
+import { MANAGED_BY, ENABLED_LABEL } from '../../src/machines/openstack/operator.ts';
 
 const sleepSeconds = (count: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, count * 1000));
 
@@ -58,7 +58,7 @@ export async function startApiServerHarness(
     operator,
     clock,
     createNamespace: async (name = `scene-${process.pid}-${(namespaceCount += 1)}`) => {
-      const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+      const labels = { [ENABLED_LABEL]: 'true', 'pod-security.kubernetes.io/enforce': 'restricted' };
       // These annotations set the termination messages of the `cell-setup` and `deregister-hosts` Jobs. The simulated
       // nodes run no containers, so nothing else writes those messages.
       const annotations = {

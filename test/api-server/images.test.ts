@@ -20,7 +20,7 @@ let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 beforeAll(async () => {
   const flags = ['--allow-privileged', '--allowed-images', allowedPrefix];
   harness = await startApiServerHarness(new OperatorProcess(undefined, { flags }));
-  await allowImages(harness.client, 'default', defaultPrefix, allowedPrefix);
+  await allowImages(harness.client, await harness.createNamespace(), defaultPrefix, allowedPrefix);
 });
 afterAll(async () => {
   kubectl('apply', '-f', policyFile);

@@ -8,7 +8,7 @@ import { createOperatorKubeconfig } from '../support/real-cluster.ts';
 import { startApiServerHarness } from './harness.ts';
 import { applyAll, kubectl } from './kubectl.ts';
 import { OperatorProcess, testClusterEnv, readOperatorRequests } from './operator.ts';
-import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
+import { MANAGED_BY, ENABLED_LABEL } from '../../src/machines/openstack/operator.ts';
 
 const namespace = `alone-${process.pid}`;
 const serviceAccount = `system:serviceaccount:${namespace}:openstack-operator`;
@@ -25,7 +25,7 @@ function install(): void {
 }
 
 beforeAll(async () => {
-  const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+  const labels = { [ENABLED_LABEL]: 'true', 'pod-security.kubernetes.io/enforce': 'restricted' };
   applyAll({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace, labels } });
   install();
   const kubeconfig = createOperatorKubeconfig(testClusterEnv('CLUSTER'), namespace);

@@ -7,6 +7,7 @@ import type { NodeFacts } from '../../src/cli/commands/preflight/node-checks.ts'
 import type { CheckResult } from '../../src/cli/commands/preflight/result.ts';
 import { spawnKubectlPlugin } from '../support/plugin.ts';
 import { createUserKubeconfig, startBareCluster, type BareCluster } from '../support/real-cluster.ts';
+import { ENABLED_LABEL } from '../../src/machines/openstack/operator.ts';
 
 let cluster: BareCluster;
 beforeAll(() => {
@@ -29,7 +30,7 @@ function createNamespace(name: string, level: string): void {
   apply({
     apiVersion: 'v1',
     kind: 'Namespace',
-    metadata: { name, labels: { 'pod-security.kubernetes.io/enforce': level } },
+    metadata: { name, labels: { [ENABLED_LABEL]: 'true', 'pod-security.kubernetes.io/enforce': level } },
   });
   kubectl(`wait -n ${name} --for=create serviceaccount/default`);
 }
@@ -59,6 +60,7 @@ it('passes on an empty cluster, and sends no write other than a dry run', async 
   expect(await expectPreflight('-n cloud', 0, [])).toEqual([
     'Kubernetes',
     'Permissions',
+    'Namespace',
     'Manifests',
     'IP family',
     'StorageClass',
@@ -118,7 +120,13 @@ it('needs a PersistentVolume of sufficient size if the class has no provisioner'
 });
 
 it('continues after the checks that the user may not run', async () => {
-  const problems = ['failed Permissions', 'unknown IP family', 'unknown Capacity', 'unknown Pod Security'];
+  const problems = [
+    'failed Permissions',
+    'unknown Namespace',
+    'unknown IP family',
+    'unknown Capacity',
+    'unknown Pod Security',
+  ];
   await expectPreflight(
     `-f ${writeManifest('Memcached', {})}`,
     2,
@@ -143,6 +151,7 @@ it('inspects only the labeled node with the settings of its group, and deletes t
   apply({ apiVersion: 'v1', kind: 'Node', metadata: { name: 'edge', labels } });
   onTestFinished(() => void kubectl('delete node/edge'));
   const problems = [
+    'warning Namespace.*enabled=true',
     'warning Pod Security.*Namespace/new',
     'failed Tunnel interface.*eth2',
     'failed Uplinks.*eth1',

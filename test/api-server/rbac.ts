@@ -57,7 +57,7 @@ export function installSecondOperator(namespace: string): OperatorProcess {
 }
 
 /** Returns a Role and a RoleBinding that grants it to `subject`. */
-function roleWithBinding(namespace: string, name: string, rules: readonly object[], subject: object): object[] {
+export function roleWithBinding(namespace: string, name: string, rules: readonly object[], subject: object): object[] {
   const common = { apiVersion: `${rbacGroup}/v1`, metadata: { namespace, name } };
   const roleRef = { apiGroup: rbacGroup, kind: 'Role', name };
   return [

@@ -28,7 +28,7 @@ import {
   type RejectedResourceCase,
 } from './validation-cases.ts';
 import { listFieldConstraints, getCrdSchema } from './validation/schema-constraints.ts';
-import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
+import { MANAGED_BY, ENABLED_LABEL } from '../../src/machines/openstack/operator.ts';
 
 const namespace = `refusals-${randomUUID().slice(0, 8)}`;
 let client: HttpKubeClient;
@@ -61,7 +61,11 @@ beforeAll(async () => {
     fieldManager: MANAGED_BY,
     clock: systemClock,
   });
-  await client.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
+  await client.create(Builtin.Namespace, {
+    apiVersion: 'v1',
+    kind: 'Namespace',
+    metadata: { name: namespace, labels: { [ENABLED_LABEL]: 'true' } },
+  });
   // Allow the registries that the test cases use. The image allowlist would otherwise interfere with the image format
   // tests.
   await allowImages(client, namespace, 'quay.io', 'docker.io', 'registry.example.com:5000');

@@ -28,6 +28,7 @@ const tokens: Record<string, string> = {};
 beforeAll(async () => {
   for (const namespace of ['web-one', 'web-two']) {
     kubectl('create', 'namespace', namespace);
+    kubectl('label', 'namespace', namespace, 'openstack.k8s.io/enabled=true');
     kubectl('create', 'serviceaccount', 'reader', '-n', namespace);
     const manifest = {
       apiVersion: 'openstack.k8s.io/v1alpha1',

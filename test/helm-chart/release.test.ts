@@ -17,6 +17,7 @@ describe('a release on a cluster', () => {
     const namespaceArgs = ['-n', 'openstack-operator'];
     helm('install', helmReleaseName, chartPath, ...namespaceArgs, '--create-namespace', '--wait', '--timeout', '3m');
     cluster.runKubectl('create', 'namespace', 'openstack');
+    cluster.runKubectl('label', 'namespace', 'openstack', 'openstack.k8s.io/enabled=true');
     cluster.runKubectl('apply', '-n', 'openstack', '-f', 'samples/controlplane-minimal.yaml');
     const createKeyArgs = [
       'create',

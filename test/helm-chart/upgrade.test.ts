@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -88,6 +88,34 @@ it.each([
 
   helm('rollback', helmReleaseName, '1', ...inNamespace);
   expect(containerField('image')).toBe(`${repository}@${digests['0.1.0']}`);
+});
+
+it('keeps the namespace of an existing cloud enabled until its label disables it', async () => {
+  const writeAsOperator = (namespace: string): string => {
+    const metadata = { name: 'a', namespace, labels: { 'app.kubernetes.io/managed-by': 'openstack-operator' } };
+    const user = '--as=system:serviceaccount:openstack-operator:openstack-operator';
+    const args = ['--kubeconfig', cluster.kubeconfig, user, 'create', '--dry-run=server', '--validate=false', '-f-'];
+    const input = JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata });
+    return spawnSync(cluster.kubectl, args, { input, encoding: 'utf8' }).stderr;
+  };
+  const expectDenied = (namespace: string) =>
+    expect.poll(() => writeAsOperator(namespace), { timeout: 120_000 }).toContain('openstack.k8s.io/enabled=true');
+  const notice = 'kubectl label namespace default openstack.k8s.io/enabled=true';
+
+  cluster.runKubectl('create', 'namespace', 'other');
+  expect(helm(...documentedUpgrade(), '--set=crds.enabled=false')).toContain(notice);
+  await expectDenied('other');
+  expect(writeAsOperator('default')).toBe('');
+
+  // A later upgrade keeps the list, and does not add a namespace whose label was removed.
+  cluster.runKubectl('label', 'namespace', 'other', 'openstack.k8s.io/enabled=true');
+  await expect.poll(() => writeAsOperator('other'), { timeout: 120_000 }).toBe('');
+  cluster.runKubectl('create', '-n', 'other', '-f', 'samples/memcached.yaml');
+  cluster.runKubectl('label', 'namespace', 'other', 'openstack.k8s.io/enabled-');
+  expect(helm(...documentedUpgrade())).toContain(notice);
+
+  cluster.runKubectl('label', 'namespace', 'default', 'openstack.k8s.io/enabled=false');
+  await expectDenied('default');
 });
 
 it('keeps the CRDs and the control plane when upgrades skip the CRDs and include them again', () => {

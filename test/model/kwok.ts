@@ -20,7 +20,12 @@ import {
   type PodFault,
 } from '../../src/testing/model/cluster.ts';
 import { ignoreNotFound } from '../../src/testing/model/tampering.ts';
-import { defaultOperatorConfig, MANAGED_BY, openStackOperator } from '../../src/machines/openstack/operator.ts';
+import {
+  defaultOperatorConfig,
+  MANAGED_BY,
+  openStackOperator,
+  ENABLED_LABEL,
+} from '../../src/machines/openstack/operator.ts';
 
 const timeoutMs = 180_000;
 
@@ -48,7 +53,11 @@ export async function realClusterOpener(
     namespaceCount += 1;
     const namespace = `model-${namespaceCount}`;
     await installKinds(admin, kinds);
-    await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
+    await admin.create(Builtin.Namespace, {
+      apiVersion: 'v1',
+      kind: 'Namespace',
+      metadata: { name: namespace, labels: { [ENABLED_LABEL]: 'true' } },
+    });
     const cluster = new NamespacedCluster(kinds, namespace, admin, operatorClient);
     await cluster.open();
     return cluster;

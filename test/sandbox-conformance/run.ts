@@ -22,6 +22,8 @@ if (command !== 'record' && command !== 'check') exitWithHelp('The command must 
 const selectedSuites = conformanceSuites.filter(({ name }) => names.length === 0 || names.includes(name));
 const isReal = command === 'record' || values.real;
 const cluster = isReal && values.kubeconfig === undefined ? startRealCluster('contract', { nodes: 1 }) : undefined;
+// The scenarios create custom resources in namespaces that are not enabled.
+cluster?.runKubectl('delete', 'validatingadmissionpolicybinding', 'openstack-operator-enabled-namespaces');
 const target: ApiServerTarget = isReal
   ? connectToRealApiServer(values.kubeconfig ?? cluster!.kubeconfig)
   : await startSandboxTarget();

@@ -2,7 +2,7 @@
 {{- $values := include "openstack-operator.values" . | fromYaml -}}
 {{- $files := list "namespaced/generated.yaml" }}
 {{- if eq $values.scope "Cluster" }}
-{{- $files = list "rbac/generated.yaml" "rbac/viewer.yaml" "admission/images.yaml" "policy/account.yaml" "policy/namespaces.yaml" "policy/status.yaml" }}
+{{- $files = list "rbac/generated.yaml" "rbac/viewer.yaml" "admission/images.yaml" "admission/secrets.yaml" "policy/account.yaml" "policy/namespaces.yaml" "policy/status.yaml" }}
 {{- end }}
 {{- $files = concat $files (list "operator/allowed-images.yaml" "operator/deployment.yaml") }}
 {{- if $values.networkPolicy }}
@@ -12,6 +12,9 @@
 {{- range splitList "\n---\n" ($.Files.Get (print "config/" $file)) }}
 ---
 {{- $object := fromYaml . }}
+{{- range dig "spec" "variables" list $object }}
+{{- if eq .name "existing" }}{{ $_ := set . "expression" (include "openstack-operator.existingNamespaces" $ | squote) }}{{ end }}
+{{- end }}
 {{- include "openstack-operator.set" (dict "object" $object "values" $values "chart" $.Chart "namespace" $.Release.Namespace) }}
 {{ toYaml $object }}
 {{- end }}

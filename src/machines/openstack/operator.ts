@@ -9,6 +9,9 @@ import { runbook } from './runbook/runbook.ts';
 export const API_GROUP = 'openstack.k8s.io';
 export const API_VERSION = 'v1alpha1';
 
+/** On a namespace: the value `true` lets the operator write there. `config/policy/account.yaml` enforces it. */
+export const ENABLED_LABEL = `${API_GROUP}/enabled`;
+
 const annotations = {
   /**
    * On a Glance, Cinder or Nova: confirms a spec change that stops using a storage location, such as a Ceph pool. The

@@ -52,10 +52,10 @@ export function isKubeStatus(body: unknown): body is KubeStatus {
 
 /**
  * Matches the name of the rejecting quota, webhook or policy in an error message. The API server generates the matched
- * text, so it contains no object data.
+ * text, so it contains no object data. The pattern also keeps the command that enables a namespace.
  */
 const safeMessagePattern =
-  /exceeded quota: [-\w., :=/]+|failed calling webhook "[-\w.]+"|admission webhook "[-\w.]+" denied the request|ValidatingAdmissionPolicy '[-\w.]+' with binding '[-\w.]+' denied request/;
+  /exceeded quota: [-\w., :=/]+|failed calling webhook "[-\w.]+"|admission webhook "[-\w.]+" denied the request|ValidatingAdmissionPolicy '[-\w.]+' with binding '[-\w.]+' denied request(?:: the namespace is not enabled[\w., ]+: kubectl label [-\w./ ]+=true)?/;
 
 /** Limits the message length, because some errors quote the entire object. */
 const MAX_MESSAGE_LENGTH = 1_000;

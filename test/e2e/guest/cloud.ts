@@ -13,6 +13,7 @@ import { applyObject, getObject, kubectl, waitFor } from '../support/kubectl.ts'
 import { runClusterScript } from '../support/node.ts';
 import { runOpenStackScript } from '../support/openstack.ts';
 import { allTestedReleases } from '../support/releases.ts';
+import { ENABLED_LABEL } from '../../../src/machines/openstack/operator.ts';
 
 export const namespace = 'dataplane';
 export const cloudName = 'cloud';
@@ -80,7 +81,7 @@ export function powerOn(...nodes: readonly string[]): void {
 }
 
 async function deployControlPlane(prepare?: () => Promise<object>): Promise<void> {
-  const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
+  const labels = { [ENABLED_LABEL]: 'true', 'pod-security.kubernetes.io/enforce': 'privileged' };
   await applyObject({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace, labels } });
   const nodes = [...computeNodes, networkOnlyNode];
   // Keep the control plane on the host, so that the tests can disconnect the other nodes.

@@ -7,6 +7,7 @@ import { runClusterScript } from '../support/node.ts';
 import { startCeph } from '../support/ceph.ts';
 import { allowPrivilegedPods, installOperator, waitForCondition } from '../support/cluster.ts';
 import { applyObject, getObject, kubectl } from '../support/kubectl.ts';
+import { ENABLED_LABEL } from '../../../src/machines/openstack/operator.ts';
 
 /** The public endpoints are subdomains of this domain, such as `keystone.example.org`. */
 export const publicDomain = 'example.org';
@@ -30,7 +31,7 @@ export async function applyServicesCloud(spec: object): Promise<void> {
   runClusterScript('images/build.sh', '--guest');
   runClusterScript('images/load.sh');
   runClusterScript('gateway.sh', publicDomain);
-  const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
+  const labels = { [ENABLED_LABEL]: 'true', 'pod-security.kubernetes.io/enforce': 'privileged' };
   await applyObject({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace, labels } });
   const roles = [`network=${namespace}.${cloudName}-ovn`, `compute=${namespace}.${cloudName}-nova`];
   await kubectl(['label', 'node', '--all', '--overwrite', ...roles.map((role) => `openstack.k8s.io/${role}`)]);

@@ -10,6 +10,7 @@ import {
   waitFor,
   kubectlTimeoutFlag,
 } from './kubectl.ts';
+import { ENABLED_LABEL } from '../../../src/machines/openstack/operator.ts';
 
 export const operatorNamespace = 'openstack-operator';
 const managedTypes = 'deployments,statefulsets,services,secrets,persistentvolumeclaims,jobs';
@@ -68,7 +69,7 @@ export async function waitForDaemonSetReady(namespace: string, name: string, sec
 
 /** Creates a namespace that enforces the `restricted` Pod Security Standard, as the documentation recommends. */
 export async function createRestrictedNamespace(name: string): Promise<void> {
-  const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+  const labels = { [ENABLED_LABEL]: 'true', 'pod-security.kubernetes.io/enforce': 'restricted' };
   await applyObject({ apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } });
 }
 

@@ -1,8 +1,16 @@
 /** Checks whether the current user can install the operator in the cluster. */
 import type { KubeClient } from '../../../kube/client.ts';
-import { apiVersionOf, qualifiedResourceName, type KubeObject, type ResourceType } from '../../../kube/object.ts';
+import {
+  apiVersionOf,
+  Builtin,
+  qualifiedResourceName,
+  type KubeObject,
+  type ResourceType,
+} from '../../../kube/object.ts';
 import type { CommandContext } from '../../command.ts';
-import { failed, ignoreNotFound, passed, unknown, type Finding } from './result.ts';
+import { failed, ignoreNotFound, passed, unknown, warning, type Finding } from './result.ts';
+import { ENABLED_LABEL } from '../../../machines/openstack/operator.ts';
+import { isApiError } from '../../../kube/errors.ts';
 
 /** The oldest supported minor version of Kubernetes 1. */
 const minMinorVersion = 31;
@@ -74,4 +82,35 @@ export async function checkPermissions(
       'Ask a cluster administrator to install the operator, or only the CRDs for a namespace-scoped installation.',
     ),
   ];
+}
+
+/**
+ * Checks that the operator may write to the namespace. Not every installation requires the label, so a dry run of a
+ * custom resource decides if the label is missing.
+ */
+export async function checkNamespace(
+  client: KubeClient,
+  namespace: string,
+  type: ResourceType,
+  { apiVersion, kind, metadata, spec }: KubeObject,
+): Promise<Finding[]> {
+  const live = await ignoreNotFound(client.get(Builtin.Namespace, { name: namespace }));
+  const enabled = passed(`Namespace/${namespace} is enabled for the operator.`);
+  if (live?.metadata.labels?.[ENABLED_LABEL] === 'true') return [enabled];
+  const remedy = `For a cluster-wide operator, run 'kubectl label --overwrite namespace ${namespace} ${ENABLED_LABEL}=true'.`;
+  try {
+    await client.create(
+      type,
+      { apiVersion, kind, metadata: { name: metadata.name, namespace }, spec },
+      { dryRun: true },
+    );
+  } catch (error) {
+    if (!isApiError(error, 'AlreadyExists', 'NotFound', 'Forbidden', 'Invalid', 'BadRequest')) throw error;
+    // The API server finds a name conflict only after admission.
+    if (error.reason === 'AlreadyExists') return [enabled];
+    // Only the text of a denial identifies the rule.
+    const report = error.message.includes(ENABLED_LABEL) ? failed : warning;
+    return [report(`Namespace/${namespace} does not have the label ${ENABLED_LABEL}=true.`, remedy)];
+  }
+  return [enabled];
 }

@@ -1,0 +1,102 @@
+import type { V1JSONSchemaProps } from '@kubernetes/client-node';
+import type { Wire } from '../kube/object.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { getOperatorOf } from '../machines/engine/operator-definition.ts';
+import { buildCrdSchema } from './crd.ts';
+
+/** Matches the path of a string that names a Secret, such as `spec.caSecretName` or `spec.ldap[].caSecretRef.name`. */
+const secretFieldPattern = /secret(Name|Ref)?s?(\[\])?(\.name)?$/i;
+
+/**
+ * The number of new references that one request can have checked by name. An authorization check costs 350,000 of the
+ * 10,000,000 CEL cost units of a policy (k8s.io/apiserver, pkg/cel/library/cost.go). One expression can spend only
+ * 1,000,000, so each reference has its own validation.
+ */
+const maxCheckedReferences = 20;
+
+const secrets = "authorizer.group('').resource('secrets').namespace(request.namespace)";
+
+/**
+ * Builds a ValidatingAdmissionPolicy and its binding. They reject a custom resource that sets a field to a Secret that
+ * the requesting user may not read. References that the request does not change are not checked.
+ */
+export function buildSecretAdmissionPolicy(kinds: readonly KindDefinition[]): readonly object[] {
+  const { group } = getOperatorOf(kinds);
+  const name = `secret-references.${group}`;
+  const referencesByKind = kinds.flatMap((kind) =>
+    buildReferenceTerms(buildCrdSchema(kind).properties?.['spec'] ?? {}, 'it.spec', 'spec').map(
+      (term) => `(request.kind.kind != '${kind.type.kind}' ? '' :\n${term})`,
+    ),
+  );
+  const variables = [
+    // Two lists of `FIELD=NAME`, for the new and the old object.
+    {
+      name: 'references',
+      expression: `[dyn(object), dyn(oldObject)].map(it, (it == null || !has(it.spec) ? '' :\n${referencesByKind.join(' +\n')}\n).split(' '))`,
+    },
+    {
+      name: 'added',
+      expression:
+        "variables.references[0].filter(it, it != '' && !(it in variables.references[1])).map(it, it.split('='))",
+    },
+    // Message expressions cannot use the authorizer, so they must not depend on this variable.
+    {
+      name: 'countToCheck',
+      expression: `variables.added.size() == 0 || ${secrets}.check('get').allowed() ? 0 : variables.added.size()`,
+    },
+  ];
+  const validations = [
+    ...Array.from({ length: maxCheckedReferences }, (_, index) => {
+      const reference = `variables.added[${index}]`;
+      return {
+        expression: `variables.countToCheck <= ${index} || ${secrets}.name(${reference}[1]).check('get').allowed()`,
+        messageExpression: `${reference}[0] + ' must name a Secret that you can read. Ask an administrator for permission to get Secret/' + ${reference}[1]`,
+        reason: 'Forbidden',
+      };
+    }),
+    {
+      expression: `variables.countToCheck <= ${maxCheckedReferences}`,
+      message: `spec must not gain more than ${maxCheckedReferences} Secret references at once, unless you can read all Secrets in the namespace. Split the change`,
+      reason: 'Forbidden',
+    },
+  ];
+  const resourceRules = [
+    { apiGroups: [group], apiVersions: ['*'], operations: ['CREATE', 'UPDATE'], resources: ['*'] },
+  ];
+  const apiVersion = 'admissionregistration.k8s.io/v1';
+  return [
+    {
+      apiVersion,
+      kind: 'ValidatingAdmissionPolicy',
+      metadata: { name },
+      spec: { failurePolicy: 'Fail', matchConstraints: { resourceRules }, variables, validations },
+    },
+    {
+      apiVersion,
+      kind: 'ValidatingAdmissionPolicyBinding',
+      metadata: { name },
+      spec: { policyName: name, validationActions: ['Deny'] },
+    },
+  ];
+}
+
+/**
+ * Returns a CEL expression that yields ` FIELD=NAME` for each Secret reference in `value`, or an empty list if the
+ * schema has none. The expression builds a string, because CEL cannot flatten lists in Kubernetes 1.31.
+ */
+function buildReferenceTerms(schema: Wire<V1JSONSchemaProps>, value: string, path: string): string[] {
+  if (schema.type === 'string') return secretFieldPattern.test(path) ? [`' ${path}=' + ${value}`] : [];
+  const elements: Wire<V1JSONSchemaProps> | undefined = schema.items ?? schema.additionalProperties;
+  if (elements !== undefined) {
+    const item = `item${path.split('[]').length}`;
+    return buildReferenceTerms(elements, schema.type === 'array' ? item : `${value}[${item}]`, `${path}[]`).map(
+      (term) => `${value}.map(${item}, ${term}).join('')`,
+    );
+  }
+  const terms = Object.entries(schema.properties ?? {}).flatMap(([key, property]) =>
+    buildReferenceTerms(property, `${value}.${key}`, `${path}.${key}`).map(
+      (term) => `(has(${value}.${key}) ? ${term} : '')`,
+    ),
+  );
+  return terms.length === 0 ? [] : [terms.join(' +\n')];
+}
