@@ -73,7 +73,8 @@ export async function renderControlPlane(overrides: object): Promise<RenderedSam
   return collectAndStop(cluster);
 }
 
-async function collectAndStop(cluster: TestCluster): Promise<RenderedSamples> {
+/** Returns the workloads and Secrets of a simulated cluster, and stops it. */
+export async function collectAndStop(cluster: TestCluster): Promise<RenderedSamples> {
   const workloads = await Promise.all(
     [Builtin.Deployment, Builtin.StatefulSet, Builtin.Job].map(
       async (type) => (await cluster.admin.list<KubeObject>(type)).items,

@@ -1,0 +1,101 @@
+/** Tests the statements of docs/concepts/security.md that belong to no single module. */
+import { globSync, readFileSync } from 'node:fs';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
+import { buildRbacRules } from '../../src/codegen/rbac.ts';
+import { parseOperatorFlags } from '../../src/flags.ts';
+import type { Deployment } from '../../src/kube/object.ts';
+import { kinds } from '../../src/machines/index.ts';
+import { API_GROUP } from '../../src/machines/openstack/operator.ts';
+import { mountedSecretFiles, collectAndStop, type RenderedSamples } from '../support/rendered-samples.ts';
+import { createCephKeySecrets } from '../support/ceph.ts';
+import { createTestCluster, isReady, namespace } from '../support/test-cluster.ts';
+
+const read = (path: string): string => readFileSync(path, 'utf8');
+
+it('cites only tests that exist', () => {
+  const citations = [
+    ...read('docs/test-results/security-claims.md').matchAll(/\[([^\]]+)\]\(\.\.\/\.\.\/(\S+\.ts)\)/g),
+  ];
+  expect(citations.length).toBeGreaterThan(30);
+  expect(citations.filter(([, title = '', file = '']) => !read(file).includes(title)).map(([link]) => link)).toEqual(
+    [],
+  );
+});
+
+it('documents exactly the kinds that the operator can read and write', () => {
+  const documented = [
+    ...read('docs/concepts/security.md').matchAll(/^\| (?!OpenStack|Leases)(.*?) +\| Read and write/gm),
+  ].flatMap(([, names = '']) => names.toLowerCase().replace('cert-manager ', '').split(', '));
+  const granted = buildRbacRules(kinds)
+    .namespaced.filter(({ apiGroups, verbs }) => !apiGroups.includes(API_GROUP) && verbs.includes('patch'))
+    .flatMap(({ resources }) => resources);
+  expect([...documented, 'events'].toSorted()).toEqual(granted.toSorted());
+});
+
+it('has a network client only for the Kubernetes API', () => {
+  const client =
+    /from 'undici'|(?<![.\w])fetch\(|import \{[^}]*\b(connect|createConnection|request|get)\b[^}]*\} from 'node:/;
+  const files = globSync('src/**/*.ts')
+    .filter((file) => !/\.test\.ts$|^src\/(cli|web\/client)\//.test(file))
+    .filter((file) => client.test(read(file)));
+  expect(files).not.toEqual([]);
+  expect(files.filter((file) => !file.startsWith('src/runtime/client/'))).toEqual([]);
+});
+
+it('installs the web UI on the loopback interface', () => {
+  const objects = parseAllDocuments(read('config/operator/deployment.yaml')).map((each) => each.toJS() as Deployment);
+  const args = objects.find(({ kind }) => kind === 'Deployment')?.spec?.template.spec?.containers[0]?.args ?? [];
+  const flags = parseOperatorFlags(args.filter((arg) => !arg.includes('$(')));
+  expect(flags).toMatchObject({ webHost: '127.0.0.1', webPort: 8081 });
+});
+
+describe('a highly available cloud with all services', () => {
+  let cloud: RenderedSamples;
+  beforeAll(async () => {
+    const cluster = await createTestCluster({ nodes: ['a', 'b', 'c'].map((name) => ({ name })) });
+    const operator = await cluster.start();
+    await createCephKeySecrets(cluster.admin, namespace);
+    const { kind, spec } = parse(read('samples/controlplane-all-services.yaml')) as { kind: string; spec: object };
+    await cluster.apply(kind, 'cloud', { ...spec, availability: 'HA', leastPrivilege: true });
+    const isDeployed = await cluster.clock.advanceUntil(() => isReady(cluster.cr(kind, 'cloud')), 1_200_000);
+    operator.kill();
+    cloud = await collectAndStop(cluster);
+    if (!isDeployed) throw new Error('the cloud did not become Ready');
+  });
+
+  /** Returns each container with the text of its spec and of all Secret values that it receives. */
+  const listContainers = () =>
+    cloud.pods.flatMap(([workload, pod]) =>
+      [...pod.containers, ...(pod.initContainers ?? [])].map((container) => {
+        const variables = (container.env ?? [])
+          .flatMap(({ valueFrom }) => valueFrom?.secretKeyRef ?? [])
+          .map(({ name = '', key }) => cloud.secrets.get(name)?.[key]);
+        const files = mountedSecretFiles(container, pod, cloud).values();
+        return {
+          workload,
+          image: container.image,
+          text: [JSON.stringify(container), ...variables, ...files].join('\n'),
+        };
+      }),
+    );
+
+  it.each([
+    ['cloud-keystone-admin-password', '/keystone:'],
+    ['cloud-mariadb-root-password', '/mariadb-server:'],
+  ])('gives the password in %s only to the image %s', (secret, expectedImage) => {
+    const password = cloud.secrets.get(secret)!['password']!;
+    const images = listContainers().flatMap(({ image, text }) => (text.includes(password) ? [image] : []));
+    expect([...new Set(images)]).toEqual([expect.stringContaining(expectedImage)]);
+  });
+
+  it.each([
+    ['mariadb', [/socket\.ssl_cert/, /socket\.ssl_ca/]],
+    ['rabbitmq', [/-proto_dist inet_tls/, /verify_peer/]],
+    ['ovn-nb-db', [/ssl:.{1,30}:6643/, /pssl:/, /--ca-cert/]],
+    ['ovn-sb-db', [/ssl:.{1,30}:6643/, /pssl:/, /--ca-cert/]],
+  ])('configures TLS between the members of %s', (name, settings) => {
+    const containers = listContainers().filter(({ workload }) => workload === `StatefulSet/cloud-${name}`);
+    expect(settings.filter((setting) => !containers.some(({ text }) => setting.test(text)))).toEqual([]);
+  });
+});
