@@ -11,6 +11,7 @@ import {
   kubectlTimeoutFlag,
 } from './kubectl.ts';
 import { getTransitionHistory } from '../../../src/machines/engine/status/run.ts';
+import { ENABLED_LABEL } from '../../../src/machines/openstack/operator.ts';
 
 export const operatorNamespace = 'openstack-operator';
 const managedTypes = 'deployments,statefulsets,services,secrets,persistentvolumeclaims,jobs';
@@ -69,7 +70,7 @@ export async function waitForDaemonSetReady(namespace: string, name: string, sec
 
 /** Creates a namespace that enforces the `restricted` Pod Security Standard, as the documentation recommends. */
 export async function createRestrictedNamespace(name: string): Promise<void> {
-  const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+  const labels = { [ENABLED_LABEL]: 'true', 'pod-security.kubernetes.io/enforce': 'restricted' };
   await applyObject({ apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } });
 }
 
