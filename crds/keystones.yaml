@@ -447,6 +447,12 @@ spec:
                         - Advertised
                         - Preferred
                         - Required
+                securityProfile:
+                  description: Set of security defaults. Hardened adds restrictions, such as a NetworkPolicy and size limits for scratch volumes. Legacy keeps the defaults of operator version 0.1.0. A control plane sets this field on its components. Defaults to Legacy.
+                  type: string
+                  enum:
+                    - Hardened
+                    - Legacy
                 networkPolicy:
                   description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
                   type: object

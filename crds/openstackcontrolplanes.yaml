@@ -59,6 +59,10 @@ spec:
           jsonPath: .status.computes
           type: string
           priority: 0
+        - name: Security
+          jsonPath: .status.securityProfile
+          type: string
+          priority: 1
         - name: Age
           jsonPath: .metadata.creationTimestamp
           type: date
@@ -751,14 +755,19 @@ spec:
                   additionalProperties:
                     type: string
                     maxLength: 1024
+                securityProfile:
+                  description: Set of security defaults. Hardened enables API TLS, least-privilege credentials, NetworkPolicies and limits for tenants, and makes the databases and the message broker require TLS. Legacy keeps the defaults of operator version 0.1.0. If omitted, a new control plane is Hardened, and an existing one keeps its profile. The profile in effect is in status.securityProfile.
+                  type: string
+                  enum:
+                    - Hardened
+                    - Legacy
                 tls:
                   description: TLS configuration of all OpenStack APIs. The operator generates a CA unless issuerRef or caSecretName is set. You can change these settings on a running control plane.
                   default: {}
                   type: object
                   properties:
                     enabled:
-                      default: false
-                      description: Whether the OpenStack APIs serve TLS. Defaults to false.
+                      description: Whether the OpenStack APIs serve TLS. Defaults to true if the security profile is Hardened.
                       type: boolean
                     issuerRef:
                       description: Reference to the cert-manager issuer that issues and renews the API certificates.
@@ -899,7 +908,7 @@ spec:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
                 leastPrivilege:
-                  description: Whether OpenStack services use restricted credentials. If true, each service gets its own Keystone application credential and RabbitMQ user, which can be rotated without downtime. If false, each service uses its Keystone password and the shared RabbitMQ administrator account. Defaults to false.
+                  description: Whether OpenStack services use restricted credentials. If true, each service gets its own Keystone application credential and RabbitMQ user, which can be rotated without downtime. If false, each service uses its Keystone password and the shared RabbitMQ administrator account. Defaults to true if the security profile is Hardened.
                   type: boolean
                 housekeeping:
                   description: If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova and Heat. The field `housekeeping` of a service overrides single settings.
@@ -5887,6 +5896,12 @@ spec:
                   enum:
                     - Single
                     - HA
+                securityProfile:
+                  description: Security profile that the operator applies to the components.
+                  type: string
+                  enum:
+                    - Hardened
+                    - Legacy
                 publicEndpoint:
                   description: URL of the Keystone API for clients outside the cluster.
                   type: string
@@ -6151,4 +6166,7 @@ spec:
               fieldPath: .metadata.name
             - rule: (has(self.spec.availability) && self.spec.availability == 'HA') || !(has(oldSelf.spec.availability) && oldSelf.spec.availability == 'HA') || (has(oldSelf.status) && has(oldSelf.status.availability) && oldSelf.status.availability == 'Single')
               message: availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas
+              fieldPath: .spec
+            - rule: "!has(self.spec.securityProfile) || self.spec.securityProfile != 'Hardened' || !has(self.spec.tls) || !has(self.spec.tls.enabled) || self.spec.tls.enabled || (has(oldSelf.spec.securityProfile) && oldSelf.spec.securityProfile == 'Hardened') || (has(oldSelf.status) && has(oldSelf.status.securityProfile) && oldSelf.status.securityProfile == 'Hardened')"
+              message: tls.enabled must not be false when securityProfile changes to Hardened. Operator version 0.1.0 stored false as the default. Set tls.enabled to true in the same change
               fieldPath: .spec

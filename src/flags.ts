@@ -16,6 +16,7 @@ export interface OperatorFlags {
   readonly release?: string;
   readonly jobDeadline: number;
   readonly allowPrivileged?: true;
+  readonly legacyDefaults?: true;
   readonly imagePrefix: string;
   readonly distro: string;
   readonly allowedImages?: string[];
@@ -69,6 +70,10 @@ export const operatorFlagGroups: FlagGroups = {
     new Option(
       '--allow-privileged',
       'Allow the privileged Pods that compute and network nodes require. These Pods run only in namespaces that enforce the Pod Security level privileged.',
+    ),
+    new Option(
+      '--legacy-defaults',
+      'Use the security profile Legacy instead of Hardened for new control planes that do not specify a profile. Existing control planes keep their profile.',
     ),
   ],
   'Container images': [
@@ -134,12 +139,28 @@ export function addFlags(program: Command, flagGroups: FlagGroups): Command {
 /** The command-line flags that affect the Kubernetes objects that the operator creates. */
 export type OperatorConfigFlags = Pick<
   OperatorFlags,
-  'imagePrefix' | 'allowedImages' | 'distro' | 'release' | 'pullSecret' | 'jobDeadline' | 'allowPrivileged'
+  | 'imagePrefix'
+  | 'allowedImages'
+  | 'distro'
+  | 'release'
+  | 'pullSecret'
+  | 'jobDeadline'
+  | 'allowPrivileged'
+  | 'legacyDefaults'
 >;
 
 export function operatorConfigFromFlags(flags: OperatorConfigFlags): OperatorConfig {
   const { imagePrefix, allowedImages = [], distro, release, pullSecret, jobDeadline, allowPrivileged = false } = flags;
-  return { imagePrefix, allowedImages, distro, release, pullSecret, jobDeadlineSeconds: jobDeadline, allowPrivileged };
+  return {
+    imagePrefix,
+    allowedImages,
+    distro,
+    release,
+    pullSecret,
+    jobDeadlineSeconds: jobDeadline,
+    allowPrivileged,
+    ...(flags.legacyDefaults && { legacyDefaults: true }),
+  };
 }
 
 /** Prints an error that ended the process. Returns the exit code, which is 2 for a usage error. */

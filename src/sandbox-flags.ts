@@ -46,6 +46,7 @@ const sharedFlags = new Set<string>([
   'release',
   'jobDeadline',
   'allowPrivileged',
+  'legacyDefaults',
   'imagePrefix',
   'distro',
   'allowedImages',

@@ -14,6 +14,7 @@ import {
 } from '../openstack/config/spec-fields.ts';
 import { imageFor } from '../openstack/pods/images.ts';
 import { openStackOperator } from '../openstack/operator.ts';
+import { securityProfileField } from '../resources/security-profile.ts';
 
 const spec = z.strictObject({
   replicas: z
@@ -28,6 +29,7 @@ const spec = z.strictObject({
   release: releaseField,
   ...schedulingFields,
   ...serviceMetadataFields,
+  securityProfile: securityProfileField,
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
 });

@@ -14,7 +14,7 @@ import { defaultCertificateSubject, getCachedSecret } from './candidate-certific
 export function selfSignedCASecret<Spec>(
   id: string,
   keyType: PrivateKeyType,
-  isUnused: (spec: Spec) => boolean,
+  isUnused: (spec: Spec, scope: RenderContext<Spec>) => boolean,
 ): ManagedResource<Spec> {
   return generatedSecret<Spec>({
     id,

@@ -13,6 +13,7 @@ import { listAllExposureSlots, type ExposureSlot } from './exposure-slots.ts';
 import { gatewayExposureMethod } from './exposure.ts';
 import { filterExposedApis, type PublicApi } from './public-endpoints-spec.ts';
 import {
+  isTlsEnabled,
   getCertificateStatus,
   getTlsSpec,
   isReadyAtCurrentGeneration,
@@ -181,9 +182,9 @@ function acceptedConditions(live: KubeObject): readonly Condition[] {
   return gateways.flatMap(({ conditions = [] }) => currentConditionsOfType(live, conditions, 'Accepted'));
 }
 
-function isBackendTlsEnabled({ cr: { spec } }: RenderContext<ControlPlaneTlsSpec>): boolean {
-  const gateway = spec.endpoints?.public?.gateway;
-  return spec.tls.enabled && gateway !== undefined && gateway.backendTLS !== false;
+function isBackendTlsEnabled(scope: RenderContext<ControlPlaneTlsSpec>): boolean {
+  const gateway = scope.cr.spec.endpoints?.public?.gateway;
+  return isTlsEnabled(scope) && gateway !== undefined && gateway.backendTLS !== false;
 }
 
 /** Returns the HTTPRoute of the API if it has switched to the TLS port. */

@@ -9,12 +9,17 @@ import { certificateOptionsField } from '../../tls/certificate-options.ts';
 import { caSecretNameField, issuerRefField, type tlsModes, type TlsSpec } from '../../tls/tls-spec.ts';
 import type { PublicEndpointsSpec } from './public-endpoints-spec.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
+import type { SecurityProfileSpec } from '../../resources/security-profile.ts';
 import { Annotation } from '../../openstack/operator.ts';
+import { isCloudHardened } from './security-profile.ts';
 
 /** Schema of the control plane's `spec.tls`, which applies to all APIs. */
 export const controlPlaneTlsField = z
   .strictObject({
-    enabled: z.boolean().default(false).describe('Whether the OpenStack APIs serve TLS. Defaults to false.'),
+    enabled: z
+      .boolean()
+      .optional()
+      .describe('Whether the OpenStack APIs serve TLS. Defaults to true if the security profile is Hardened.'),
     issuerRef: issuerRefField,
     caSecretName: caSecretNameField,
     certificate: certificateOptionsField,
@@ -25,16 +30,21 @@ export const controlPlaneTlsField = z
   );
 
 /** The control plane spec fields that TLS depends on. */
-export interface ControlPlaneTlsSpec {
+export interface ControlPlaneTlsSpec extends SecurityProfileSpec {
   readonly tls: z.output<typeof controlPlaneTlsField>;
   readonly endpoints?: { readonly public?: PublicEndpointsSpec | undefined } | undefined;
+}
+
+/** Returns true if the APIs must serve TLS, according to the spec or the security profile. */
+export function isTlsEnabled(scope: RenderContext<ControlPlaneTlsSpec>): boolean {
+  return scope.cr.spec.tls.enabled ?? isCloudHardened(scope);
 }
 
 /** The generated CA that signs the API certificates if the spec names neither an issuer nor a CA Secret. */
 export const controlPlaneCASecret: ManagedResource<ControlPlaneTlsSpec> = selfSignedCASecret<ControlPlaneTlsSpec>(
   CertificateSecretID.authority,
   'ECDSA-P256',
-  ({ tls }) => !tls.enabled || issuerSpecOf(tls) !== undefined,
+  ({ tls }, scope) => !isTlsEnabled(scope) || issuerSpecOf(tls) !== undefined,
 );
 
 /** The TLS mode of an API. Undefined means plain HTTP. */
@@ -66,8 +76,8 @@ export function buildServiceTlsSpec(
   if (mode === undefined) return {};
   const currentTls = getTlsSpec(live).tls;
   // While TLS is being disabled, keep the current issuer, even if the control plane spec no longer names it.
-  const issuerSpec = issuerSpecOf(tls) ?? (tls.enabled ? undefined : issuerSpecOf(currentTls ?? {}));
-  const certificate = tls.enabled ? tls.certificate : currentTls?.certificate;
+  const issuerSpec = issuerSpecOf(tls) ?? (isTlsEnabled(scope) ? undefined : issuerSpecOf(currentTls ?? {}));
+  const certificate = isTlsEnabled(scope) ? tls.certificate : currentTls?.certificate;
   const options = certificate === undefined ? {} : { certificate };
   return {
     tls: {

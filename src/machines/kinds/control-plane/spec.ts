@@ -2,7 +2,7 @@ import * as z from 'zod';
 import type { KindDefinition } from '../../engine/kind.ts';
 import { clusterEnabledFields } from '../../openstack/service/availability.ts';
 import { cephClusterField } from '../../openstack/ceph/spec.ts';
-import { leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
+import { leastPrivilegeDescription, leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
 import { housekeepingField, type HousekeepingSpec } from '../../openstack/service/housekeeping.ts';
 import type { MessagingSpec } from '../../openstack/service/messaging.ts';
 import { defaultRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
@@ -16,6 +16,7 @@ import { controlPlaneNodeGroupsField } from './node-groups.ts';
 import { cloudPodSettingsFields, type PodSettings } from './pod-settings.ts';
 import { publicEndpointsSchema } from './public-endpoints-spec.ts';
 import { controlPlaneTlsField } from './service-tls.ts';
+import { securityProfileField } from '../../resources/security-profile.ts';
 
 /** A kind that the control plane deploys, and the section of the control plane spec that configures it. */
 export interface ComponentSection {
@@ -106,11 +107,16 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
     .describe('Settings that expose the OpenStack APIs outside the cluster.'),
   nodeGroups: controlPlaneNodeGroupsField,
   ...cloudPodSettingsFields,
+  securityProfile: securityProfileField.describe(
+    'Set of security defaults. Hardened enables API TLS, least-privilege credentials, NetworkPolicies and limits for tenants, and makes the databases and the message broker require TLS. Legacy keeps the defaults of operator version 0.1.0. If omitted, a new control plane is Hardened, and an existing one keeps its profile. The profile in effect is in status.securityProfile.',
+  ),
   tls: controlPlaneTlsField,
   networkPolicy: networkPolicyField.describe(
     'If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, any Pod in the cluster can connect.',
   ),
-  leastPrivilege: leastPrivilegeField,
+  leastPrivilege: leastPrivilegeField.describe(
+    `${leastPrivilegeDescription} Defaults to true if the security profile is Hardened.`,
+  ),
   housekeeping: housekeepingField.describe(
     'If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova and Heat. The field `housekeeping` of a service overrides single settings.',
   ),
@@ -123,6 +129,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
 const inheritedFields = [
   'publicEndpoint',
   'consoleEndpoint',
+  'securityProfile',
   'networkPolicy',
   'leastPrivilege',
   'availability',

@@ -45,6 +45,8 @@ import {
 import { iniTemplate } from '../../openstack/config/secret-encodings.ts';
 import { withImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
+import { securityProfileField } from '../../resources/security-profile.ts';
+import { recordSecurityProfile } from './security-profile.ts';
 
 const checkVersionScript = asset(import.meta.url, 'scripts/check_version.sh');
 const startScript = asset(import.meta.url, 'scripts/start.sh');
@@ -56,6 +58,7 @@ const spec = z.strictObject({
   spread: spreadField,
   extraConfig: serverOptionsField('my.cnf', mariadbOptionGroups),
   backupMaxAgeHours: backupMaxAgeHoursField,
+  securityProfile: securityProfileField,
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
 });
@@ -149,7 +152,7 @@ export const mariadb = defineKind(
             },
           }),
           ...serverCertificate.secrets,
-          checked.config,
+          recordSecurityProfile(checked.config),
           ...galeraSecrets,
         ],
       },

@@ -16,6 +16,7 @@ import { networkPolicyField } from '../../resources/network/network-policy.ts';
 import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
 import { ovnNodeGroupsField } from './node-network.ts';
 import { ovnTuningFields } from './tuning.ts';
+import { securityProfileField } from '../../resources/security-profile.ts';
 
 const databaseReplicasField = (databaseName: string) =>
   z
@@ -59,6 +60,7 @@ export const ovnNetworkSpecSchema = z.strictObject({
     .describe(
       'Update strategy of the Open vSwitch Pods. Restarting one of these Pods interrupts the network traffic of the instances on its node. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.',
     ),
+  securityProfile: securityProfileField,
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
 });

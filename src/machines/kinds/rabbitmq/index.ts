@@ -46,6 +46,7 @@ import {
 } from '../../openstack/clustering/clusterable-server.ts';
 import { withImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
+import { securityProfileField } from '../../resources/security-profile.ts';
 
 const readinessProbeScript = asset(import.meta.url, 'scripts/readiness_probe.sh');
 
@@ -54,6 +55,7 @@ const spec = z.strictObject({
   clusterEnabled: clusteringField('RabbitMQ as a cluster'),
   spread: spreadField,
   extraConfig: serverOptionsField('rabbitmq.conf', rabbitmqOptionGroups),
+  securityProfile: securityProfileField,
   networkPolicy: networkPolicyField,
   leastPrivilege: leastPrivilegeField.describe(
     'Whether to allow a separate RabbitMQ user for each OpenStack service, instead of one shared administrator account. If true, the RabbitMQ management API accepts only TLS (port 15671) and not plain HTTP (port 15672), because the passwords of the new users are sent through that API. Defaults to false.',

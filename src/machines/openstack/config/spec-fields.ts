@@ -8,6 +8,7 @@ import { supportedReleases, defaultRelease } from '../upgrade/releases.ts';
 import { apiTlsField } from '../../tls/tls-spec.ts';
 import { objectNameField, celValidations, patternStringField } from '../../resources/field-validation.ts';
 import { networkPolicyField } from '../../resources/network/network-policy.ts';
+import { securityProfileField } from '../../resources/security-profile.ts';
 
 /** Spec fields that several kinds share. Every leaf field has a size or range limit. */
 
@@ -353,6 +354,7 @@ export const commonServiceFields = {
   keystoneRef: dependencyRefField('Keystone', 'keystone'),
   publicEndpoint: publicEndpointField,
   tls: apiTlsField,
+  securityProfile: securityProfileField,
   networkPolicy: networkPolicyField,
   leastPrivilege: leastPrivilegeField,
   availability: availabilityField,

@@ -52,7 +52,7 @@ interface GeneratedSecretOptions<Spec> {
   /** False if the Secret is deleted with its custom resource. Defaults to true. */
   readonly retain?: boolean;
   /** Returns true if this spec does not need the Secret, for example because the user provides one. */
-  readonly isUnused?: (spec: Spec) => boolean;
+  readonly isUnused?: (spec: Spec, scope: RenderContext<Spec>) => boolean;
   /**
    * Set this for an irreplaceable key. The function describes any existing data that depends on the key. The operator
    * regenerates a missing Secret only if the function returns undefined.
@@ -126,7 +126,7 @@ function observeGeneratedSecret<Spec>(
 ): Observation {
   const name = resource.name(scope);
   const involvedObject = { kind: 'Secret', name };
-  if (options.isUnused?.(scope.cr.spec) === true) {
+  if (options.isUnused?.(scope.cr.spec, scope) === true) {
     const message = `Secret/${name} is not needed`;
     return {
       health: 'ready',
