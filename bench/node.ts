@@ -62,7 +62,14 @@ try {
 
 async function measureDeployment(): Promise<void> {
   const startedAt = Date.now();
-  await applyControlPlane({ release: values.release, ovnNetwork: {}, nova: { virtType: 'fake' } });
+  // Version 0.1.0 does not have the field `securityProfile`.
+  const hasProfiles = (await kubectl(['explain', 'openstackcontrolplanes.spec'])).includes('securityProfile');
+  await applyControlPlane({
+    ...(!hasProfiles && { securityProfile: undefined }),
+    release: values.release,
+    ovnNetwork: {},
+    nova: { virtType: 'fake' },
+  });
   await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 600);
   console.log(`the control plane is Ready after ${secondsSince(startedAt)} s`);
   console.log(await formatStateTimeline(startedAt));

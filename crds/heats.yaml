@@ -462,8 +462,13 @@ spec:
                   enum:
                     - Hardened
                     - Legacy
+                scratchSizeGiB:
+                  description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                  type: integer
+                  minimum: 1
+                  maximum: 65536
                 networkPolicy:
-                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
+                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, the Hardened profile creates a policy that leaves the ports for nodes open, and the Legacy profile creates none.
                   type: object
                   properties:
                     nodeCIDRs:

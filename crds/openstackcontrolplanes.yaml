@@ -255,7 +255,7 @@ spec:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: the name of a listener must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                             backendTLS:
-                              description: Whether the Gateway connects to the APIs over TLS. Has an effect only if spec.tls.enabled is true. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.
+                              description: Whether the Gateway connects to the APIs over TLS. Has an effect only if API TLS is enabled. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.
                               type: boolean
                           required:
                             - name
@@ -292,6 +292,9 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: the name of a Secret must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                            backendTLS:
+                              description: Whether the ingress controller connects to the APIs over TLS and verifies their certificates. Has an effect only if API TLS is enabled. The controller must support the backend-protocol and proxy-ssl annotations of ingress-nginx. Defaults to false.
+                              type: boolean
                             waitForAddress:
                               description: Whether the operator waits for an Ingress to report an address in its status before it adds the URL of that Ingress to the Keystone catalog. Set to false if the ingress controller does not publish addresses. Defaults to true.
                               type: boolean
@@ -893,7 +896,7 @@ spec:
                             - RSA-3072
                             - RSA-4096
                 networkPolicy:
-                  description: If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, any Pod in the cluster can connect.
+                  description: If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, the Hardened profile creates policies that leave the ports for nodes open, and the Legacy profile creates none.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -1201,6 +1204,11 @@ spec:
                       type: integer
                       minimum: 1
                       maximum: 8760
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     deletionPolicy:
                       description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
@@ -2159,6 +2167,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -2927,6 +2940,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -3312,6 +3330,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -3753,6 +3776,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -4069,6 +4097,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -4530,6 +4563,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -4957,6 +4995,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -5264,6 +5307,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -5613,6 +5661,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     deletionPolicy:
                       description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
                       type: string

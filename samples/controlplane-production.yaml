@@ -1,4 +1,4 @@
-# The reference cloud: all services, API TLS, least-privilege credentials, network policies, a Gateway, Ceph and backups.
+# The reference cloud: all services, the default Hardened security profile, a Gateway, Ceph and backups.
 # Before you apply this file, create the Secrets and replace the marked values. See docs/configure/reference-cloud.md.
 apiVersion: openstack.k8s.io/v1alpha1
 kind: OpenStackControlPlane
@@ -6,8 +6,7 @@ metadata:
   name: cloud
 spec:
   release: '2026.1'
-  tls: { enabled: true }
-  leastPrivilege: true
+  # The default policies leave the ports for compute nodes open. This field restricts them too.
   networkPolicy: {}
   endpoints:
     public:

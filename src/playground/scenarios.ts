@@ -4,7 +4,7 @@ import type { IconName } from '../web/pages/icon-shapes.ts';
 import { Annotation } from '../machines/openstack/operator.ts';
 
 /** The fields of an OpenStackControlPlane that the scenarios read. */
-export type ControlPlane = StoredResource<{ tls: { enabled?: boolean } }>;
+export type ControlPlane = StoredResource<{ tls: { enabled?: boolean } }, { securityProfile: string }>;
 
 export interface Scenario {
   readonly id: string;
@@ -65,10 +65,13 @@ export function listFaultScenarios({ metadata: { name } }: ControlPlane): FaultS
 }
 
 /** Returns the changes that the playground offers for a control plane. `requestId` makes a rotation request unique. */
-export function listChangeScenarios({ metadata: { name }, spec }: ControlPlane, requestId: string): ChangeScenario[] {
+export function listChangeScenarios(
+  { metadata: { name }, spec, status }: ControlPlane,
+  requestId: string,
+): ChangeScenario[] {
   const release = spec?.release ?? defaultRelease;
   const [next] = allowedUpgradeTargets(release);
-  const hasTls = spec?.tls?.enabled === true;
+  const hasTls = spec?.tls?.enabled ?? status?.securityProfile === 'Hardened';
   const rotate = (credential: string) => ({
     metadata: { annotations: { [Annotation.rotate]: `${credential}=${requestId}` } },
   });
@@ -82,12 +85,13 @@ export function listChangeScenarios({ metadata: { name }, spec }: ControlPlane, 
       unavailable: next === undefined ? `${release} is the latest release` : undefined,
     },
     {
-      id: 'enable-tls',
-      title: 'Enable TLS',
+      id: hasTls ? 'disable-tls' : 'enable-tls',
+      title: hasTls ? 'Disable TLS' : 'Enable TLS',
       icon: 'shield-check',
-      description: 'Issue certificates from a built-in CA, and migrate the APIs and their clients to HTTPS.',
-      patch: { spec: { tls: { enabled: true } } },
-      unavailable: hasTls ? 'TLS is enabled' : undefined,
+      description: hasTls
+        ? 'Migrate the APIs and their clients to plain HTTP. You can then enable TLS again.'
+        : 'Issue certificates from a built-in CA, and migrate the APIs and their clients to HTTPS.',
+      patch: { spec: { tls: { enabled: !hasTls } } },
     },
     {
       id: 'rotate-ca',

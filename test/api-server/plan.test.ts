@@ -51,7 +51,11 @@ const debug = { extraConfig: [{ file: 'glance-api.conf', section: 'DEFAULT', key
 
 /** Each merge patch applies to the result of the previous ones. A held change is reverted. The gate runs the first five. */
 const changes: readonly (readonly [string, Plan['result'], object])[] = [
-  ['a new cloud', 'Change', { release: '2026.1', ovnNetwork: {}, nova: { virtType: 'fake' } }],
+  [
+    'a new cloud',
+    'Change',
+    { release: '2026.1', securityProfile: 'Legacy', ovnNetwork: {}, nova: { virtType: 'fake' } },
+  ],
   ['the same manifest', 'NoChange', {}],
   ['an option of Glance', 'Disruptive', { glance: debug }],
   ['a typo in the node selector', 'Held', { nodeSelector: { role: 'contrl' } }],
@@ -94,6 +98,7 @@ const changes: readonly (readonly [string, Plan['result'], object])[] = [
   ['an upgrade', 'Disruptive', { release: '2026.2' }],
   ['least privilege', 'Disruptive', { leastPrivilege: true }],
   ['TLS', 'Disruptive', { tls: { enabled: true } }],
+  ['the Hardened profile', 'Disruptive', { securityProfile: 'Hardened' }],
   ['high availability', 'Disruptive', { availability: 'HA' }],
   ['a Pod label of a Galera cluster', 'Change', { mariadb: { podLabels: { team: 'data' } } }],
   ['five RabbitMQ members on three nodes', 'Held', { rabbitmq: { replicas: 5 } }],

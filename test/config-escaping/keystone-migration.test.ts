@@ -9,8 +9,8 @@ import { prepareSchemaJob } from './schema-job.ts';
 const [release = ''] = Object.keys(supportedReleases);
 
 // The password in `schema-job.ts` needs percent-encoding. The nightly tests use it for other releases and services.
-it(`Keystone ${release} migrates its schema if the database password is percent-encoded`, async () => {
-  const server = await MariaDBTestServer.start('root');
+it(`Keystone ${release} migrates its schema over TLS, also if the database password is percent-encoded`, async () => {
+  const server = await MariaDBTestServer.start('root', undefined, { securityProfile: 'Hardened' });
   onTestFinished(() => server.stop());
   const runJob = await prepareSchemaJob(server, keystone, { release, bin: dirname(pythonPathForRelease(release)) });
   const { code, stdout, stderr } = await runJob();

@@ -6,7 +6,7 @@ import { MariaDBTestServer } from './mariadb-server.ts';
 
 let server: MariaDBTestServer;
 beforeAll(async () => {
-  server = await MariaDBTestServer.start('pw');
+  server = await MariaDBTestServer.start('pw', undefined, { securityProfile: 'Hardened' });
 });
 afterAll(() => server.stop());
 
@@ -33,4 +33,10 @@ it('only clients that trust the CA of the server can connect over TLS', async ()
   });
   const untrusted = await queryTlsVersion(server.writeConfigFile('other.crt', (await createTestCa()).certificate));
   expect(untrusted).toMatchObject({ code: 1, stderr: expect.stringContaining('TLS/SSL error') as string });
+});
+
+it('a Hardened server rejects a valid password without TLS', async () => {
+  const logIn = (option: string) => runSubprocess([...server.clientCommand('admin.cnf'), option, '-e', 'DO 0']);
+  expect(await logIn('--ssl')).toMatchObject({ code: 0 });
+  expect((await logIn('--skip-ssl')).stderr).toMatch(/^ERROR (1045|3159) /m);
 });

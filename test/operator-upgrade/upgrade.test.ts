@@ -15,6 +15,7 @@ import {
   findUpgradeDisruptions,
 } from './steps.ts';
 import { checkOutBaselineVersion, currentOperatorVersion, type OperatorVersion } from './version.ts';
+import { isHardened } from '../../src/machines/resources/security-profile.ts';
 
 const baseline = checkOutBaselineVersion();
 
@@ -80,9 +81,13 @@ it('an upgrade registers the catalog entries that the old version lacked, and re
     const jobIds = ['endpoint-create', 'app-credential-grant', 'app-credential-revoke'];
     const expectedJobs = hasVolumeV3() ? [] : jobIds.map((id) => `Job/cloud/cloud-cinder-${id}`);
 
+    const listProfiles = () => new Set(cluster.contents('cloud').map((object) => isHardened(object['spec'])));
+    const profiles = listProfiles();
+
     const { eventCount } = cluster;
     await replaceOperator(cluster, operator, currentOperatorVersion);
     expect(hasVolumeV3()).toBe(true);
+    expect(listProfiles()).toEqual(profiles);
     expect(listCreatedObjects('Job', cluster.eventsSince(eventCount))).toEqual(expectedJobs);
   }));
 

@@ -17,6 +17,7 @@ export const features = {
   exposure: ['gateway', 'ingress', 'service', false],
   cinder: ['cinder-backup', 'cinder', false],
   ha: [false, true],
+  hardened: [true, false],
   tls: [true, false],
   leastPrivilege: [true, false],
   networkPolicy: [true, false],
@@ -47,13 +48,19 @@ const buildBaseSpec = ({ glanceOnCeph }: Features) => ({
   ...(glanceOnCeph && { glance: { rbd: {} } }),
 });
 
+/** Sets only the fields that differ from the defaults of the profile. */
+const buildSecuritySpec = ({ hardened, tls, leastPrivilege }: Features) => ({
+  ...(hardened && { securityProfile: 'Hardened' }),
+  ...(tls !== hardened && { tls: { enabled: tls } }),
+  ...(leastPrivilege !== hardened && { leastPrivilege }),
+});
+
 function buildSpec(row: Features): object {
   const { exposure } = row;
   return {
     ...buildBaseSpec(row),
     availability: row.ha ? 'HA' : 'Single',
-    tls: { enabled: row.tls },
-    leastPrivilege: row.leastPrivilege,
+    ...buildSecuritySpec(row),
     ...(exposure && { endpoints: { public: { domains: ['example.org'], [exposure]: exposureMethods[exposure] } } }),
     ...(row.cinder && { cinder: row.cinder === 'cinder' ? {} : { backup: {} } }),
     ...(row.networkPolicy && { networkPolicy: {} }),
@@ -120,13 +127,14 @@ function checkService(ctx: ScenarioContext, row: Features, kind: string, release
     contains(getPath(status, 'publicEndpoint'), `${service}.example.org`),
     row.exposure !== false,
   );
-  check('NetworkPolicy', ctx.find(Builtin.NetworkPolicy, name) !== undefined, row.networkPolicy);
+  const hasPolicies = row.networkPolicy || row.hardened;
+  check('NetworkPolicy', ctx.find(Builtin.NetworkPolicy, name) !== undefined, hasPolicies);
   for (const { metadata, spec } of ctx.list(Builtin.Deployment))
     if (metadata.name.startsWith(name)) check(`release ${release} in ${metadata.name}`, contains(spec, `:${release}-`));
 
   const isAdmittedBy = (server: string) => contains(ctx.find(Builtin.NetworkPolicy, `cloud-${server}`), `"${service}"`);
-  check('MariaDB ingress rule', isAdmittedBy('mariadb'), row.networkPolicy && kind !== 'Horizon');
-  check('RabbitMQ ingress rule', isAdmittedBy('rabbitmq'), row.networkPolicy && /Cinder|Heat|Neutron|Nova/.test(kind));
+  check('MariaDB ingress rule', isAdmittedBy('mariadb'), hasPolicies && kind !== 'Horizon');
+  check('RabbitMQ ingress rule', isAdmittedBy('rabbitmq'), hasPolicies && /Cinder|Heat|Neutron|Nova/.test(kind));
   if (['Horizon', 'Keystone'].includes(kind)) return;
   const config = decodeSecretValue(
     ctx.find(Builtin.Secret, `${name}-config`),
@@ -158,7 +166,9 @@ function buildWorkload(row: Features): SimulationWorkload {
       for (const type of [HTTPRoute, BackendTLSPolicy]) await installStubCrd({ admin: ctx.userClient }, type);
       await createCephKeySecrets(ctx.userClient, 'cloud');
       await createIdentitySecret(ctx.userClient, 'cloud');
-      if (row.operation === 'enable') await deploy(ctx, buildBaseSpec(row));
+      // Validation rejects a change to the Hardened profile without TLS, so such a cloud starts with that profile.
+      if (row.operation === 'enable')
+        await deploy(ctx, { ...buildBaseSpec(row), ...(row.hardened && !row.tls && buildSecuritySpec(row)) });
       if (row.operation === 'upgrade') await deploy(ctx, buildSpec(row));
     },
     run: async (ctx) => {

@@ -147,7 +147,7 @@ export class OperatorReplicas {
       clock: operatorClock,
       random,
       kinds: injection.kinds?.(kinds) ?? kinds,
-      settings: defaultOperatorConfig,
+      settings: { ...defaultOperatorConfig, legacyDefaults: true },
       identity: process.identity,
       ownNamespace: namespace,
       log,

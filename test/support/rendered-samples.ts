@@ -6,6 +6,7 @@ import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { cloudKinds } from '../../src/machines/index.ts';
 import { createCephKeySecrets } from './ceph.ts';
 import { isReady, namespace, createTestCluster, type TestCluster } from './test-cluster.ts';
+import { defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 
 interface Sample {
   readonly kind: string;
@@ -61,9 +62,12 @@ export async function renderSamples(): Promise<RenderedSamples> {
 }
 
 /** Deploys the control plane sample with all services as `cloud`. `overrides` replaces top-level fields of its spec. */
-export async function renderControlPlane(overrides: object): Promise<RenderedSamples> {
+export async function renderControlPlane(
+  overrides: object,
+  settings = defaultOperatorConfig,
+): Promise<RenderedSamples> {
   const cluster = await createTestCluster();
-  const operator = await cluster.start();
+  const operator = await cluster.start({ settings });
   await createCephKeySecrets(cluster.admin, namespace);
   const { kind, spec } = parse(await readFile('samples/controlplane-all-services.yaml', 'utf8')) as Sample;
   await cluster.apply(kind, 'cloud', { ...spec, ...overrides });

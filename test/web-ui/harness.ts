@@ -123,7 +123,7 @@ export class WebUiHarness {
       clock: systemClock,
       random: systemRandom,
       kinds,
-      settings: defaultOperatorConfig,
+      settings: { ...defaultOperatorConfig, legacyDefaults: true },
       identity: 'stage',
       ownNamespace: 'operator',
       log: silentLogger,

@@ -18,3 +18,23 @@ export interface SecurityProfileSpec {
 export function isHardened(spec: unknown): boolean {
   return (spec as SecurityProfileSpec | undefined)?.securityProfile === 'Hardened';
 }
+
+const defaultScratchSizeGiB = 20;
+
+/** Schema of `spec.scratchSizeGiB`. */
+export const scratchSizeField = z
+  .int()
+  .min(1)
+  .max(65_536)
+  .optional()
+  .describe(
+    `Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to ${defaultScratchSizeGiB} if the security profile is Hardened, and to no limit otherwise.`,
+  );
+
+/** Returns the `emptyDir` source for the Pods of a custom resource. */
+export function scratchVolumeSource(spec: unknown): { sizeLimit?: string } {
+  const { scratchSizeGiB = isHardened(spec) ? defaultScratchSizeGiB : undefined } = (spec ?? {}) as {
+    scratchSizeGiB?: number;
+  };
+  return scratchSizeGiB === undefined ? {} : { sizeLimit: `${scratchSizeGiB}Gi` };
+}

@@ -36,9 +36,9 @@ type ServerDependency = 'database' | 'messaging';
 type TrustTarget = ServerDependency | 'apis';
 const trustTargets: readonly TrustTarget[] = ['database', 'messaging', 'apis'];
 
-/** Returns true if `spec.tls` is set, in which case the service trusts the CA of the OpenStack APIs. */
+/** Returns true for a service with `spec.tls`, which trusts the CA of the OpenStack APIs. */
 export function hasApiTls<Spec>({ cr }: RenderContext<Spec>): boolean {
-  return (cr.spec as TlsSpec).tls !== undefined;
+  return (cr.spec as TlsSpec).tls?.mode !== undefined;
 }
 
 function getTrustTargets<Spec>(scope: RenderContext<Spec>): readonly TrustTarget[] {

@@ -6,6 +6,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { Agent, fetch } from 'undici';
 import { onTestFinished } from 'vitest';
 import { toolCacheDir } from '../../support/tools.ts';
 import { allowPrivilegedPods, installOperator, readSecretData, waitForCondition } from '../support/cluster.ts';
@@ -153,30 +154,42 @@ export async function openstack(script: string): Promise<string> {
 }
 
 const endpoints = {
-  identity: ['keystone-api', '5000/v3'],
-  image: ['glance-api', '9292/v2'],
-  network: ['neutron-server', '9696/v2.0'],
-  compute: ['nova-api', '8774/v2.1'],
-  volume: ['cinder-api', '8776/v3'],
-  orchestration: ['heat-api', '8004/v1'],
-  keyManager: ['barbican-api', '9311/v1'],
+  identity: ['keystone-api', '13000/v3'],
+  image: ['glance-api', '13292/v2'],
+  network: ['neutron-server', '13696/v2.0'],
+  compute: ['nova-api', '13774/v2.1'],
+  volume: ['cinder-api', '13776/v3'],
+  orchestration: ['heat-api', '13004/v1'],
+  keyManager: ['barbican-api', '13311/v1'],
 } as const;
 
 const microversions = 'compute 2.96,volume 3.0';
-const serviceAddresses = new Map<string, string>();
+const dispatchers = new Map<string, Agent>();
 let adminToken: Promise<string> | undefined;
 
 /** Discards the cached Service addresses and token. Call it after the cloud has been recreated or restored. */
 export function resetApiClient(): void {
-  serviceAddresses.clear();
+  dispatchers.clear();
   adminToken = undefined;
+}
+
+/** The host can reach the address of a Service, but cannot resolve its name. */
+async function connectToService(name: string): Promise<Agent> {
+  const read = (object: string, path: string) => kubectl(['get', '-n', namespace, object, '-o', `jsonpath={${path}}`]);
+  const address = await read(`service/${cloudName}-${name}`, '.spec.clusterIP');
+  const ca = await read(`keystone/${cloudName}-keystone`, '.status.certificate.caBundle');
+  return new Agent({
+    pipelining: 0,
+    connect: { ca, lookup: (_host, _options, callback) => callback(null, [{ address, family: 4 }]) },
+  });
 }
 
 async function send(service: keyof typeof endpoints, method: string, path: string, body?: object, token = '') {
   const [name, portAndPath] = endpoints[service];
-  const getAddress = ['get', '-n', namespace, `service/${cloudName}-${name}`, '-o', 'jsonpath={.spec.clusterIP}'];
-  serviceAddresses.set(name, serviceAddresses.get(name) ?? (await kubectl(getAddress)));
-  const response = await fetch(`http://${serviceAddresses.get(name)}:${portAndPath}${path}`, {
+  const dispatcher = dispatchers.get(name) ?? (await connectToService(name));
+  dispatchers.set(name, dispatcher);
+  const response = await fetch(`https://${cloudName}-${name}.${namespace}.svc:${portAndPath}${path}`, {
+    dispatcher,
     method,
     headers: { 'Content-Type': 'application/json', 'X-Auth-Token': token, 'OpenStack-API-Version': microversions },
     ...(body && { body: JSON.stringify(body) }),

@@ -42,7 +42,7 @@ describe('A control plane with a real hypervisor', () => {
       apiVersion: 'openstack.k8s.io/v1alpha1',
       kind: 'OpenStackControlPlane',
       metadata: { name, namespace },
-      spec: { ovnNetwork: {}, nova: { virtType: 'qemu' }, endpoints, tls: { enabled: true }, leastPrivilege: true },
+      spec: { ovnNetwork: {}, nova: { virtType: 'qemu' }, endpoints },
     });
     await waitForCondition(namespace, controlPlane, 'Ready', 540);
     for (const agent of nodeAgents) await waitForDaemonSetReady(namespace, `${name}-${agent}`);

@@ -47,6 +47,7 @@ import {
 import { runTempest } from '../support/tempest.ts';
 import { expectOnlyDeclaredConnections } from './port-scan.ts';
 import { createImage, createServer, createWorkload, readSecret } from './workloads.ts';
+import { expectNoPlaintextCredentials } from './plaintext.ts';
 
 let cloud: ReferenceCloud;
 useDeploymentFixture([namespace], async () => (cloud = await deployReferenceCloud()));
@@ -124,6 +125,15 @@ describe('A new reference cloud', () => {
   });
 
   it('lets unrelated Pods reach only the APIs, and each service only its dependencies', expectOnlyDeclaredConnections);
+
+  it('keeps Heat and Horizon from reaching the Kubernetes API, which other Pods can reach', async () => {
+    const script =
+      "timeout 5 bash -c ': <>/dev/tcp/kubernetes.default.svc/443' 2>/dev/null && printf open || printf closed";
+    const results = ['heat-api', 'horizon-web', 'placement-api'].map((name) =>
+      kubectl(['exec', '-n', namespace, `deployment/${controlPlaneName}-${name}`, '--', 'bash', '-c', script]),
+    );
+    expect(await Promise.all(results)).toEqual(['closed', 'closed', 'open']);
+  });
 
   it('registers the compute node in Placement and reports all Nova services as up', async () => {
     const providers = await cloud.admin.json('GET', 'placement/resource_providers');
@@ -314,16 +324,18 @@ describe('The reference cloud', () => {
   });
 
   // In the nightly tier, this test follows the upgrade, so that a member also uses each service on the new release.
-  it('passes verify, which leaves no project, user or volume behind', async () => {
+  it('passes verify, which sends no plaintext credential and leaves no project, user or volume behind', async () => {
     const listResources = async () => [
       await cloud.admin.json('GET', 'identity/projects'),
       await cloud.admin.json('GET', 'identity/users'),
       cloud.ceph.listImages('volumes'),
     ];
     const before = await listResources();
-    expect(await runVerifyCommand()).toEqual(
-      expectedVerifyResultsWithCinder.toSpliced(-1, 0, 'stack ok', 'secret ok', 'sign-in ok'),
-    );
+    await expectNoPlaintextCredentials(async () => {
+      expect(await runVerifyCommand()).toEqual(
+        expectedVerifyResultsWithCinder.toSpliced(-1, 0, 'stack ok', 'secret ok', 'sign-in ok'),
+      );
+    });
     expect(await listResources()).toEqual(before);
   });
 

@@ -42,13 +42,16 @@ export const expectedJobNames = [
   .map((suffix) => `${controlPlaneName}-${suffix}`)
   .toSorted();
 
-/** Applies the control plane. The default spec is the minimal one, with Nova's fake driver. */
+/**
+ * Applies the control plane. The default spec is the minimal one, with Nova's fake driver. The profile defaults to
+ * Legacy, because these tests enable TLS themselves or connect to the servers without it.
+ */
 export function applyControlPlane(spec: object = { ovnNetwork: {}, nova: { virtType: 'fake' } }): Promise<string> {
   return applyObject({
     apiVersion: 'openstack.k8s.io/v1alpha1',
     kind: 'OpenStackControlPlane',
     metadata: { name: controlPlaneName, namespace: controlPlaneNamespace },
-    spec,
+    spec: { securityProfile: 'Legacy', ...spec },
   });
 }
 

@@ -49,8 +49,9 @@ export async function deployReferenceCloud(checkout = '.', objects: readonly obj
   const later = dailyScheduleAt(Date.now() + 12 * 3_600_000);
   Object.assign(controlPlane.spec['housekeeping'] as object, { schedule: later });
   Object.assign(controlPlane.spec, { ceph: ceph.spec });
-  // Version 0.1.0 does not have the field `scheduleRef`.
-  if (checkout !== '.') Object.assign(controlPlane.spec, { backupBeforeUpgrade: {} });
+  // Version 0.1.0 does not have the field `scheduleRef`, or the Hardened profile.
+  if (checkout !== '.')
+    Object.assign(controlPlane.spec, { backupBeforeUpgrade: {}, tls: { enabled: true }, leastPrivilege: true });
   Object.assign(schedule.spec, { schedule: later });
   Object.assign((schedule.spec['storage'] as { s3: object }).s3, { endpoint: runClusterScript('s3.sh').trim() });
   for (const object of [controlPlane, schedule])

@@ -3,7 +3,7 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import { cloudKinds } from '../../../src/machines/index.ts';
 import { gatewayAddress, gatewayCaFile } from './gateway.ts';
 import { applyObject, getObject, kubectl, waitFor } from './kubectl.ts';
-import { openStackClientPod } from './openstack.ts';
+import { detectKeystoneTls, openStackClientPod } from './openstack.ts';
 
 /** The names of the read-only API checks. The traffic generator `requests.py` runs them continuously. */
 export const readOnlyApiChecks = [
@@ -95,11 +95,13 @@ export async function startTrafficGenerator(
   const podStatus = (await getObject(namespace, 'pod', pod))?.['status'] as { phase?: string } | undefined;
   if (podStatus?.phase !== 'Running') {
     await stopTrafficGenerator(namespace);
+    const hasOwnCA = publicDomain !== undefined || caBundle !== undefined;
+    const detected = hasOwnCA ? {} : await detectKeystoneTls(namespace, keystone);
     const manifest = openStackClientPod(
       namespace,
       pod,
       ['/var/lib/kolla/venv/bin/python3', '-c', program, String(timeoutSeconds), ...(writes ? ['writes'] : [])],
-      { keystone, ...(tls && { tls }) },
+      { keystone, ...detected, ...(tls && { tls }) },
     );
     const spec = manifest['spec'] as V1PodSpec;
     if (caBundle !== undefined) spec.containers[0]?.env?.push({ name: 'CA_BUNDLE', value: caBundle });

@@ -19,6 +19,8 @@ import {
   isReadyAtCurrentGeneration,
   type ControlPlaneTlsSpec,
 } from './service-tls.ts';
+import { ingressCASecretId, isIngressBackendTlsEnabled, isIngressOnTlsPort } from './ingress-backend-tls.ts';
+import { configSecret } from '../../openstack/config/config-secret.ts';
 
 /**
  * Configures TLS between a Gateway and the APIs. A new control plane starts with only the TLS ports. A running one
@@ -61,21 +63,24 @@ export function isNewApi(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicA
 
 /** Returns true if external traffic still reaches any API through its plain HTTP port. */
 export function needsPlainHttpPorts(scope: RenderContext<ControlPlaneTlsSpec>, apis: readonly PublicApi[]): boolean {
-  if (scope.cr.spec.endpoints?.public !== undefined && !isBackendTlsEnabled(scope)) return true;
-  // Returns true if the HTTPRoute, Ingress or Service connects to the API's plain HTTP port. An HTTPRoute from an
-  // earlier spec may do so, because the operator no longer updates it.
-  const usesPlainPort = ({ method, api, live, isDesired }: ExposureSlot): boolean =>
-    method !== gatewayExposureMethod || (!isDesired && !usesTlsPort(live, api));
-  if (apis.some((api) => listAllExposureSlots(scope, api).some(usesPlainPort))) return true;
+  const slots = apis.flatMap((api) => listAllExposureSlots(scope, api));
+  const hasBackendTls = {
+    gateway: isBackendTlsEnabled(scope),
+    ingress: isIngressBackendTlsEnabled(scope),
+    service: false,
+  };
+  const isOnTlsPort = (slot: ExposureSlot): boolean => usesTlsPort(slot.live, slot.api) || isIngressOnTlsPort(slot);
+  // An object from an earlier spec keeps its port, because the operator no longer updates it.
+  if (slots.some((slot) => !(slot.isDesired ? hasBackendTls[slot.method.field] : isOnTlsPort(slot)))) return true;
   if (apis.every((api) => isNewApi(scope, api))) return false;
   if (apis.some((api) => getTlsSpec(getApiResource(scope, api)).tls?.mode === 'Required')) return false;
-  return filterExposedApis(apis, scope.cr.spec).some((api) => {
-    const route = findTlsRoute(scope, api);
-    return route === undefined || !acceptedConditions(route).some(({ status }) => status === 'True');
-  });
+  const isAccepted = ({ method, live }: ExposureSlot): boolean =>
+    method !== gatewayExposureMethod ||
+    (live !== undefined && acceptedConditions(live).some(({ status }) => status === 'True'));
+  return slots.some((slot) => slot.isDesired && !(isOnTlsPort(slot) && isAccepted(slot)));
 }
 
-/** Declares the ConfigMap with the CA bundle that the Gateway trusts, and one BackendTLSPolicy per API. */
+/** Declares the CA bundles that the Gateway and the ingress controller trust, and one BackendTLSPolicy per API. */
 export function backendTlsResources(apis: readonly PublicApi[]): readonly ManagedResource<ControlPlaneTlsSpec>[] {
   const notNeededUnlessUsed = (scope: RenderContext<ControlPlaneTlsSpec>, candidates: readonly PublicApi[]) => {
     const isUsed = (api: PublicApi): boolean =>
@@ -90,18 +95,21 @@ export function backendTlsResources(apis: readonly PublicApi[]): readonly Manage
   const caConfigMap = serverSideAppliedResource<ControlPlaneTlsSpec>({
     id: caBundleId,
     type: Builtin.ConfigMap,
-    desired: (scope, self) => {
-      const bundles = apis.flatMap((api) => {
-        const live = getApiResource(scope, api);
-        const { caBundle, nextCABundle } = getTlsSpec(live).tls ?? {};
-        return [getCertificateStatus(live)?.caBundle, caBundle, nextCABundle];
-      });
-      return {
-        object: { ...buildManagedObject(scope, self, self.id), data: { 'ca.crt': mergePemBundles(...bundles) } },
-      };
-    },
+    desired: (scope, self) => ({
+      object: { ...buildManagedObject(scope, self, self.id), data: { 'ca.crt': mergeCABundles(scope, apis) } },
+    }),
+  });
+  const caSecret = configSecret<ControlPlaneTlsSpec>({
+    id: ingressCASecretId,
+    files: (scope) => ({ 'ca.crt': [mergeCABundles(scope, apis)] }),
   });
   return [
+    optionalResource(caSecret, (scope) =>
+      (isIngressBackendTlsEnabled(scope) && mergeCABundles(scope, apis) !== '') ||
+      scope.lookup.listLabeled(Builtin.Ingress).some((live) => apis.some((api) => isIngressOnTlsPort({ live, api })))
+        ? undefined
+        : { ...unneeded, message: 'No Ingress connects to the APIs over TLS' },
+    ),
     optionalResource(caConfigMap, (scope) => notNeededUnlessUsed(scope, apis)),
     resourcePerName<ControlPlaneTlsSpec>({
       id: 'backend-tls',
@@ -118,6 +126,15 @@ export function backendTlsResources(apis: readonly PublicApi[]): readonly Manage
 }
 
 const caBundleId = 'ca-bundle';
+
+function mergeCABundles(scope: RenderContext<ControlPlaneTlsSpec>, apis: readonly PublicApi[]): string {
+  const bundles = apis.flatMap((api) => {
+    const live = getApiResource(scope, api);
+    const { caBundle, nextCABundle } = getTlsSpec(live).tls ?? {};
+    return [getCertificateStatus(live)?.caBundle, caBundle, nextCABundle];
+  });
+  return mergePemBundles(...bundles);
+}
 
 function backendTlsPolicyResource(id: string, api: string, service: string): ManagedResource<ControlPlaneTlsSpec> {
   return serverSideAppliedResource<ControlPlaneTlsSpec>({

@@ -37,6 +37,7 @@ import { cephValidationRules, controlPlaneValidationRules, remainHighlyAvailable
 import { openStackOperator } from '../../openstack/operator.ts';
 import { securityProfileField } from '../../resources/security-profile.ts';
 import { hardenWithTlsRule, resolveSecurityProfile } from './security-profile.ts';
+import { extraConfigSecureConditionType } from '../../openstack/config/insecure-options.ts';
 
 type Spec = ControlPlaneSpec;
 
@@ -207,7 +208,12 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ...components
           .flatMap((component) => copyCondition(getComponent(scope, component.kind, component.id), 'SchemaConsistent'))
           .slice(0, 1),
-        ...[housekeepingConditionType, auditConditionType, extraConfigConditionType].flatMap((type) =>
+        ...[
+          housekeepingConditionType,
+          auditConditionType,
+          extraConfigConditionType,
+          extraConfigSecureConditionType,
+        ].flatMap((type) =>
           worstCondition(components.flatMap(({ kind, id }) => copyCondition(getComponent(scope, kind, id), type))),
         ),
       ],

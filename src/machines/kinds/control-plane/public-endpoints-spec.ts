@@ -27,7 +27,7 @@ const gateway = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'Whether the Gateway connects to the APIs over TLS. Has an effect only if spec.tls.enabled is true. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.',
+      'Whether the Gateway connects to the APIs over TLS. Has an effect only if API TLS is enabled. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.',
     ),
 });
 
@@ -49,6 +49,12 @@ const ingress = z
       .optional()
       .describe(
         'Name of a TLS Secret whose certificate covers the hostnames of all APIs. If omitted, each Ingress refers to its own Secret, named CONTROL_PLANE-API-tls (such as cloud-keystone-tls), which you or cert-manager must create.',
+      ),
+    backendTLS: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether the ingress controller connects to the APIs over TLS and verifies their certificates. Has an effect only if API TLS is enabled. The controller must support the backend-protocol and proxy-ssl annotations of ingress-nginx. Defaults to false.',
       ),
     waitForAddress: z
       .boolean()

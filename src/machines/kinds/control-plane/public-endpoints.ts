@@ -30,6 +30,8 @@ import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './p
 import { getTlsSpec, isReadyAtCurrentGeneration, type ControlPlaneTlsSpec } from './service-tls.ts';
 import { sectionOf, type ControlPlaneSpec } from './spec.ts';
 import { Annotation } from '../../openstack/operator.ts';
+import { ingressBackendTlsAnnotations, isIngressOnTlsPort } from './ingress-backend-tls.ts';
+import { tlsPort } from '../../engine/ingress-rules.ts';
 
 /**
  * Exposes the APIs of a control plane outside the cluster. Every change of an endpoint follows the same order. First
@@ -70,12 +72,20 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
     desired: (scope, self) => {
       const desired = desiredPublicEndpoints(scope);
       const object = buildManagedObject(scope, self, id, { [Annotation.exposure]: exposureIdentity(method, desired) });
-      const spec = method.spec(buildExposureBackend(scope, slot), desired);
+      const tlsAnnotations = ingressBackendTlsAnnotations(scope, slot, getApiResource(scope, api));
+      const spec = method.spec(
+        buildExposureBackend(scope, slot, tlsAnnotations ? tlsPort(api.port) : api.port),
+        desired,
+      );
       const cloud = scope.cr.spec as ControlPlaneSpec;
       const { serviceLabels, serviceAnnotations } =
         method.type === Builtin.Service ? withCloudPodSettings(cloud, sectionOf(cloud, api.componentId) ?? {}) : {};
       const annotations = method.annotations?.(desired, api.id);
-      const extraAnnotations = annotations && { ...serviceAnnotations, ...annotations };
+      const extraAnnotations = (annotations ?? tlsAnnotations) && {
+        ...serviceAnnotations,
+        ...annotations,
+        ...tlsAnnotations,
+      };
       return { object: { ...object, spec }, extraLabels: serviceLabels, extraAnnotations };
     },
     // Accept the live spec as the defaulted one, because the Gateway, Ingress or load balancer controller may fill in
@@ -209,10 +219,10 @@ function checkCertificate(scope: RenderContext<ControlPlaneTlsSpec>, slot: Expos
  */
 function checkPlainPort(
   scope: RenderContext<ControlPlaneTlsSpec>,
-  { method, api }: ExposureSlot,
+  { method, api, live }: ExposureSlot,
 ): EndpointNotReady | undefined {
   const resource = getApiResource(scope, api);
-  if (method === gatewayExposureMethod || resource === undefined) return undefined;
+  if (method === gatewayExposureMethod || isIngressOnTlsPort({ live, api }) || resource === undefined) return undefined;
   const mode = getTlsSpec(resource).tls?.mode;
   const isReopening =
     mode === 'Preferred' &&
@@ -223,7 +233,11 @@ function checkPlainPort(
   return { reason: 'BackendUnavailable', message };
 }
 
-function buildExposureBackend(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): ExposureBackend {
+function buildExposureBackend(
+  scope: RenderContext<ControlPlaneTlsSpec>,
+  slot: ExposureSlot,
+  port: number,
+): ExposureBackend {
   const { method, api, live } = slot;
   const resource = { kind: api.kind.declaration.kind, name: managedResourceName(scope, api.componentId) };
   // Keep serving the hostname and scheme of the previous URL until the Keystone catalog has the new URL.
@@ -237,7 +251,7 @@ function buildExposureBackend(scope: RenderContext<ControlPlaneTlsSpec>, slot: E
     hosts: [...new Set([...apiHostnames(api.id, desiredPublicEndpoints(scope)), ...keptHosts])],
     tlsSecret: desiredSecret(scope, api) ?? keptSecret,
     service: managedResourceName(resource, api.workload),
-    port: api.port,
+    port,
     backends: routeBackendWeights(scope, api),
     hasLongRequests: api.hasLongRequests,
     isConsoleProxy: api.field === 'consoleEndpoint',

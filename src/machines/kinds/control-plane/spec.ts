@@ -112,7 +112,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
   ),
   tls: controlPlaneTlsField,
   networkPolicy: networkPolicyField.describe(
-    'If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, any Pod in the cluster can connect.',
+    'If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, the Hardened profile creates policies that leave the ports for nodes open, and the Legacy profile creates none.',
   ),
   leastPrivilege: leastPrivilegeField.describe(
     `${leastPrivilegeDescription} Defaults to true if the security profile is Hardened.`,

@@ -14,6 +14,8 @@ import type { ServiceSpec } from '../../openstack/service/define-service-kind.ts
 import { imageFor } from '../../openstack/pods/images.ts';
 import { storageField, storageRules } from '../../openstack/config/spec-fields.ts';
 import type { IniSections } from '../../openstack/config/secret-encodings.ts';
+import { isHardened } from '../../resources/security-profile.ts';
+import { parseQuantity } from '../../../kube/quantity.ts';
 
 export const glanceUid = 42415;
 export const glanceConfigPath = '/etc/glance/glance-api.conf';
@@ -97,6 +99,11 @@ function importMethods(spec: Spec): string[] {
   return spec.rbd === undefined ? ['glance-direct'] : ['glance-direct', 'copy-image'];
 }
 
+/** Returns the total size of the images that one project may store: 1 TiB in Ceph, or half of the volume. */
+function projectQuota({ rbd, storage }: Spec): string {
+  return rbd ? '1TB' : `${Math.ceil((parseQuantity(storage.size) ?? 0) / 2 / 2 ** 20)}MB`;
+}
+
 /** Returns the sections of `glance-api.conf` that configure the stores. */
 export function storeSections(spec: Spec): IniSections {
   const { rbd } = spec;
@@ -105,6 +112,7 @@ export function storeSections(spec: Spec): IniSections {
     DEFAULT: {
       enabled_backends: [...(usesFileStore(spec) ? ['file:file'] : []), ...(rbd ? ['rbd:rbd'] : [])].join(','),
       enabled_import_methods: `[${importMethods(spec).join(',')}]`,
+      ...(isHardened(spec) && { user_storage_quota: projectQuota(spec) }),
       // Nova and Cinder need the RBD location of an image to clone it.
       ...(rbd && { show_image_direct_url: true }),
     },

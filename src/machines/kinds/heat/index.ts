@@ -9,11 +9,12 @@ import { defineOpenStackService } from '../../openstack/service/define-service.t
 import { middlewareSections } from '../../openstack/config/component-config.ts';
 import { getKeystoneRegion, keystoneAuthOptions, keystoneDependencyUrl } from '../../openstack/service/identity.ts';
 import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
-import { messagingProbePorts, type MessagingSpec } from '../../openstack/service/messaging.ts';
+import { amqpPort, amqpsPort, messagingProbePorts, type MessagingSpec } from '../../openstack/service/messaging.ts';
 import { tcpConnectedProbes } from '../../openstack/service/service-container.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { iniTemplate, type IniSections } from '../../openstack/config/secret-encodings.ts';
+import { egressNetworkPolicy } from '../../resources/network/egress-policy.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 
@@ -74,6 +75,11 @@ function heatSections(scope: RenderContext<BaseServiceSpec>): IniSections {
     paste_deploy: { api_paste_config: pasteFile },
   };
 }
+
+/** Heat fetches templates from user-supplied URLs. The address of an external broker is in a Secret, so it is unknown. */
+const egressPolicy = egressNetworkPolicy<BaseServiceSpec>((scope) =>
+  scope.hasDependency('messaging') ? [] : [amqpPort, amqpsPort],
+);
 
 /** The Heat kind. Heat is the OpenStack Orchestration service, which creates stacks of resources from templates. */
 export const heat = defineOpenStackService({
@@ -143,6 +149,10 @@ export const heat = defineOpenStackService({
       wiring: 'stack_domain_admin stack_user_domain stack_user_domain_id stack_user_domain_name',
     },
   ],
+  steps: ({ SecretsReady, ...steps }) => ({
+    SecretsReady: { ...SecretsReady, resources: [egressPolicy, ...SecretsReady.resources] },
+    ...steps,
+  }),
   stepDescriptions: {
     SecretsReady: 'The Secrets that contain the passwords, the encryption key and the configuration exist.',
     Deployed: 'The Heat API is ready, and the engine is connected to RabbitMQ.',

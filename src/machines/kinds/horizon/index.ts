@@ -36,6 +36,7 @@ import { apiCertificateResources, certificateExpiryConditions } from '../../tls/
 import { keyDirectory, renderSettings, staticDirectory } from './settings.ts';
 import { horizonSpec, type HorizonSpec } from './spec.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
+import { egressNetworkPolicy } from '../../resources/network/egress-policy.ts';
 
 type Scope = RenderContext<HorizonSpec>;
 
@@ -158,6 +159,8 @@ const kind = defineKind(
         completeWhen: 'Secrets exist',
         resources: [
           ingressNetworkPolicy(),
+          // The Heat panels fetch templates from user-supplied URLs.
+          egressNetworkPolicy(),
           generatedSecret({
             id: secretKeysId,
             // Keep the next, the current and the previous cookie signing key, so that a key rotation signs out no user.

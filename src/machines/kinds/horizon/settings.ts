@@ -2,9 +2,10 @@
 
 import type { RenderContext, ResolvedDependency } from '../../engine/render-context.ts';
 import { getKeystoneRegion, keystoneDependencyUrl } from '../../openstack/service/identity.ts';
-import { apiCAFileOption, catalogCacheKey } from '../../tls/api-tls.ts';
+import { isPlainHttpServed, apiCAFileOption, catalogCacheKey } from '../../tls/api-tls.ts';
 import { oidcIdentityProviderId, oidcProtocol, type OidcSpec } from '../keystone/oidc-spec.ts';
 import type { HorizonSpec } from './spec.ts';
+import { isHardened } from '../../resources/security-profile.ts';
 
 type Scope = RenderContext<HorizonSpec>;
 
@@ -12,6 +13,15 @@ export const staticDirectory = '/tmp/static';
 export const keyDirectory = '/etc/horizon/secret-keys';
 
 const sessionIdleSeconds = 3600;
+
+/** The checks Dashboard-08 to Dashboard-10 of the OpenStack Security Guide. */
+const passwordSettings = {
+  ENFORCE_PASSWORD_CHECK: true,
+  HORIZON_CONFIG: {
+    disable_password_reveal: true,
+    password_validator: { regex: '.{8,}', help_text: 'The password must have at least 8 characters.' },
+  },
+};
 
 /** Returns the content of `settings.json`, which `scripts/local_settings.py` reads. */
 export function renderSettings(scope: Scope): string {
@@ -29,6 +39,7 @@ export function renderSettings(scope: Scope): string {
     // sign-on users have no password.
     OPENSTACK_HEAT_STACK: { enable_user_pass: false },
     CONSOLE_TYPE: 'VNC',
+    ...(isHardened(spec) && passwordSettings),
     SESSION_ENGINE: 'django.contrib.sessions.backends.signed_cookies',
     SESSION_TIMEOUT: sessionIdleSeconds,
     // Django rejects a signed session cookie only when it is older than this age, which defaults to two weeks.
@@ -56,8 +67,9 @@ export function renderSettings(scope: Scope): string {
   });
 }
 
-function proxySettings({ publicEndpoint }: HorizonSpec): object {
-  const isHttps = publicEndpoint?.startsWith('https:') === true;
+function proxySettings(spec: HorizonSpec): object {
+  const { publicEndpoint } = spec;
+  const isHttps = publicEndpoint?.startsWith('https:') ?? (isHardened(spec) && !isPlainHttpServed(spec));
   return {
     // Accept any Host header, because probes use the Pod's IP address and Horizon can have several public hostnames.
     ALLOWED_HOSTS: ['*'],

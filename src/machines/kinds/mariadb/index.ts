@@ -45,7 +45,7 @@ import {
 import { iniTemplate } from '../../openstack/config/secret-encodings.ts';
 import { withImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
-import { securityProfileField } from '../../resources/security-profile.ts';
+import { isHardened, scratchSizeField, securityProfileField } from '../../resources/security-profile.ts';
 import { recordSecurityProfile } from './security-profile.ts';
 
 const checkVersionScript = asset(import.meta.url, 'scripts/check_version.sh');
@@ -59,6 +59,7 @@ const spec = z.strictObject({
   extraConfig: serverOptionsField('my.cnf', mariadbOptionGroups),
   backupMaxAgeHours: backupMaxAgeHoursField,
   securityProfile: securityProfileField,
+  scratchSizeGiB: scratchSizeField,
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
 });
@@ -253,6 +254,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         'loose-innodb_snapshot_isolation': 'OFF',
         ssl_cert: '/etc/mariadb/tls.crt',
         ssl_key: '/etc/mariadb/tls.key',
+        ...(isHardened(scope.cr.spec) && { require_secure_transport: 'ON' }),
         ...galera?.['mariadbd'],
       },
     }),

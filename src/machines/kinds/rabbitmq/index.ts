@@ -46,7 +46,7 @@ import {
 } from '../../openstack/clustering/clusterable-server.ts';
 import { withImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
-import { securityProfileField } from '../../resources/security-profile.ts';
+import { isHardened, securityProfileField } from '../../resources/security-profile.ts';
 
 const readinessProbeScript = asset(import.meta.url, 'scripts/readiness_probe.sh');
 
@@ -145,7 +145,7 @@ export const rabbitmq = defineKind(
             id: 'service',
             suffix: '',
             workloadId: 'server',
-            ports: { amqp: amqpPort, amqps: amqpsPort, prometheus: 15692 },
+            ports: ({ cr }) => ({ ...amqpPorts(cr.spec), prometheus: 15692 }),
             headless: true,
           }),
           checked.workload,
@@ -163,8 +163,16 @@ export const rabbitmq = defineKind(
   },
 );
 
+function amqpPorts(spec: Spec): Record<string, number> {
+  return { ...(!isHardened(spec) && { amqp: amqpPort }), amqps: amqpsPort };
+}
+
+function hasPlainManagementPort(spec: Spec): boolean {
+  return !isHardened(spec) && !isLeastPrivilegeEnabled(spec);
+}
+
 function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
-  const managementPort = isLeastPrivilegeEnabled(scope.cr.spec) ? rabbitmqManagementTlsPort : 15672;
+  const managementPort = hasPlainManagementPort(scope.cr.spec) ? 15672 : rabbitmqManagementTlsPort;
   const checkBrokerAndDisk = ['bash', '-ec', readinessProbeScript + diskSpaceProbeScript, 'bash', '/var/lib/rabbitmq'];
   const ping = ['rabbitmq-diagnostics', '--quiet', 'ping'];
   return {
@@ -179,7 +187,7 @@ function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
       // Disable busy-waiting in idle Erlang schedulers, which wastes CPU.
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+sbwt none +sbwtdcpu none +sbwtdio none',
     },
-    ports: { amqp: amqpPort, management: managementPort, prometheus: 15692 },
+    ports: { ...amqpPorts(scope.cr.spec), management: managementPort, prometheus: 15692 },
     mounts: [
       { path: '/etc/rabbitmq', secret: managedResourceName(scope, 'config') },
       { path: '/var/lib/rabbitmq', volume: 'data' },
@@ -187,7 +195,7 @@ function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
       { path: '/tmp', empty: true },
     ],
     // A TCP probe is sufficient. RabbitMQ opens the port last, and does not log connections that send no data.
-    startup: { tcpSocket: { port: amqpPort }, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300 },
+    startup: { tcpSocket: { port: amqpsPort }, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300 },
     readiness: { exec: { command: checkBrokerAndDisk }, ...infrequentReadiness, timeoutSeconds: 5 },
     // Run the liveness probe only once a minute. Its command starts a separate Erlang VM, which is slow when CPU is
     // scarce.
@@ -235,7 +243,8 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         ...rabbitmqTuningLines(scope.cr.spec),
         ...amqpTlsOptions,
         ...managementTlsOptions,
-        ...(isLeastPrivilegeEnabled(scope.cr.spec) ? [] : ['management.tcp.port = 15672']),
+        ...(hasPlainManagementPort(scope.cr.spec) ? ['management.tcp.port = 15672'] : []),
+        ...(isHardened(scope.cr.spec) ? ['listeners.tcp = none'] : []),
         '',
       ].join('\n'),
     ],

@@ -8,7 +8,7 @@ import { supportedReleases, defaultRelease } from '../upgrade/releases.ts';
 import { apiTlsField } from '../../tls/tls-spec.ts';
 import { objectNameField, celValidations, patternStringField } from '../../resources/field-validation.ts';
 import { networkPolicyField } from '../../resources/network/network-policy.ts';
-import { securityProfileField } from '../../resources/security-profile.ts';
+import { scratchSizeField, securityProfileField } from '../../resources/security-profile.ts';
 
 /** Spec fields that several kinds share. Every leaf field has a size or range limit. */
 
@@ -355,6 +355,7 @@ export const commonServiceFields = {
   publicEndpoint: publicEndpointField,
   tls: apiTlsField,
   securityProfile: securityProfileField,
+  scratchSizeGiB: scratchSizeField,
   networkPolicy: networkPolicyField,
   leastPrivilege: leastPrivilegeField,
   availability: availabilityField,

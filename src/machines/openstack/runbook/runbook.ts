@@ -37,6 +37,12 @@ export const runbook: Runbook = {
     commands: [logsCommand, editSpecCommand],
     docsPage: 'configure/openstack-configuration.md',
   },
+  InsecureOptions: {
+    description:
+      'An option in `extraConfig` turns off a security check. The operator applies the option. Remove it as soon as you no longer need it.',
+    commands: [editSpecCommand],
+    docsPage: 'secure/harden.md',
+  },
   UnknownOptions: {
     description:
       'The image of the service does not declare an option in `extraConfig`. The operator applies the option, but the service probably ignores it. Correct the name or the section. You can ignore the warning if a plugin reads the option.',

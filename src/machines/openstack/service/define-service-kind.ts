@@ -62,6 +62,7 @@ import { servicePodDefaults } from '../config/timeouts.ts';
 import { omitUndefined } from '../../../kube/object.ts';
 import { dependencyServers } from '../pods/server-addresses.ts';
 import { openStackOperator } from '../operator.ts';
+import { insecureOptionConditions } from '../config/insecure-options.ts';
 
 /** The parsed spec of a service whose own fields are `Fields`. */
 export type ServiceSpec<Fields extends z.ZodRawShape> = BaseServiceSpec & {
@@ -275,7 +276,11 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
         onDataAccepted ?? checkpointPatchForAcceptedData,
         ...(isKeystoneClient ? [onKeystoneDataReplaced] : []),
       ],
-      conditions: (scope) => [...(options.conditions?.(scope) ?? []), ...certificateExpiryConditions(scope)],
+      conditions: (scope) => [
+        ...(options.conditions?.(scope) ?? []),
+        ...certificateExpiryConditions(scope),
+        ...insecureOptionConditions(scope),
+      ],
       status: (scope) => ({ ...buildApiStatus(scope, url(scope)), ...options.status?.(scope) }),
     } satisfies ReconcilePlan<BaseServiceSpec> as ReconcilePlan<unknown>,
   );

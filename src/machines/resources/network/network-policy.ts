@@ -7,10 +7,11 @@ import { serverSideAppliedResource } from '../applied-resource.ts';
 import { nonBlockingResource, optionalResource } from '../optional-resource.ts';
 import * as z from 'zod';
 import { patternStringField } from '../field-validation.ts';
+import { isHardened } from '../security-profile.ts';
 
 /**
- * Declares a NetworkPolicy if `spec.networkPolicy` is set. Only the expected clients can then reach the custom
- * resource's Pods. NetworkPolicies are additive, so users can admit their own Pods with another policy.
+ * Declares a NetworkPolicy for the Hardened profile, or if `spec.networkPolicy` is set. Only the expected clients can
+ * then reach the Pods. NetworkPolicies are additive, so users can admit their own Pods with another policy.
  */
 export function ingressNetworkPolicy<Spec extends NetworkPolicySpec>(): ManagedResource<Spec> {
   const resource = serverSideAppliedResource<Spec>({
@@ -25,24 +26,29 @@ export function ingressNetworkPolicy<Spec extends NetworkPolicySpec>(): ManagedR
     }),
   });
   return optionalResource(nonBlockingResource(resource), ({ cr }) =>
-    cr.spec.networkPolicy === undefined ? { ...unneeded, message: 'spec.networkPolicy is not set' } : undefined,
+    cr.spec.networkPolicy === undefined && !isHardened(cr.spec)
+      ? { ...unneeded, message: 'spec.networkPolicy is not set' }
+      : undefined,
   );
 }
 
-function ownPodsSelector({ kind, name }: Pick<RenderContext<unknown>, 'kind' | 'name'>) {
+/** Returns the selector of all Pods of a custom resource. */
+export function ownPodsSelector({ kind, name }: Pick<RenderContext<unknown>, 'kind' | 'name'>) {
   return { matchLabels: { [Label.name]: kind.toLowerCase(), [Label.instance]: name } };
 }
 
 function ingressRulesFor<Spec extends NetworkPolicySpec>(scope: RenderContext<Spec>): readonly object[] {
   const { publicPorts, dependents, otherKinds = {}, nodes, dependentKinds } = scope.ingressRules;
-  const ranges = scope.cr.spec.networkPolicy?.nodeCIDRs ?? [];
+  const { networkPolicy } = scope.cr.spec;
+  // Without `spec.networkPolicy`, the addresses of the nodes are unknown, so their ports stay open to all clients.
+  const ranges = networkPolicy && (networkPolicy.nodeCIDRs ?? []);
   return [
     { from: [{ podSelector: ownPodsSelector(scope) }] },
     ...ingressRule(dependents, dependentKinds.length === 0 ? [] : [peerForKinds(dependentKinds)]),
     ...Object.entries(otherKinds).flatMap(([kind, ports]) => ingressRule(ports, [peerForKinds([kind])])),
     ...ingressRule(
       nodes,
-      ranges.map((cidr) => ({ ipBlock: { cidr } })),
+      ranges?.map((cidr) => ({ ipBlock: { cidr } })),
     ),
     ...ingressRule(publicPorts),
   ];
@@ -80,7 +86,7 @@ export const networkPolicyField = z
   })
   .optional()
   .describe(
-    'If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.',
+    'If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, the Hardened profile creates a policy that leaves the ports for nodes open, and the Legacy profile creates none.',
   );
 
 /** The spec of a kind that supports `spec.networkPolicy`. */

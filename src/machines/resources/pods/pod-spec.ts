@@ -11,6 +11,7 @@ import { selectorLabels } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { Quantity } from '../../../kube/quantity.ts';
 import { launchCommand } from './launch.ts';
+import { scratchVolumeSource } from '../security-profile.ts';
 
 /** CPU and memory requests and limits, as specified in a custom resource. */
 type Resources = Readonly<
@@ -121,6 +122,7 @@ export type ContainerMount =
  */
 export function restrictedPodSpec(
   scope: Pick<RenderContext<unknown>, 'podDefaults'> & {
+    readonly cr?: { readonly spec: unknown };
     readonly settings: { readonly pullSecret?: string | undefined };
   },
   options: ContainerOptions,
@@ -135,7 +137,7 @@ export function restrictedPodSpec(
   const build = (each: AdditionalContainer) =>
     buildContainer(
       { ...each, command: launchCommand(mode, each.command, each.servers ?? servers) },
-      declareVolumes(each.mounts, volumes, volumeNames),
+      declareVolumes(each.mounts, volumes, volumeNames, scratchVolumeSource(scope.cr?.spec)),
     );
   const containers = [options, ...sidecars].map(build);
   return {
@@ -273,6 +275,7 @@ function declareVolumes(
   mounts: readonly ContainerMount[],
   volumes: Map<string, V1Volume>,
   volumeNames: Map<string, string>,
+  emptyDir: { sizeLimit?: string },
 ): V1VolumeMount[] {
   const suffix = volumes.size === 0 ? '' : `-${volumes.size}`;
   /** A volume has the name of its object, unless that name is in use or is not a valid volume name. */
@@ -295,7 +298,7 @@ function declareVolumes(
       const name = declare('claim', mount.claim, index, { persistentVolumeClaim: { claimName: mount.claim } });
       return { name, mountPath: mount.path };
     }
-    if ('empty' in mount) return { name: declare('empty', mount.path, index, { emptyDir: {} }), mountPath: mount.path };
+    if ('empty' in mount) return { name: declare('empty', mount.path, index, { emptyDir }), mountPath: mount.path };
     return {
       // Only root and the service's group can read the files.
       name: declare('secret', mount.secret, index, { secret: { secretName: mount.secret, defaultMode: 0o440 } }),

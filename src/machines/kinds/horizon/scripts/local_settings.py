@@ -9,8 +9,10 @@ from pathlib import Path
 
 from openstack_dashboard import defaults
 from openstack_dashboard.local import enabled
+from openstack_dashboard.settings import HORIZON_CONFIG
 
 inputs = json.loads(Path(__file__).with_name("settings.json").read_text(encoding="utf-8"))
+HORIZON_CONFIG.update(inputs["settings"].pop("HORIZON_CONFIG", {}))
 globals().update(inputs["settings"])
 
 # The key with the highest number signs. Key 0 is the next one, so old Pods accept the cookies of new Pods.

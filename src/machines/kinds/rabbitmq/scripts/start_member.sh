@@ -11,7 +11,7 @@ statefulset=${HOSTNAME%-*} ordinal=${HOSTNAME##*-} data=/var/lib/rabbitmq/mnesia
 joining_marker=/var/lib/rabbitmq/joining left_marker=/var/lib/rabbitmq/left max_members=5
 
 member_count() { cat /etc/rabbitmq-members/count; }
-accepts_amqp() { (exec 3<>"/dev/tcp/$1/5672") 2>/dev/null; }
+accepts_amqp() { (exec 3<>"/dev/tcp/$1/5671") 2>/dev/null; }
 load_status() { status=$(rabbitmqctl -q cluster_status --formatter json); }
 # Prints the nodes in the list $1 of the loaded status, each as "@<Pod name>".
 list_nodes() { grep -o "\"$1\":[^]]*" <<<"$status" | grep -o "@$statefulset-[0-9]*" | sort; }
@@ -34,7 +34,7 @@ until [ -d "$data" ] || [ "$ordinal" -lt "$(member_count)" ]; do sleep 2; done
 [ -d "$data" ] || touch "$joining_marker"
 # A network policy can reject the first connections of this Pod, which would hide a running cluster from the loop below.
 # The operator prepends the definition of this function. A new cluster has no server yet, so the wait is short.
-[ -d "$data" ] || wait_for_servers 15 "$statefulset:5672"
+[ -d "$data" ] || wait_for_servers 15 "$statefulset:5671"
 
 # RabbitMQ reads the peer list only if it has no data.
 cat /etc/rabbitmq/rabbitmq.conf /etc/rabbitmq/cluster.conf >/tmp/rabbitmq.conf

@@ -31,8 +31,9 @@ def read_table_comments(database: str) -> dict[str, str]:
 signal.signal(signal.SIGTERM, lambda *_: sys.exit("Terminated before the migration started. The schema is unchanged."))
 host, user, database_list, status_json, *command = sys.argv[1:]
 databases, status_command = database_list.split(","), json.loads(status_json)
+server_url = sqlalchemy.make_url(f"mysql+pymysql://{host}:3306/?ssl_ca=/etc/openstack/database.crt")
 with open("/etc/database/password", encoding="utf-8") as file:
-    url = sqlalchemy.URL.create("mysql+pymysql", user, file.read(), host, 3306)
+    url = server_url.set(username=user, password=file.read())
 engine = sqlalchemy.create_engine(url, isolation_level="AUTOCOMMIT", poolclass=sqlalchemy.NullPool)
 
 new_databases = []

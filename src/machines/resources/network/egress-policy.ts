@@ -1,0 +1,51 @@
+import { Builtin } from '../../../kube/object.ts';
+import { Label } from '../../engine/annotations.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import { buildManagedObject } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { serverSideAppliedResource } from '../applied-resource.ts';
+import { nonBlockingResource, optionalResource } from '../optional-resource.ts';
+import { isHardened } from '../security-profile.ts';
+import { ownPodsSelector } from './network-policy.ts';
+
+/** The ranges of RFC 6890 in which clusters place their nodes, Pods, Services and metadata servers. */
+const internalRanges = [
+  '10.0.0.0/8',
+  '100.64.0.0/10',
+  '169.254.0.0/16',
+  '172.16.0.0/12',
+  '192.168.0.0/16',
+  '198.18.0.0/15',
+  '240.0.0.0/4',
+];
+
+const tcp = (port: number) => ({ protocol: 'TCP', port });
+const tcpAndUdp = (port: number) => [tcp(port), { protocol: 'UDP', port }];
+
+/**
+ * Declares the NetworkPolicy `-egress` of a Hardened service that fetches user-supplied URLs. Its Pods can reach only
+ * DNS, the operator's Pods in the namespace, and web servers with a public IPv4 address.
+ *
+ * @param externalPorts Returns further TCP ports that the Pods may reach at any address.
+ */
+export function egressNetworkPolicy<Spec>(
+  externalPorts?: (scope: RenderContext<Spec>) => readonly number[],
+): ManagedResource<Spec> {
+  const resource = serverSideAppliedResource<Spec>({
+    id: 'egress',
+    type: Builtin.NetworkPolicy,
+    desired: (scope, self) => {
+      const egress = [
+        { to: [{ podSelector: { matchLabels: { [Label.managedBy]: scope.operator.name } } }] },
+        // A DNS cache can run on the node, so the address is not restricted. OpenShift's DNS Pods use port 5353.
+        { ports: [...[53, 5353].flatMap(tcpAndUdp), ...(externalPorts?.(scope) ?? []).map(tcp)] },
+        { to: [{ ipBlock: { cidr: '0.0.0.0/0', except: internalRanges } }], ports: [80, 443].map(tcp) },
+      ];
+      const spec = { podSelector: ownPodsSelector(scope), policyTypes: ['Egress'], egress };
+      return { object: { ...buildManagedObject(scope, self, self.id), spec } };
+    },
+  });
+  return optionalResource(nonBlockingResource(resource), ({ cr }) =>
+    isHardened(cr.spec) ? undefined : { ...unneeded, message: 'spec.securityProfile is not Hardened' },
+  );
+}
