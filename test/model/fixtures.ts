@@ -8,7 +8,10 @@ import { cephKeySecrets } from '../support/ceph.ts';
 import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 
 /** Extra spec fields that make a kind store data, so that the effect of the deletion policy is observable. */
-const statefulSpecs: Readonly<Record<string, object>> = { OpenStackControlPlane: { tls: { enabled: true } } };
+const statefulSpecs: Readonly<Record<string, object>> = {
+  // The profile changes only the components, and Legacy deploys them with fewer Jobs.
+  OpenStackControlPlane: { securityProfile: 'Legacy', tls: { enabled: true } },
+};
 
 /** Returns the kind with the spec of its sample, or its minimal spec if it has no sample, as the fixture. */
 export const withFixture = memoizeByIdentity((kind: KindDefinition): ModelKind => {

@@ -255,7 +255,7 @@ export const specFieldPoliciesByKind: Readonly<Record<string, FieldPolicy>> = {
     unhealthyPodEvictionPolicy: unmanaged,
   }),
   NetworkPolicy: alwaysPresent<V1NetworkPolicySpec>({
-    egress: managed,
+    egress: managedExactly,
     ingress: managedExactly,
     podSelector: managedExactly,
     policyTypes: managedExactly,

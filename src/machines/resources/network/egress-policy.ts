@@ -20,7 +20,8 @@ const internalRanges = [
 ];
 
 const tcp = (port: number) => ({ protocol: 'TCP', port });
-const tcpAndUdp = (port: number) => [tcp(port), { protocol: 'UDP', port }];
+/** OpenShift's DNS Pods listen on port 5353. */
+const dnsPorts = [53, 5353];
 
 /**
  * Declares the NetworkPolicy `-egress` of a Hardened service that fetches user-supplied URLs. Its Pods can reach only
@@ -37,8 +38,9 @@ export function egressNetworkPolicy<Spec>(
     desired: (scope, self) => {
       const egress = [
         { to: [{ podSelector: { matchLabels: { [Label.managedBy]: scope.operator.name } } }] },
-        // A DNS cache can run on the node, so the address is not restricted. OpenShift's DNS Pods use port 5353.
-        { ports: [...[53, 5353].flatMap(tcpAndUdp), ...(externalPorts?.(scope) ?? []).map(tcp)] },
+        // A DNS cache can run on the node, so the address is not restricted.
+        { ports: dnsPorts.map((port) => ({ protocol: 'UDP', port })) },
+        { ports: [...dnsPorts, ...(externalPorts?.(scope) ?? [])].map(tcp) },
         { to: [{ ipBlock: { cidr: '0.0.0.0/0', except: internalRanges } }], ports: [80, 443].map(tcp) },
       ];
       const spec = { podSelector: ownPodsSelector(scope), policyTypes: ['Egress'], egress };
