@@ -14,6 +14,7 @@ spec:
     - name: openstack
       image: quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
       command: [sleep, infinity]
+      workingDir: /tmp
       env:
         - { name: OS_CLOUD, value: cloud }
         - { name: OS_CLIENT_CONFIG_FILE, value: /tmp/clouds.yaml }

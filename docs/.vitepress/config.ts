@@ -105,6 +105,7 @@ export default defineConfig({
         text: 'Secure',
         collapsed: true,
         items: [
+          page('Harden a control plane', '/secure/harden'),
           page('Configure TLS', '/secure/tls'),
           page('Enable network policies', '/secure/network-policies'),
           page('Use least-privilege credentials', '/secure/least-privilege'),

@@ -2,7 +2,11 @@ import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
-import { readStatusCheckpoint, type StoredResource } from '../machines/engine/status/stored-status.ts';
+import {
+  readStoredStatus,
+  readStatusCheckpoint,
+  type StoredResource,
+} from '../machines/engine/status/stored-status.ts';
 import { recordAt } from '../sandbox/json.ts';
 import type { ClusterCopy } from './cluster-copy.ts';
 import { compareObjects } from './differences.ts';
@@ -61,7 +65,7 @@ export async function createPlan(
       holds: holds.map(({ resource, object, reason, message }) => ({ resource, object, reason, message })),
       ...effects,
       assumptions: [...simulation.assumptions.used],
-      warnings: [...warnings, ...simulation.warnings],
+      warnings: [...warnings, ...simulation.warnings, ...listInsecureOptions(simulation)],
     };
     for (const { object, action } of plan.changes)
       if (action === 'delete' && holds.some(({ owners }) => owners.includes(object)))
@@ -111,6 +115,13 @@ function listWarnings(simulation: Simulation, changes: readonly Change[], applie
       : [];
   });
   return ignored.length === 0 ? owned : [...owned, `The plan ignores ${ignored.join(', ')}.`];
+}
+
+function listInsecureOptions({ kinds, world }: Simulation): Set<string> {
+  const conditions = kinds
+    .flatMap(({ type }) => world.api.store.list(type))
+    .flatMap((cr) => readStoredStatus(cr)?.conditions ?? []);
+  return new Set(conditions.flatMap(({ reason, message }) => (reason === 'InsecureOptions' ? message : [])));
 }
 
 function hasUnavailableApi({ kinds, world }: Simulation): boolean {

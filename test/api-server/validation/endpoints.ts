@@ -162,6 +162,7 @@ export const publicEndpointCases: FieldValidationCases = {
     ...invalidNames('ingress.className', 253, viaIngress),
     ...invalidNames('ingress.secretName', 253, viaIngress),
     ...invalidAnnotations('ingress.annotations', viaIngress),
+    invalidValueCase(nestedField('ingress.backendTLS', viaIngress), 'no', 'must be of type boolean: "string"'),
     invalidValueCase(nestedField('ingress.waitForAddress', viaIngress), 'no', 'must be of type boolean: "string"'),
     invalidValueCase(nestedField('ingress.waitForCertificate', viaIngress), 'no', 'must be of type boolean: "string"'),
     invalidValueCase(
@@ -240,6 +241,7 @@ export const publicEndpointCases: FieldValidationCases = {
       spec: publicSpec({
         domains: [domain],
         ingress: {
+          backendTLS: true,
           waitForAddress: false,
           waitForCertificate: false,
           className: 'traefik',

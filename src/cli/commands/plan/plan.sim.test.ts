@@ -69,6 +69,11 @@ async function plan(...args: Parameters<typeof run>) {
 describe('kubectl openstack plan', () => {
   it.each([
     ['Keystone', {}, { code: 0, jobs: [], workloads: [], paths: [] }],
+    [
+      'Keystone',
+      { extraConfig: [{ file: 'keystone.conf', section: 'DEFAULT', key: 'insecure_debug', value: 'on' }] },
+      { warnings: expect.arrayContaining([expect.stringContaining('insecure_debug')]) },
+    ],
     ['Keystone', { replicas: 3 }, { code: 1, workloads: [{ action: 'scale', pods: 2 }] }],
     [
       'Keystone',

@@ -23,8 +23,8 @@ it('passes 43 of the 45 checks of the OpenStack Security Guide', () => {
   expect(listFailures(results)).toEqual(['Compute-01', 'Block-09']);
 });
 
-it.skipIf(isGate)('fails 16 of these checks with the Legacy profile', async () => {
-  expect(listFailures(evaluateSecurityChecklist(await render({ securityProfile: 'Legacy' })))).toHaveLength(16);
+it.skipIf(isGate)('fails 17 of these checks with the Legacy profile', async () => {
+  expect(listFailures(evaluateSecurityChecklist(await render({ securityProfile: 'Legacy' })))).toHaveLength(17);
 });
 
 it.each([

@@ -5,10 +5,9 @@
 # The statements are not replicated, because members receive a changed Secret at different times and would revert each
 # other. The client's output is discarded, because an error message would quote the statement with the password.
 while sleep 5; do
-  # Use the socket, because the server can require TLS on TCP connections.
+  # The server can require TLS, but its certificate does not name the loopback address.
   # Errors 1045 and 1698 mean access denied, 1130 host not allowed, and 4151 account locked.
-  mariadb --defaults-file=/etc/mariadb/admin.cnf --host=localhost --protocol=socket --socket=/run/mysqld/mysqld.sock \
-    --skip-ssl --execute 'DO 0' 2>&1 |
+  mariadb --defaults-file=/etc/mariadb/admin.cnf --host=127.0.0.1 --ssl --skip-ssl-verify-server-cert --execute 'DO 0' 2>&1 |
     grep -qE '^ERROR (1045|1130|1698|4151) ' || continue
   if mariadb --defaults-file=/etc/mariadb/local.cnf --init-command='SET wsrep_on = OFF' </etc/mariadb/init.sql >/dev/null 2>&1; then
     echo 'The MariaDB root password did not match the Secret. It has been set to the value in the Secret.'
