@@ -38,9 +38,9 @@ function container(): V1Container | undefined {
 
 describe('the RabbitMQ Pod', () => {
   it('is probed on its port, because each rabbitmq-diagnostics call starts an Erlang VM that competes with the broker', () => {
-    expect(container()?.startupProbe).toMatchObject({ tcpSocket: { port: 5672 }, periodSeconds: 1 });
+    expect(container()?.startupProbe).toMatchObject({ tcpSocket: { port: 5671 }, periodSeconds: 1 });
     const readinessCommand = container()?.readinessProbe?.exec?.command?.join(' ');
-    expect(readinessCommand).toContain('/127.0.0.1/5672');
+    expect(readinessCommand).toContain('/127.0.0.1/5671');
     expect(readinessCommand).not.toContain('rabbitmq-diagnostics');
   });
 
