@@ -71,7 +71,7 @@ describe('kubectl openstack plan', () => {
     ['Keystone', {}, { code: 0, jobs: [], workloads: [], paths: [] }],
     [
       'Keystone',
-      { extraConfig: [{ file: 'keystone.conf', section: 'DEFAULT', key: 'insecure_debug', value: 'on' }] },
+      { extraConfig: [{ file: 'keystone.conf', section: 'DEFAULT', key: 'insecure_debug', value: 'true' }] },
       { warnings: expect.arrayContaining([expect.stringContaining('insecure_debug')]) },
     ],
     ['Keystone', { replicas: 3 }, { code: 1, workloads: [{ action: 'scale', pods: 2 }] }],
