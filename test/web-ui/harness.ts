@@ -124,7 +124,7 @@ export class WebUiHarness {
       clock: systemClock,
       random: systemRandom,
       kinds,
-      settings: defaultOperatorConfig,
+      settings: { ...defaultOperatorConfig, legacyDefaults: true },
       identity: 'stage',
       ownNamespace: 'operator',
       log: silentLogger,

@@ -36,6 +36,9 @@ import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './sp
 import { controlPlaneCASecret } from './service-tls.ts';
 import { cephValidationRules, controlPlaneValidationRules, remainHighlyAvailableRule } from './validation-rules.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
+import { securityProfileField } from '../../resources/security-profile.ts';
+import { hardenWithTlsRule, resolveSecurityProfile } from './security-profile.ts';
+import { extraConfigSecureConditionType } from '../../openstack/config/insecure-options.ts';
 
 type Spec = ControlPlaneSpec;
 
@@ -52,6 +55,7 @@ const statusSchema = z.object({
     .describe(
       'Value of spec.availability that the operator has accepted. While it is Single, you can revert a change to HA.',
     ),
+  securityProfile: securityProfileField.describe('Security profile that the operator applies to the components.'),
   publicEndpoint: z.string().max(300).optional().describe('URL of the Keystone API for clients outside the cluster.'),
   release: z
     .string()
@@ -156,8 +160,9 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         { name: 'Release', jsonPath: '.status.release' },
         { name: 'Services', jsonPath: '.status.progress' },
         { name: 'Compute-Nodes', jsonPath: '.status.computes' },
+        { name: 'Security', jsonPath: '.status.securityProfile', priority: 1 },
       ],
-      objectRules: [remainHighlyAvailableRule],
+      objectRules: [remainHighlyAvailableRule, hardenWithTlsRule],
       rules: [
         immutableRegionRule,
         ...controlPlaneValidationRules,
@@ -204,7 +209,12 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ...components
           .flatMap((component) => copyCondition(getComponent(scope, component.kind, component.id), 'SchemaConsistent'))
           .slice(0, 1),
-        ...[housekeepingConditionType, auditConditionType, extraConfigConditionType].flatMap((type) =>
+        ...[
+          housekeepingConditionType,
+          auditConditionType,
+          extraConfigConditionType,
+          extraConfigSecureConditionType,
+        ].flatMap((type) =>
           worstCondition(components.flatMap(({ kind, id }) => copyCondition(getComponent(scope, kind, id), type))),
         ),
       ],
@@ -215,6 +225,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ),
         ...upgrade.status(scope),
         availability: haRollout.acceptedAvailability(scope),
+        securityProfile: resolveSecurityProfile(scope),
       }),
     },
   );
