@@ -83,6 +83,7 @@ const integration: ProjectOptions[] = [
         'documented-commands',
         'hash-ring',
         'housekeeping',
+        'memcached',
         'migrated-port',
         'options',
         'policy',

@@ -258,7 +258,7 @@ spec:
                     type: string
                     maxLength: 1024
                 securityProfile:
-                  description: Set of security defaults. Hardened adds restrictions, such as a NetworkPolicy and size limits for scratch volumes. Legacy keeps the defaults of operator version 0.1.0. A control plane sets this field on its components. Defaults to Legacy.
+                  description: Set of security defaults. With Hardened, Memcached requires client certificates, runs a dedicated server for Keystone and has a NetworkPolicy. With Legacy, it accepts any client. A change restarts the services that use it. Defaults to Legacy.
                   type: string
                   enum:
                     - Hardened

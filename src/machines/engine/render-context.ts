@@ -149,6 +149,8 @@ export interface PodDefaults {
   readonly servers?: readonly string[];
   /** Kernel parameters of long-running Pods. Jobs keep the kernel defaults. */
   readonly sysctls?: { name: string; value: string }[] | undefined;
+  /** Environment variables of all containers. A container's own variables take precedence. */
+  readonly env?: Readonly<Record<string, string>> | undefined;
   /** Environment variables of Job containers. A container's own variables take precedence. */
   readonly jobEnv?: Readonly<Record<string, string>> | undefined;
 }

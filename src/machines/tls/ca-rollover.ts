@@ -30,7 +30,7 @@ export interface CARolloverOptions<Spec> {
    * A prefix for the workflow name, as in `ClusterCARollover`. Set it if a kind has several CAs, so that their
    * workflows and guards have unique names.
    */
-  readonly qualifier?: 'Cluster' | 'Console' | 'Libvirt' | 'QEMU';
+  readonly qualifier?: 'Cluster' | 'Console' | 'Identity' | 'Libvirt' | 'QEMU';
   /**
    * Set if the Pods reload the Secret without a restart. The operator cannot observe a reload, so each state lasts
    * until the Secret has been unchanged for this many milliseconds.
@@ -117,10 +117,10 @@ function observeRollover<Spec>(
   if (current === undefined || issuer === undefined) return undefined;
   const newID = shortKeyID(current.subjectKeyID);
   const isInBundle = bundle.some(({ pem }) => pem === current.pem);
-  const blockedBy = (cause: string, matches: Parameters<typeof findPod>[1]): Rollover['blocker'] => {
+  const blockedBy = (cause: string, matches: Parameters<typeof findPodByCertificates>[1]): Rollover['blocker'] => {
     if (reloadDelayMs !== undefined)
       return isRecentlyChanged(scope, id, reloadDelayMs) ? 'the Pods to reload the Secret' : undefined;
-    const pod = findPod(scope, matches);
+    const pod = findPodByCertificates(scope, matches);
     return pod && `Pod/${pod.metadata.name} to be replaced, because ${cause}`;
   };
   const oldCAIDs = bundle
@@ -170,9 +170,9 @@ const terminationMarginMs = 60_000;
  * The search skips exited Pods, Pods stuck terminating and Pods on unreachable nodes, so that they cannot block a CA
  * rollover.
  */
-function findPod<Spec>(
+export function findPodByCertificates<Spec>(
   { operator, lookup, now }: RenderContext<Spec>,
-  matches: (certificates: ReturnType<typeof certificatesOfPod>) => boolean,
+  matches: (certificates: ReturnType<typeof certificatesOfPod>, pod: CachedPod) => boolean,
 ): KubeObject | undefined {
   const hasExited = ({ status }: CachedPod): boolean => ['Succeeded', 'Failed'].includes(status?.phase ?? '');
   const isStuckTerminating = ({ metadata }: KubeObject): boolean =>
@@ -184,7 +184,7 @@ function findPod<Spec>(
         !hasExited(pod) &&
         !isNodeUnreachable(pod) &&
         !isStuckTerminating(pod) &&
-        matches(certificatesOfPod(operator, pod)),
+        matches(certificatesOfPod(operator, pod), pod),
     )
     .toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name))[0];
 }

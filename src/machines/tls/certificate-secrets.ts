@@ -9,6 +9,8 @@ export const CertificateSecretID = {
   api: 'internal-tls',
   server: 'tls',
   serverCA: 'tls-ca',
+  keystoneCache: 'identity-tls',
+  keystoneCacheCA: 'identity-tls-ca',
   transport: 'transport',
   transportCA: 'transport-ca',
   libvirt: 'libvirt-tls',

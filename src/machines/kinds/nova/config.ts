@@ -17,6 +17,7 @@ import {
   type MessagingSpec,
 } from '../../openstack/service/messaging.ts';
 import { defaultGroupName, getNodeGroup } from '../../openstack/nodes/node-groups.ts';
+import { cacheClientFiles } from '../../openstack/service/cache.ts';
 import {
   cacheConfigSection,
   commonOsloSections,
@@ -223,6 +224,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
       },
       novaUwsgiFileName('metadata'),
     ),
+    ...cacheClientFiles(scope),
     ...jobScripts,
     ...computeLauncher.files,
     ...opensslErrorWorkaroundFiles,

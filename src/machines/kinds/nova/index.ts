@@ -5,6 +5,7 @@ import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { apiService } from '../../openstack/service/api.ts';
+import { cacheClientMounts } from '../../openstack/service/cache.ts';
 import { configSourceDigest } from '../../openstack/config/config-secret.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database/database.ts';
 import { defineServiceKind, type ServiceSpec } from '../../openstack/service/define-service-kind.ts';
@@ -426,6 +427,8 @@ function areAllComputesReady(scope: RenderContext<Spec>): boolean {
 function serviceMounts(scope: RenderContext<Spec>, id?: keyof typeof controlServiceImages): ContainerMount[] {
   return [
     ...configFileMounts(scope, { [novaConfigPath]: novaConfigKey(scope.cr.spec, id) }),
+    // The console proxy uses no cache, and a restart for a renewed certificate would close its sessions.
+    ...(id === 'novncproxy' ? [] : cacheClientMounts(scope)),
     { path: '/var/lib/nova', empty: true },
     ...(id === 'api' ? policyMounts(scope, novaConfigPath) : []),
   ];

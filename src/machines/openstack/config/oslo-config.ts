@@ -1,6 +1,7 @@
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { databaseConnectionUrl, type ServiceDatabase } from '../database/database.ts';
+import { memcachedAddress } from '../service/cache.ts';
 import { tokenValidationTimeouts } from './timeouts.ts';
 import { iniTemplate, type IniSections } from './secret-encodings.ts';
 
@@ -59,10 +60,6 @@ export function cacheConfigSection<Spec>(scope: RenderContext<Spec>): Section {
     memcache_servers: memcachedAddress(scope),
     ...tokenValidationTimeouts(scope).cache,
   };
-}
-
-export function memcachedAddress<Spec>(scope: RenderContext<Spec>): string {
-  return `${scope.dependency('cache').name}.${scope.namespace}.svc:11211`;
 }
 
 /**

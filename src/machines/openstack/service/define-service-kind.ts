@@ -25,6 +25,7 @@ import {
   type CatalogEntry,
 } from './catalog.ts';
 import { auditJob, type AuditOptions } from './audit.ts';
+import { cacheClientEnv } from './cache.ts';
 import type { CephClient } from '../ceph/client.ts';
 import { addImageCheck } from '../../resources/workloads/image-check.ts';
 import { checkedConfigResources } from './config-check.ts';
@@ -261,6 +262,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
       version: 1,
       podDefaults: (scope) => ({
         ...servicePodDefaults(scope, options.database?.section),
+        env: cacheClientEnv(scope),
         servers: dependencyServers(scope, ...Object.keys(dependencies)),
       }),
       scaleTarget: workload,

@@ -11,6 +11,7 @@ import { deploymentVolume, type VolumeOptions } from '../../resources/data/volum
 import { deploymentResource } from '../../resources/workloads/workload.ts';
 import type { WorkerProfile } from './api-workers.ts';
 import { apiService } from './api.ts';
+import { cacheClientFiles, cacheClientMounts } from './cache.ts';
 import { componentConfigKey, renderComponentConfigs, type OptionReaders } from '../config/component-config.ts';
 import { configSourceDigest } from '../config/config-secret.ts';
 import type { ReadinessOptions } from '../database/database-readiness.ts';
@@ -227,6 +228,7 @@ function renderConfigFiles(scope: Scope, options: Options): FileTemplates {
   });
   return {
     ...Object.fromEntries(osloFiles),
+    ...cacheClientFiles(scope),
     ...(options.workers && opensslErrorWorkaroundFiles),
     ...uwsgiConfigFiles(scope, {
       module: api.wsgi,
@@ -297,7 +299,12 @@ function serviceContainer(
     image: imageFor(scope, options.image),
     user: options.uid,
     command: [kollaVenvBinary(executable), ...configArguments(options), ...args],
-    mounts: [...configFileMounts(scope, files), ...(component ? policyMounts(scope, mainConfigPath(options)) : [])],
+    mounts: [
+      ...configFileMounts(scope, files),
+      // Workers use no cache, so they need not restart when its certificate is renewed.
+      ...(component && options.workers?.[component.id] ? [] : cacheClientMounts(scope)),
+      ...(component ? policyMounts(scope, mainConfigPath(options)) : []),
+    ],
   };
 }
 

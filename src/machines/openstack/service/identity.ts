@@ -8,7 +8,7 @@ import type { TlsSpec } from '../../tls/tls-spec.ts';
 import { dependencyApiRef, internalApiUrl, type ApiServiceRef } from './api.ts';
 import { credentialTimestamp } from '../credentials/credential.ts';
 import { isLeastPrivilegeEnabled } from '../credentials/least-privilege.ts';
-import { memcachedAddress } from '../config/oslo-config.ts';
+import { memcachedAddress } from './cache.ts';
 import { tokenValidationTimeouts } from '../config/timeouts.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 

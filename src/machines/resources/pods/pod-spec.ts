@@ -127,14 +127,18 @@ export function restrictedPodSpec(
   restartPolicy: 'Always' | 'Never' = 'Always',
 ): V1PodSpec {
   const { initContainers = [], sidecars = [] } = options;
-  const { sysctls, servers } = scope.podDefaults();
+  const { sysctls, servers, env } = scope.podDefaults();
   const volumes = new Map<string, V1Volume>();
   const volumeNames = new Map<string, string>();
   // A Job may use its grace period to finish, because some, such as migrations, must not be interrupted.
   const mode = restartPolicy === 'Always' ? 'interruptible' : 'direct';
   const build = (each: AdditionalContainer) =>
     buildContainer(
-      { ...each, command: launchCommand(mode, each.command, each.servers ?? servers) },
+      {
+        ...each,
+        ...(env && { env: { ...env, ...each.env } }),
+        command: launchCommand(mode, each.command, each.servers ?? servers),
+      },
       declareVolumes(each.mounts, volumes, volumeNames),
     );
   const containers = [options, ...sidecars].map(build);

@@ -95,6 +95,11 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
   dedicatedCAScenario('RabbitMQ', 'ClusterCARollover', 'transport-ca', {
     RabbitMQ: { clusterEnabled: true, replicas: 3 },
   }),
+  dedicatedCAScenario('Memcached', 'CARollover', 'tls-ca', { Memcached: { securityProfile: 'Hardened' } }),
+  dedicatedCAScenario('Memcached', 'IdentityCARollover', 'identity-tls-ca', {
+    Memcached: { securityProfile: 'Hardened' },
+    Keystone: {},
+  }),
   dedicatedCAScenario('OVNNetwork', 'CARollover', 'transport-ca'),
   dedicatedCAScenario('Nova', 'ConsoleCARollover', 'transport-ca', {
     Nova: { virtType: 'kvm', consoleEndpoint: 'https://console.example.org' },

@@ -1,0 +1,69 @@
+/** The connection from an OpenStack service to the Memcached that is its `cache` dependency (ADR 68). */
+
+import { asset } from '../../engine/asset.ts';
+import type { FileTemplates } from '../../engine/managed-resource.ts';
+import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { SecretValueRef } from '../../engine/secret-template.ts';
+import { secretDigest } from '../../resources/data/secret.ts';
+import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
+import { isHardened } from '../../resources/security-profile.ts';
+import { getCachedSecret } from '../../tls/candidate-certificate.ts';
+import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
+
+type Scope = RenderContext<unknown>;
+
+/** The port of a Memcached that accepts any client. */
+export const plainCachePort = 11211;
+
+/** The servers of a Memcached that requires client certificates. Each one shares a certificate with its clients. */
+export const cacheServers = {
+  services: { port: 11212, certificate: CertificateSecretID.server },
+  keystone: { port: 11213, certificate: CertificateSecretID.keystoneCache },
+} as const;
+
+const moduleFile = 'memcache.py';
+const moduleScript = asset(import.meta.url, 'scripts/memcache_tls.py');
+
+const serverFor = ({ kind }: Scope) => cacheServers[kind === 'Keystone' ? 'keystone' : 'services'];
+
+/** The same directory as in `opensslErrorWorkaround`, because both set `PYTHONPATH`. */
+const moduleDirectory = ({ kind }: Scope): string => `/etc/${kind.toLowerCase()}`;
+
+function certificateRef(scope: Scope, key: string): SecretValueRef {
+  const { kind, name } = scope.dependency('cache');
+  const secret = managedResourceName({ name }, serverFor(scope).certificate);
+  return { secret, key, owner: `${kind}/${name}`, encoding: 'pem' };
+}
+
+/** A client switches to TLS once its certificate exists. A missing Memcached or Secret never switches it back. */
+const isCacheTlsEnabled = cachedPerContext((scope: Scope): boolean => {
+  const { object } = scope.dependency('cache');
+  if (object !== undefined && !isHardened(object.spec)) return false;
+  if (getCachedSecret(scope, managedResourceName(scope, 'config'))?.digests[moduleFile] !== undefined) return true;
+  return object !== undefined && secretDigest(scope, certificateRef(scope, 'tls.crt')) !== undefined;
+});
+
+/** Returns `host:port` of the Memcached server that the service may use. */
+export function memcachedAddress(scope: Scope): string {
+  const port = isCacheTlsEnabled(scope) ? serverFor(scope).port : plainCachePort;
+  return `${scope.dependency('cache').name}.${scope.namespace}.svc:${port}`;
+}
+
+/** Returns the client certificate and the Python module that presents it, as files for the `-config` Secret. */
+export function cacheClientFiles(scope: Scope): FileTemplates {
+  if (!isCacheTlsEnabled(scope)) return {};
+  const pemFiles = ['ca.crt', 'tls.crt', 'tls.key'].map((key) => [`memcached-${key}`, [certificateRef(scope, key)]]);
+  return { [moduleFile]: [moduleScript], ...Object.fromEntries(pemFiles) };
+}
+
+/** Returns the mounts of `cacheClientFiles`. A container without them gets only cache misses. */
+export function cacheClientMounts(scope: Scope): ContainerMount[] {
+  const secret = managedResourceName(scope, 'config');
+  const directory = moduleDirectory(scope);
+  return Object.keys(cacheClientFiles(scope)).map((file) => ({ path: `${directory}/${file}`, secret, file }));
+}
+
+/** Returns the environment variables with which Python finds the module in `cacheClientMounts`. */
+export function cacheClientEnv(scope: Scope): Readonly<Record<string, string>> | undefined {
+  return isCacheTlsEnabled(scope) ? { PYTHONPATH: moduleDirectory(scope) } : undefined;
+}

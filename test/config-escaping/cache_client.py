@@ -1,0 +1,83 @@
+"""Clients for the servers of local-cloud.ts.
+
+Usage: cache_client.py FUNCTION. Reads the arguments as a JSON list, and prints the result as JSON.
+"""
+
+import json
+import socket
+import ssl
+import sys
+import tempfile
+import time
+import urllib.request
+
+TOKENS = "https://cloud-keystone-api.default.svc:13000/v3/auth/tokens"
+URLS = {"Keystone": TOKENS, "Placement": "https://cloud-placement-api.default.svc:13778/resource_classes"}
+
+
+def api_context():
+    return ssl.create_default_context(cafile="/etc/openstack/apis.crt")
+
+
+def log_in(password):
+    admin = {"name": "admin", "domain": {"id": "default"}}
+    identity = {"methods": ["password"], "password": {"user": {**admin, "password": password}}}
+    body = json.dumps({"auth": {"identity": identity, "scope": {"project": admin}}}).encode()
+    request = urllib.request.Request(TOKENS, body, {"Content-Type": "application/json"})
+    return urllib.request.urlopen(request, context=api_context()).headers["X-Subject-Token"]
+
+
+def validate(api, token, count):
+    """Sends requests for which the API validates the token. Returns the duration of each in milliseconds."""
+    headers = {"X-Auth-Token": token, "X-Subject-Token": token, "OpenStack-API-Version": "placement 1.2"}
+    context, durations = api_context(), []
+    for _ in range(count):
+        start = time.perf_counter()
+        urllib.request.urlopen(urllib.request.Request(URLS[api], headers=headers), context=context).read()
+        durations.append((time.perf_counter() - start) * 1000)
+    return durations
+
+
+def count_hits(port, identity):
+    """Returns Memcached's hit count, or None if it refuses the client.
+
+    `identity` is None for no TLS, "" for no certificate, or a certificate and its key. The client accepts any server,
+    so that only the server can cause a refusal.
+    """
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    if identity:
+        with tempfile.NamedTemporaryFile(buffering=0) as file:
+            file.write(identity.encode())
+            context.load_cert_chain(file.name)
+    try:
+        connection = socket.create_connection(("127.0.0.1", port))
+        if identity is not None:
+            connection = context.wrap_socket(connection)
+        connection.sendall(b"stats\r\n")
+        return next((int(line.split()[2]) for line in connection.makefile("rb") if b" get_hits " in line), None)
+    except OSError:
+        return None
+
+
+def use_cache(config, options):
+    """Returns the length of a value that oslo.cache reads, or None for a miss. With `write`, it stores one first."""
+    if options.get("eventlet"):
+        import eventlet
+
+        eventlet.monkey_patch()
+    from oslo_cache import core
+    from oslo_config import cfg
+
+    core.configure(cfg.CONF)
+    cfg.CONF([], default_config_files=[config])
+    if "server" in options:
+        cfg.CONF.set_override("memcache_servers", [options["server"]], "cache")
+    region = core.configure_cache_region(cfg.CONF, core.create_region())
+    if "write" in options:
+        region.set("key", "x" * options["write"])
+    value = region.get("key")
+    return len(value) if value else None
+
+
+print(json.dumps(globals()[sys.argv[1]](*json.load(sys.stdin))))

@@ -1,0 +1,90 @@
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { Builtin } from '../../src/kube/object.ts';
+import { defaultRelease, supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
+import { createTestCluster, namespace } from '../support/test-cluster.ts';
+import { createLocalCloud, type LocalCloud } from './local-cloud.ts';
+
+const ports = { plain: 11211, Placement: 11212, Keystone: 11213 };
+
+/** Returns the client certificate and key that a service holds. */
+function identityOf(cloud: LocalCloud, service: string): string {
+  const files = cloud.secret(`cloud-${service.toLowerCase()}-config`);
+  return `${files['memcached-tls.crt']}\n${files['memcached-tls.key']}`;
+}
+
+const countHits = (cloud: LocalCloud, port: number, identity: string | null) =>
+  cloud.call<number | null>('placement-api', 'count_hits', port, identity);
+
+function useCache(cloud: LocalCloud, pod: string, options: { write?: number; eventlet?: true; server?: string }) {
+  const [service] = pod.split('-');
+  return cloud.call<number | null>(pod, 'use_cache', `/etc/${service}/${service}.conf`, options);
+}
+
+describe.each(Object.keys(supportedReleases))('Memcached of a new %s control plane', (release) => {
+  let cloud: LocalCloud;
+  beforeAll(async () => {
+    cloud = await createLocalCloud(await createTestCluster(), { release, securityProfile: 'Hardened' });
+    await cloud.start('memcached');
+  });
+  afterAll(() => cloud.stop());
+
+  it('has hits for each token validation in Keystone and in keystonemiddleware', async () => {
+    await cloud.startApis();
+    const token = await cloud.call(
+      'placement-api',
+      'log_in',
+      cloud.secret('cloud-keystone-admin-password')['password'],
+    );
+    for (const api of ['Keystone', 'Placement'] as const) {
+      const hitsAfter = async (requests: number) => {
+        await cloud.call('placement-api', 'validate', api, token, requests);
+        return Number(await countHits(cloud, ports[api], identityOf(cloud, api)));
+      };
+      const before = await hitsAfter(1);
+      expect((await hitsAfter(5)) - before, api).toBeGreaterThanOrEqual(5);
+    }
+  });
+
+  it('serves oslo.cache with and without eventlet, and keeps the values of Nova from Keystone', async () => {
+    expect(await useCache(cloud, 'nova-conductor', { write: 200_000, eventlet: true })).toBe(200_000);
+    expect(await useCache(cloud, 'nova-api', {})).toBe(200_000);
+    expect(await useCache(cloud, 'keystone-api', {})).toBeNull();
+  });
+
+  it('causes a cache miss if the certificate does not match the host name, or if the server is down', async () => {
+    for (const server of [`localhost:${ports.Placement}`, 'cloud-memcached.default.svc:1'])
+      expect(await useCache(cloud, 'nova-api', { write: 1, server })).toBeNull();
+  });
+
+  it('accepts only the certificate of each server', async () => {
+    const clients = {
+      plain: null,
+      anonymous: '',
+      Placement: identityOf(cloud, 'placement'),
+      Keystone: identityOf(cloud, 'keystone'),
+    };
+    const accepted: string[] = [];
+    for (const port of Object.values(ports)) {
+      for (const [name, identity] of Object.entries(clients))
+        if ((await countHits(cloud, port, identity)) !== null) accepted.push(`${name} on ${port}`);
+    }
+    expect(accepted).toEqual(['Placement on 11212', 'Keystone on 11213']);
+  });
+});
+
+it('shares one cache between the old and new Keystone Pods during the switch to client certificates', async () => {
+  const cluster = await createTestCluster();
+  const cloud = await createLocalCloud(cluster, { release: defaultRelease, securityProfile: 'Legacy' });
+  onTestFinished(() => cloud.stop());
+  const patch = { spec: { securityProfile: 'Hardened' } };
+  await cluster.admin.mergePatch(cluster.typeOf('OpenStackControlPlane'), { namespace, name: 'cloud' }, patch);
+  const hasTwoPods = (name: string) => cluster.get(Builtin.Deployment, name)?.status?.replicas === 2;
+  expect(await cluster.clock.advanceUntil(() => ['cloud-memcached', 'cloud-keystone-api'].every(hasTwoPods))).toBe(
+    true,
+  );
+  await cloud.start('memcached');
+
+  expect(await countHits(cloud, ports.plain, null)).toBe(0);
+  expect(await useCache(cloud, 'keystone-api', { write: 3 })).toBe(3);
+  expect(await countHits(cloud, ports.plain, null)).toBe(1);
+});
