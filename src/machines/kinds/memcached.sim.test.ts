@@ -63,6 +63,14 @@ it("copies the key of Keystone's cache only to Keystone, and the other key only 
   expect(holdersOf('memcached-tls')).toEqual(['memcached-tls', 'placement-config']);
 });
 
+it('admits only Keystone to its server, even without spec.networkPolicy', async () => {
+  const { get } = await start(stack('Hardened'));
+  const { ingress } = get(Builtin.NetworkPolicy, 'memcached')!['spec'] as { ingress: { ports?: { port: number }[] }[] };
+  expect(ingress.filter(({ ports }) => ports?.some(({ port }) => port === 11213))).toMatchObject([
+    { from: [{ podSelector: { matchExpressions: [{ operator: 'In', values: ['keystone'] }] } }] },
+  ]);
+});
+
 it('keeps the plain port open until all Keystone Pods have a certificate', async () => {
   const cloud = await start(stack('Legacy'));
   const pause = (value: string | null) =>
