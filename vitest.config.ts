@@ -130,6 +130,7 @@ const integration: ProjectOptions[] = [
         'lost-node',
         'memory-limit',
         'mutating-policy',
+        'node-access',
         'outage-reporting',
         'pod-admission',
       ],

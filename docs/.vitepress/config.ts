@@ -108,6 +108,7 @@ export default defineConfig({
           page('Configure TLS', '/secure/tls'),
           page('Enable network policies', '/secure/network-policies'),
           page('Use least-privilege credentials', '/secure/least-privilege'),
+          page('Secure the compute nodes', '/secure/compute-nodes'),
           page('Restrict container images', '/secure/restrict-images'),
           page('Rotate passwords and keys', '/secure/rotate-credentials'),
         ],

@@ -26,6 +26,28 @@ function writeConfig(service: string, file: string, leastPrivilege = false) {
   return { path: join(directory, file), preload };
 }
 
+const id = '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77';
+
+/** Requests that the role `service` does not permit, with a policy rule, and whether a compute node may send them. */
+const nodeRequests = {
+  neutron: [
+    [`GET /floatingips?port_id=${id}`, 'get_floatingip', true],
+    [`GET /networks/${id}`, 'get_network:provider:physical_network', true],
+    [`GET /ports/${id}`, 'get_port:resource_request', true],
+    [`DELETE /networks/${id}`, 'delete_network', false],
+    ['GET /routers', 'get_router', false],
+  ],
+  cinder: [
+    [`GET /volumes/${id}`, 'volume:get', true],
+    [`DELETE /volumes/${id}`, 'volume:delete', true],
+    [`DELETE /attachments/${id}`, 'volume:attachment_delete', true],
+    [`POST /attachments/${id}/action`, 'volume:attachment_complete', true],
+    [`GET /volumes/${id}?_method=PUT`, 'volume:update', false],
+    ['GET /volumes/detail', 'volume:get_all', false],
+    [`DELETE /backups/${id}`, 'backup:delete', false],
+  ],
+} as const;
+
 describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
   async function run(script: string, args: readonly string[], input = ''): Promise<unknown> {
     const command = [pythonPathForRelease(release), join(import.meta.dirname, script), ...args];
@@ -48,6 +70,18 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     expect(sent.filter(({ request }) => !/ https:[^ ]+\.(internal|svc)\b/.test(request))).toEqual([]);
     expect(sent.filter(({ ca }) => ca !== '/etc/openstack/apis.crt')).toEqual([]);
   });
+
+  it.each(Object.entries(nodeRequests))(
+    '%s admits only the listed requests of compute nodes',
+    async (service, rows) => {
+      const { path, preload } = writeConfig(service, `${service}.conf`);
+      const input = ['service,compute-node', 'service'].flatMap((roles) =>
+        rows.map(([request, rule]) => [roles, request, rule]),
+      );
+      const results = await run('node_requests.py', [service, path, preload], JSON.stringify(input));
+      expect(results).toEqual([...rows.map(([, , isAllowed]) => isAllowed), ...rows.map(() => false)]);
+    },
+  );
 
   const listRoles = (overrides: object) =>
     run('barbican_roles.py', [writeConfig('barbican', 'barbican.conf').path], JSON.stringify(overrides));

@@ -51,6 +51,8 @@ export interface OperatorDeclaration<Annotations> {
   readonly secretEncodings?: Partial<SecretEncodings>;
   /** The generated Secrets whose certificates the cache parses, by managed resource ID. */
   readonly certificateSecrets?: ReadonlyMap<string, CertificateSecret>;
+  /** The key of a node label. Unprivileged Pods prefer the nodes without it. */
+  readonly avoidedNodeLabel?: string;
   /** The types of kind-specific conditions that are exported as metrics. */
   readonly conditionsInMetrics?: readonly string[];
   /** The command of a kubectl plugin with the subcommands `adopt`, `resume` and `why`. Messages recommend it. */

@@ -68,6 +68,8 @@ export const openStackOperator = defineOperator({
   jobOutputs: Object.values(jobOutputPatterns),
   secretEncodings,
   certificateSecrets,
+  // A node can read the Secrets of its Pods, and compute nodes run untrusted code.
+  avoidedNodeLabel: `${API_GROUP}/compute`,
   conditionsInMetrics: [
     'ComputesAvailable',
     'NodesDrainable',

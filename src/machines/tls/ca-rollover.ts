@@ -30,7 +30,7 @@ export interface CARolloverOptions<Spec> {
    * A prefix for the workflow name, as in `ClusterCARollover`. Set it if a kind has several CAs, so that their
    * workflows and guards have unique names.
    */
-  readonly qualifier?: 'Cluster' | 'Console' | 'Libvirt' | 'QEMU';
+  readonly qualifier?: 'Chassis' | 'Cluster' | 'Console' | 'Libvirt' | 'QEMU';
   /**
    * Set if the Pods reload the Secret without a restart. The operator cannot observe a reload, so each state lasts
    * until the Secret has been unchanged for this many milliseconds.

@@ -15,6 +15,8 @@ export const CertificateSecretID = {
   libvirtCA: 'libvirt-tls-ca',
   qemu: 'qemu-tls',
   qemuCA: 'qemu-tls-ca',
+  chassis: 'chassis',
+  chassisCA: 'chassis-ca',
 } as const;
 
 /**

@@ -20,7 +20,7 @@ interface InternalCertificateOptions<Spec> extends CARolloverOptions<Spec> {
    * The name suffix of the certificate's Secret. Rotation requests use the same name. The CA's Secret has the suffix
    * `<id>-ca`.
    */
-  readonly id: 'tls' | 'transport' | 'libvirt-tls' | 'qemu-tls';
+  readonly id: 'tls' | 'transport' | 'libvirt-tls' | 'qemu-tls' | 'chassis';
   readonly usage: Exclude<CertificateRequest['usage'], 'ca'>;
   readonly dnsNames?: (scope: RenderContext<Spec>) => readonly string[];
   /**

@@ -60,7 +60,11 @@ export function certificateIDsByKey(
   const files = keys.filter((key) => data[key]?.startsWith(certificatePrefix)).slice(0, maxCertificateFiles);
   if (files.length === 0) return undefined;
   return Object.fromEntries(
-    files.map((key) => [key, parseCertificates(data[key]).map(toCertificateView).map(certificateID)]),
+    files.map((key) => {
+      const all = parseCertificates(data[key]).map(toCertificateView);
+      // A Pod presents the CAs that follow a leaf certificate, but does not necessarily trust them.
+      return [key, (all[0]?.isCA === false ? all.slice(0, 1) : all).map(certificateID)];
+    }),
   );
 }
 

@@ -350,7 +350,7 @@ describe('Instances on two compute nodes', () => {
     const extraConfig = [{ file: 'nova.conf', section: 'DEFAULT', key: 'sync_power_state_interval', value }];
     await expectNoReboot([first, second], async () => {
       await rollOut('compute-node', () => patchSpec({ nova: { extraConfig } }));
-      await rollOut('compute-node', () => plugin('rotate', nova, 'service-password'));
+      await rollOut('compute-node', () => plugin('rotate', nova, 'node-user'));
     });
     expect(await listPodRuns('libvirt')).toEqual(pods);
   });

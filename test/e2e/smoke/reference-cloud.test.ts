@@ -76,7 +76,9 @@ describe('A new reference cloud', () => {
     // A catalog Job that starts before the Gateway has accepted the routes runs again to publish its endpoint. The
     // operator checks the application credential after each registration.
     const repeated = jobs.filter((job, index) => jobs.indexOf(job) !== index);
-    expect(repeated.filter((job) => !/-(bootstrap|endpoint-create|app-credential-\w+)$/.test(job))).toEqual([]);
+    expect(repeated.filter((job) => !/-(bootstrap|endpoint-create|(app-credential|node-user)-\w+)$/.test(job))).toEqual(
+      [],
+    );
     expect(repeated).toEqual([...new Set(repeated)]);
     const replicaSets = await listObjects(namespace, 'replicasets');
     const deployments = replicaSets.map(({ metadata }) => metadata.ownerReferences?.[0]?.name);

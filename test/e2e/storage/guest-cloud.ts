@@ -14,15 +14,20 @@ import { waitForMigrationCertificates } from '../guest/libvirt.ts';
 import { startCeph } from '../support/ceph.ts';
 import { waitFor } from '../support/kubectl.ts';
 
-/** Makes nova-compute enforce the recorded power states within seconds of its start, instead of minutes. */
-const extraConfig = Object.entries({ sync_power_state_interval: '10', periodic_fuzzy_delay: '0' }).map(
-  ([key, value]) => ({
-    file: 'nova.conf',
-    section: 'DEFAULT',
-    key,
-    value,
-  }),
-);
+/**
+ * Makes nova-compute enforce the recorded power states within seconds of its start, instead of minutes. It also confirms
+ * migrations itself, for which it has no token of a user.
+ */
+const extraConfig = Object.entries({
+  sync_power_state_interval: '10',
+  periodic_fuzzy_delay: '0',
+  resize_confirm_window: '1',
+}).map(([key, value]) => ({
+  file: 'nova.conf',
+  section: 'DEFAULT',
+  key,
+  value,
+}));
 
 export function ensureCephCloud(): Promise<void> {
   return ensureCloud(async () => ({

@@ -3,6 +3,8 @@ import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { RealCeph } from '../../support/real-ceph.ts';
 import {
   api,
+  cloudName,
+  computeNodes,
   connectHostToExternalNetwork,
   deleteInstance,
   namespace,
@@ -10,11 +12,33 @@ import {
   tempestGuestFlags,
 } from '../guest/cloud.ts';
 import { dumpClusterState } from '../support/dump.ts';
+import { waitForMigrationCertificates } from '../guest/libvirt.ts';
 import { kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
 import { runTempest } from '../support/tempest.ts';
-import { bootGuest, create, ensureCephCloud, liveMigrate, waitForStatus, type Guest } from './guest-cloud.ts';
+import {
+  bootGuest,
+  create,
+  ensureCephCloud,
+  getServer,
+  liveMigrate,
+  waitForStatus,
+  type Guest,
+} from './guest-cloud.ts';
 
 const readChecksum = 'echo 3 >/proc/sys/vm/drop_caches; head -c 4194304 /dev/vdb | sha256sum';
+
+/** Calls Cinder as a periodic task of nova-compute does. Prints the volume's status and its number of attachments. */
+const backgroundCalls = `import sys
+from nova import config, context, objects
+objects.register_all()
+from nova.volume import cinder
+config.parse_args(['nova'], configure_db=False, init_rpc=False)
+api, task, (volume, server) = cinder.API(), context.get_admin_context(), sys.argv[1:]
+attachment = api.attachment_create(task, volume, server)['id']
+api.attachment_get(task, attachment)
+api.attachment_delete(task, attachment)
+found = api.get(task, volume)
+print(found['status'], len(found['attachments']))`;
 
 let ceph: RealCeph;
 let imageId: string;
@@ -58,6 +82,64 @@ function parentOf(rbdImage: string): string {
   };
   return `${parent?.pool}/${parent?.image}`;
 }
+
+describe('A compute node', () => {
+  const runIn = async (component: string, container: string, script: string) => {
+    const [pod] = await listObjects(namespace, 'pods', '-l', `app.kubernetes.io/component=${component}`);
+    return kubectl(['exec', '-n', namespace, pod?.metadata.name ?? '', '-c', container, '--', 'sh', '-ec', script]);
+  };
+  const runInCompute = (script: string) => runIn('compute-node', 'nova-compute', script);
+
+  it('has a Keystone user without the role admin', async () => {
+    const name = (await runInCompute("sed -n 's/^username = //p' /etc/nova/nova.conf | sort -u")).trim();
+    type Assignments = { role_assignments: Record<'user' | 'role', { name: string }>[] };
+    const all = await api<Assignments>('identity', 'GET', '/role_assignments?effective&include_names');
+    const roles = all.role_assignments.filter(({ user }) => user.name === name).map(({ role }) => role.name);
+    expect(roles.toSorted()).toEqual(['compute-node', 'service']);
+  });
+
+  it("has a certificate that only OVN's southbound database accepts", async () => {
+    const archive = await runIn('controller', 'ovn-controller', 'tar -cC /etc/ovn tls.key tls.crt ca.crt | base64');
+    // Connect from the database's own Pod, so that no NetworkPolicy can cause the rejection.
+    const connect = (id: string, port: number) => {
+      const script = `cd $(mktemp -d); base64 -d | tar -x; ovsdb-client -p tls.key -c tls.crt -C ca.crt list-dbs ssl:127.0.0.1:${port}`;
+      return kubectl(['exec', '-i', '-n', namespace, `${cloudName}-ovn-${id}-0`, '--', 'sh', '-ec', script], archive);
+    };
+    expect(await connect('sb-db', 6642)).toContain('OVN_Southbound');
+    await expect(connect('nb-db', 6641)).rejects.toThrow(/unknown ca|Connection reset|Broken pipe/);
+  });
+
+  it('can copy disks through SSH, and cannot run other commands', async () => {
+    await waitForMigrationCertificates();
+    const [host, directory] = ['$OS_DEFAULT__MY_IP', '/var/lib/nova/instances/copy'];
+    const copy = `cd /tmp; echo data >sent; ssh ${host} mkdir -p ${directory}; scp -O -C -r sent ${host}:${directory}/disk
+      scp -O -r ${host}:${directory}/disk received; ssh ${host} rm -rf ${directory}; cat received`;
+    expect((await runInCompute(copy)).trim()).toBe('data');
+    await expect(runInCompute(`ssh ${host} id`)).rejects.toThrow('only copies instance disks');
+    await expect(runInCompute(`scp ${host}:/etc/passwd /tmp`)).rejects.toThrow();
+  });
+
+  it("confirms a cold migration with its own credential, and updates another project's attachments", async () => {
+    const guest = await bootGuest('cold');
+    const volumeId = await create('volume', { size: 1 });
+    await withVolume(guest, volumeId, async () => {
+      const checksum = await writeVolume(guest);
+      await api('compute', 'POST', `/servers/${guest.id}/action`, { migrate: null });
+      const isConfirmed = async () => {
+        const server = await getServer(guest.id);
+        expect(server['status']).not.toBe('ERROR');
+        return server['status'] === 'ACTIVE' && server['OS-EXT-SRV-ATTR:host'] === computeNodes[1];
+      };
+      await waitFor('the confirmation of the migration', 300, isConfirmed, 2000);
+      expect(await guest.run(readChecksum)).toBe(checksum);
+      expect(JSON.stringify((await getServer(guest.id))['addresses'])).toContain('floating');
+      expect(await runInCompute(`python3 - ${volumeId} ${guest.id} <<'END'\n${backgroundCalls}\nEND`)).toContain(
+        'in-use 1',
+      );
+    });
+    await deleteInstance(guest);
+  });
+});
 
 describe('An instance on Ceph', () => {
   it('boots from a clone of the image, and keeps its disk and its volume during a live migration', async () => {

@@ -6,6 +6,7 @@ import { Builtin, refOf } from '../../../kube/object.ts';
 import { Label } from '../../../machines/engine/annotations.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import type { BackupStorage } from '../../../machines/openstack/backup/spec.ts';
+import { openStackOperator } from '../../../machines/openstack/operator.ts';
 import { archiveCommand, baseContainer, listReleases } from '../../../machines/openstack/backup/archive.ts';
 import { jobPodMetadata, restrictedPodSpec } from '../../../machines/resources/pods/pod-spec.ts';
 import {
@@ -127,7 +128,11 @@ async function buildListJob(
     image: containers?.[0]?.image ?? '',
   };
   const labels = { [Label.name]: 'openstack-backup-list', [Label.component]: 'list' };
-  const scope = { podDefaults: () => ({}), settings: { pullSecret: imagePullSecrets?.[0]?.name } };
+  const scope = {
+    operator: openStackOperator,
+    podDefaults: () => ({}),
+    settings: { pullSecret: imagePullSecrets?.[0]?.name },
+  };
   return {
     apiVersion: 'batch/v1',
     kind: 'Job',

@@ -1,6 +1,8 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { caFileName } from '../../../machines/tls/server-tls.ts';
 import { keystoneApiUrl, keystoneUid } from '../../../machines/openstack/service/identity.ts';
+import { openStackOperator } from '../../../machines/openstack/operator.ts';
+import { preferredNodes } from '../../../machines/resources/pods/pod-spec.ts';
 import type { TlsSpec } from '../../../machines/tls/tls-spec.ts';
 
 type Container = V1PodSpec['containers'][number];
@@ -52,6 +54,7 @@ export function adminClientPodSpec(
     restartPolicy: 'Never',
     automountServiceAccountToken: false,
     enableServiceLinks: false,
+    ...preferredNodes(openStackOperator),
     securityContext: {
       runAsNonRoot: true,
       runAsUser: keystoneUid,

@@ -9,6 +9,7 @@ import { middlewareSections } from '../../openstack/config/component-config.ts';
 import { defineOpenStackService } from '../../openstack/service/define-service.ts';
 import { castellanRestrictedOptions } from '../../openstack/config/forbidden-options.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
+import { allowNodeRequests } from '../../openstack/credentials/node-user.ts';
 import {
   configFileMounts,
   kollaVenvBinary,
@@ -29,6 +30,16 @@ const useInternalKeystoneScript = asset(import.meta.url, 'scripts/use_internal_k
 const runServiceScript = asset(import.meta.url, 'scripts/run_service.py');
 const hasHeartbeatsScript = asset(import.meta.url, 'scripts/has_heartbeats.sh');
 const auditScript = asset(import.meta.url, 'scripts/audit_volumes.py');
+
+/**
+ * The requests that nova-compute sends without the token of a user: when it confirms a resize, offloads a shelved
+ * instance, or completes a deletion or a reboot in the background. Source: `nova/compute/manager.py`.
+ */
+const nodeRequestsScript = allowNodeRequests(
+  '(GET|POST|PUT|DELETE) /attachments(/detail|/ID|/ID/action)?',
+  'GET /volumes/ID(/encryption)?',
+  'DELETE /volumes/ID',
+);
 
 const ceph = defineCephClient<CinderSpec>({
   users: {
@@ -104,7 +115,7 @@ export const cinder = defineOpenStackService({
     port: cinderApiPort,
     wsgi: 'cinder.wsgi.api:application',
     healthPath: '/healthcheck',
-    preload: [loadPolicyScript, useInternalKeystoneScript].join('\n'),
+    preload: [loadPolicyScript, nodeRequestsScript, useInternalKeystoneScript].join('\n'),
   },
   workers: {
     scheduler: {

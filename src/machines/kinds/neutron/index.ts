@@ -19,6 +19,7 @@ import {
   ovnClientLivenessProbe,
   ovnConfigSection,
 } from '../../openstack/nodes/ovn-client.ts';
+import { allowNodeRequests } from '../../openstack/credentials/node-user.ts';
 import { dependencyRefField, hostNameField } from '../../openstack/config/spec-fields.ts';
 import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../openstack/config/timeouts.ts';
 import { sizeApiWorkers } from '../../openstack/service/api-workers.ts';
@@ -42,6 +43,12 @@ export const activateMigratedPortScript = asset(import.meta.url, 'scripts/activa
  * the cache, Neutron assigns events to a stopped process for up to 60 s, and those events are lost.
  */
 export const reloadHashRingScript = asset(import.meta.url, 'scripts/reload_hash_ring.py');
+
+/** The requests that nova-compute sends without the token of a user. Source: `nova/network/neutron.py`. */
+const nodeRequestsScript = allowNodeRequests(
+  'GET /(floatingips|networks|ports|subnets)(/ID)?',
+  '(PUT|DELETE) /ports/ID',
+);
 
 const fields = {
   ovnRef: dependencyRefField('OVNNetwork', 'ovn'),
@@ -112,7 +119,13 @@ export const neutron = defineOpenStackService({
     healthPath: '/healthcheck',
     needsStartTime: true,
     workers: apiWorkerProfile,
-    preload: [loadPolicyScript, reconnectQuicklyScript, activateMigratedPortScript, reloadHashRingScript].join('\n'),
+    preload: [
+      loadPolicyScript,
+      nodeRequestsScript,
+      reconnectQuicklyScript,
+      activateMigratedPortScript,
+      reloadHashRingScript,
+    ].join('\n'),
     container: (scope, { liveness }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], liveness),
       env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
@@ -152,7 +165,9 @@ export const neutron = defineOpenStackService({
   config: { '/etc/neutron/neutron.conf': neutronSections, '/etc/neutron/plugins/ml2/ml2_conf.ini': ml2Sections },
   optionReaders: { [middlewareSections]: ['server'] },
   configBlocker: checkOvnAddresses,
-  files: (scope) => ({ ...ovnClientCertificateFiles(getOvnConnectionInfo(scope)), ...metadataAgentConfigFiles(scope) }),
+  // Metadata agents that version 0.1.0 created mount their files from the `-config` Secret.
+  files: (scope) => ({ ...metadataAgentConfigFiles(scope), ...ovnClientCertificateFiles(getOvnConnectionInfo(scope)) }),
+  nodeFiles: metadataAgentConfigFiles,
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
   restrictedOptions: [neutronRestrictedOptions],
   stepDescriptions: {

@@ -8,6 +8,7 @@ import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '.
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import {
   getOvnConnectionInfo,
+  ovnClientCertificateFiles,
   ovnClientCertificatePaths,
   ovnClientLivenessProbe,
   ovnConfigSection,
@@ -43,10 +44,7 @@ const novaMetadataTlsOptions = {
   auth_ca_cert: caFilePath('apis'),
 };
 
-/**
- * Returns the metadata agent's files for the `-config` Secret. The agent has a separate configuration file, so that the
- * database password never reaches a node.
- */
+/** Returns the metadata agent's files for the `-node-config` Secret. */
 export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: RenderContext<Spec>): FileTemplates {
   const { novaMetadataProtocol: protocol = shouldClientsUseTls(scope.cr.spec) ? 'https' : 'http' } = scope.cr.spec;
   return {
@@ -67,6 +65,7 @@ export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: 
       ovn: ovnConfigSection(getOvnConnectionInfo(scope), 'sb'),
       oslo_concurrency: { lock_path: '/tmp/locks' },
     }),
+    ...ovnClientCertificateFiles(getOvnConnectionInfo(scope), 'chassis'),
     ...opensslErrorWorkaroundFiles,
   };
 }

@@ -36,7 +36,7 @@ export function withComputePolicyDigest(scope: RenderContext<PolicySpec>, config
   return computeReadsPolicy(scope.cr.spec) ? withPolicyDigest(scope, configDigest) : configDigest;
 }
 
-/** Returns the files, apart from `nova.conf`, that the nova-compute Pods read from the `-config` Secret. */
+/** Returns the files, apart from `nova.conf`, that the nova-compute Pods read from the `-node-config` Secret. */
 export function computeNodeConfigFiles<Spec extends ComputeNodeSpec>(scope: RenderContext<Spec>): FileTemplates {
   return {
     ...renderKollaConfigJsonFiles([novaComputeContainer(scope, [], defaultGroupName)]),
@@ -111,6 +111,7 @@ function novaComputeContainer(
       OS_DEFAULT__HOST: { fieldPath: 'spec.nodeName' },
       OS_DEFAULT__MY_IP: { fieldPath: 'status.hostIP' },
       ...computeLauncher.env,
+      USE_SCP_PROTOCOL: 'true',
       // Migrations and resizes that involve this host can finish during the sleep.
       ...shutdownEnv(scope, 30),
       ...sslWorkaround.env,

@@ -28,6 +28,7 @@ import { relaxedGcScript } from '../../openstack/service/service-container.ts';
 import { apiCallTimeoutOptions } from '../../openstack/config/timeouts.ts';
 import { uwsgiConfigFiles } from '../../openstack/service/uwsgi.ts';
 import { opensslErrorWorkaroundFiles } from '../../openstack/pods/openssl-workaround.ts';
+import { nodeAuthOptions } from '../../openstack/credentials/node-user.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { metadataProxySecret, neutronApiUrl } from '../neutron/client.ts';
 import { novaBrokerAccess } from './broker-access.ts';
@@ -97,10 +98,13 @@ function pinnedNeutronEndpoint<Spec extends NovaConfigSpec>(scope: RenderContext
  * The unreachable Cinder URL ends in `/v3`, because Nova parses the API version from it. It contains
  * `cinder-is-not-deployed`, because users see the URL in the error when they request a volume.
  */
-function optionalServiceSections<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): IniSections {
+function optionalServiceSections<Spec extends NovaConfigSpec>(
+  scope: RenderContext<Spec>,
+  login: IniSections[string],
+): IniSections {
   const unreachableUrl = 'http://127.0.0.1:9';
   return {
-    cinder: cinderSection(scope) ?? { endpoint_template: `${unreachableUrl}/cinder-is-not-deployed/v3` },
+    cinder: cinderSection(scope, login) ?? { endpoint_template: `${unreachableUrl}/cinder-is-not-deployed/v3` },
     cyborg: { endpoint_override: unreachableUrl },
     manila: { endpoint_override: unreachableUrl },
   };
@@ -130,7 +134,6 @@ function computeConfigFiles(spec: NovaConfigSpec, sections: IniSections): FileTe
 export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): FileTemplates {
   const database = getServiceDatabase(scope, novaDatabaseNames);
   const actualDatabaseName = (name: string): string => database.names[novaDatabaseNames.indexOf(name)] ?? name;
-  const { virtType } = scope.cr.spec;
   const neutron = scope.dependency('network').name;
   const metadataSecret: SecretTemplate = [
     {
@@ -140,33 +143,10 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
       encoding: 'ini',
     },
   ];
-  const authOptions = { ...keystoneAuthOptions(scope, 'nova'), ...apiCallTimeoutOptions(scope, 15) };
-  const internalInterface = { valid_interfaces: 'internal' };
-  const neutronOptions = { ...authOptions, ...internalInterface, ...pinnedNeutronEndpoint(scope) };
-  // These options are for the APIs that Nova calls with the token of the user.
-  const userTokenOptions = {
-    region_name: getKeystoneRegion(scope),
-    ...internalInterface,
-    ...apiCAFileOption(scope),
-    ...apiCallTimeoutOptions(scope, 15),
-  };
-  const sharedSections: IniSections = {
-    service_user: { ...authOptions, send_service_user_token: true },
-    // Nova authenticates to other services as its own service user. It therefore works even before their Keystone users
-    // exist.
-    placement: { ...authOptions, ...internalInterface },
-    glance: userTokenOptions,
-    ...barbicanSectionsWithServiceToken(scope),
-    upgrade_levels: { compute: 'auto' },
-    ...optionalServiceSections(scope),
-    ...messagingConfigSections(scope),
-    ...commonOsloSections,
-  };
-  const defaultSection = {
-    use_stderr: true,
-    state_path: '/var/lib/nova',
-    transport_url: messagingTransportUrl(scope, novaBrokerAccess),
-  };
+  const { defaultSection, neutronOptions, userTokenOptions, sharedSections } = sharedConfig(
+    scope,
+    keystoneAuthOptions(scope, 'nova'),
+  );
   return {
     ...renderComponentConfigs(scope, 'nova.conf', novaOptionReaders, novaControlComponents, {
       DEFAULT: { ...defaultSection, allow_resize_to_same_host: true },
@@ -184,25 +164,8 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
       vnc: proxyVncConfigSection(scope.cr.spec),
       ...sharedSections,
     }),
-    // nova-compute gets a separate configuration file, because compute nodes must not receive database credentials.
-    ...computeConfigFiles(scope.cr.spec, {
-      DEFAULT: {
-        ...defaultSection,
-        transport_url: messagingTransportUrl(scope, novaBrokerAccess, 'compute'),
-        compute_driver: virtType === 'fake' ? 'fake.FakeDriverWithoutFakeNodes' : 'libvirt.LibvirtDriver',
-        ...(virtType === 'fake' ? {} : { resume_guests_state_on_host_boot: true }),
-      },
-      ...(virtType === 'fake' ? {} : libvirtConfigSections(scope.cr.spec)),
-      // Give nova-compute a longer timeout for calls to Neutron. Creating and binding ports can be slow, and the wait
-      // does not block other requests.
-      neutron: { ...neutronOptions, ...apiCallTimeoutOptions(scope, 120) },
-      vnc: computeVncConfigSection(scope.cr.spec),
-      ...sharedSections,
-      glance: { ...sharedSections['glance'], ...apiCallTimeoutOptions(scope, 600) },
-    }),
-    ...(virtType === 'fake'
-      ? fakeChassisCertificateFiles(scope)
-      : { ...computeNodeConfigFiles(scope), ...libvirtConfigFiles(scope) }),
+    // Fake compute hosts mount these files from this Secret, and so do node agents that version 0.1.0 created.
+    ...renderNovaNodeFiles(scope),
     ...uwsgiConfigFiles(
       scope,
       {
@@ -224,7 +187,66 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
       novaUwsgiFileName('metadata'),
     ),
     ...jobScripts,
+    ...opensslErrorWorkaroundFiles,
+  };
+}
+
+/** Returns the files of nova-compute and libvirt. They must contain no credential of the control services. */
+export function renderNovaNodeFiles<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): FileTemplates {
+  const { virtType } = scope.cr.spec;
+  const { defaultSection, neutronOptions, sharedSections } = sharedConfig(scope, nodeAuthOptions(scope));
+  return {
+    ...computeConfigFiles(scope.cr.spec, {
+      DEFAULT: {
+        ...defaultSection,
+        transport_url: messagingTransportUrl(scope, novaBrokerAccess, 'compute'),
+        compute_driver: virtType === 'fake' ? 'fake.FakeDriverWithoutFakeNodes' : 'libvirt.LibvirtDriver',
+        ...(virtType === 'fake' ? {} : { resume_guests_state_on_host_boot: true }),
+      },
+      ...(virtType === 'fake' ? {} : libvirtConfigSections(scope.cr.spec)),
+      // Give nova-compute a longer timeout for calls to Neutron. Creating and binding ports can be slow, and the wait
+      // does not block other requests.
+      neutron: { ...neutronOptions, ...apiCallTimeoutOptions(scope, 120) },
+      vnc: computeVncConfigSection(scope.cr.spec),
+      ...sharedSections,
+      glance: { ...sharedSections['glance'], ...apiCallTimeoutOptions(scope, 600) },
+    }),
+    ...(virtType === 'fake'
+      ? fakeChassisCertificateFiles(scope)
+      : { ...computeNodeConfigFiles(scope), ...libvirtConfigFiles(scope) }),
     ...computeLauncher.files,
     ...opensslErrorWorkaroundFiles,
   };
+}
+
+/** Returns the options that nova-compute and the control services share. `login` holds their keystoneauth options. */
+function sharedConfig<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>, login: IniSections[string]) {
+  const authOptions = { ...login, ...apiCallTimeoutOptions(scope, 15) };
+  const internalInterface = { valid_interfaces: 'internal' };
+  const neutronOptions = { ...authOptions, ...internalInterface, ...pinnedNeutronEndpoint(scope) };
+  // These options are for the APIs that Nova calls with the token of the user.
+  const userTokenOptions = {
+    region_name: getKeystoneRegion(scope),
+    ...internalInterface,
+    ...apiCAFileOption(scope),
+    ...apiCallTimeoutOptions(scope, 15),
+  };
+  const sharedSections: IniSections = {
+    service_user: { ...authOptions, send_service_user_token: true },
+    // Nova authenticates to other services as its own service user. It therefore works even before their Keystone users
+    // exist.
+    placement: { ...authOptions, ...internalInterface },
+    glance: userTokenOptions,
+    ...barbicanSectionsWithServiceToken(scope),
+    upgrade_levels: { compute: 'auto' },
+    ...optionalServiceSections(scope, login),
+    ...messagingConfigSections(scope),
+    ...commonOsloSections,
+  };
+  const defaultSection = {
+    use_stderr: true,
+    state_path: '/var/lib/nova',
+    transport_url: messagingTransportUrl(scope, novaBrokerAccess),
+  };
+  return { defaultSection, neutronOptions, userTokenOptions, sharedSections };
 }

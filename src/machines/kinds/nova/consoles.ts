@@ -142,7 +142,7 @@ const qemuCertificateFileNames = { 'ca-cert.pem': 'ca.crt', 'server-cert.pem': '
 export const qemuVncCertificateDirectory = '/run/libvirt/vnc-pki';
 
 /**
- * Returns QEMU's VNC certificate as files for the `-config` Secret, and their paths on the node. The nova-compute
+ * Returns QEMU's VNC certificate as files for the `-node-config` Secret, and their paths on the node. The nova-compute
  * container installs them, so that a renewal does not restart libvirt.
  */
 export function qemuVncCertificate(scope: RenderContext<VncConsoleSpec>): {

@@ -51,7 +51,7 @@ export function southboundAddressBlocker<Spec>(scope: RenderContext<Spec>): Unde
 /** Returns the TLS files with which the fake chassis authenticates to the OVN southbound database. */
 export function fakeChassisCertificateFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
   const network = findOvnNetwork(scope);
-  return network === undefined ? {} : ovnClientCertificateFiles(network);
+  return network === undefined ? {} : ovnClientCertificateFiles(network, 'chassis');
 }
 
 /**

@@ -31,6 +31,7 @@ import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
 import { restrictedPodSpec, type ContainerMount, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { listComponentPods } from '../../resources/pods/pods.ts';
 import { serviceResource } from '../../resources/network/service.ts';
+import { nodeUserCredential } from '../../openstack/credentials/node-user.ts';
 import { statefulSetResource } from '../../resources/workloads/stateful-set.ts';
 import { perReplicaVolumes } from '../../resources/data/volume.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
@@ -51,6 +52,7 @@ import {
   novaDatabaseNames,
   novaUwsgiFileName,
   renderNovaConfigFiles,
+  renderNovaNodeFiles,
 } from './config.ts';
 import {
   consoleCertificate,
@@ -155,7 +157,7 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
 });
 
 const libvirtComputes: ManagedResource<Spec> = computeNodeDaemonSet<Spec>({
-  files: renderNovaConfigFiles,
+  files: renderNovaNodeFiles,
   ports: messagingProbePorts,
 });
 
@@ -225,6 +227,7 @@ export const nova = defineServiceKind({
   secrets: [...consoleCertificate.secrets, ...migrationSecrets, libvirtSecrets],
   workflows: [consoleCertificate.caRollover, ...migrationCARollovers, nodeMaintenance],
   files: renderNovaConfigFiles,
+  nodeFiles: renderNovaNodeFiles,
   configFileNames: ['nova.conf'],
   components: [...novaControlComponents, 'compute'],
   configBlocker: (scope) => (usesFakeDriver(scope) ? southboundAddressBlocker(scope) : undefined),
@@ -258,6 +261,7 @@ export const nova = defineServiceKind({
     image,
     isDeployed,
   ),
+  credentials: [nodeUserCredential],
   credentialUsers: [...controlServiceWorkloads, ...computeWorkloads],
   workloads: ({ credentialRotation }) => [
     apiService<Spec>('api', novaApiPorts.api),

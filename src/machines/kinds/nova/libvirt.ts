@@ -18,6 +18,7 @@ import {
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
+import { isHardened } from '../../resources/security-profile.ts';
 import { daemonSetResource } from '../../resources/workloads/daemon-set.ts';
 import { minimalResourceRequests } from '../../resources/pods/pod-spec.ts';
 import { openVSwitchRunMount } from '../ovn/node-agents.ts';
@@ -85,13 +86,14 @@ export function libvirtDaemonSet<Spec extends LibvirtSpec>(): ManagedResource<Sp
   );
 }
 
-/** Returns the files that the libvirt Pod reads from the `-config` Secret. */
+/** Returns the files that the libvirt Pod reads from the `-node-config` Secret. */
 export function libvirtConfigFiles(scope: RenderContext<LibvirtSpec>): FileTemplates {
   return {
     ...renderKollaConfigJsonFiles([libvirtContainer(scope), migrationServerContainer(scope)]),
     'libvirtd.conf': [libvirtdConf],
     'qemu.conf': [qemuConf],
-    sshd_config: [sshdConfig],
+    sshd_config: [sshdConfig, isHardened(scope.cr.spec) ? `ForceCommand /bin/bash ${migrationCommandFile.dest}\n` : ''],
+    [migrationCommandFile.key]: [migrationCommandScript],
     'start_libvirt.sh': [startLibvirtScript],
     'migration_server.py': [migrationServerScript],
   };
@@ -138,6 +140,12 @@ ServerAliveInterval 30
 export const prepareNodeScript = asset(import.meta.url, 'scripts/prepare_node.sh');
 const waitForHypervisorScript = asset(import.meta.url, 'scripts/wait_for_hypervisor.sh');
 const startLibvirtScript = asset(import.meta.url, 'scripts/start_libvirt.sh');
+const migrationCommandScript = asset(import.meta.url, 'scripts/migration_command.sh');
+const migrationCommandFile: KollaFile = {
+  key: 'migration_command.sh',
+  dest: '/etc/ssh/migration_command.sh',
+  owner: 'nova',
+};
 const migrationServerScript = asset(import.meta.url, 'scripts/migration_server.py');
 
 /**
@@ -191,7 +199,10 @@ function migrationServerContainer(scope: RenderContext<LibvirtSpec>): KollaConta
     name: 'nova-ssh',
     image: novaImage(scope, 'nova-ssh'),
     command: [kollaVenvBinary('python3'), '/etc/ssh/migration_server.py'],
-    files: ['sshd_config', 'migration_server.py'].map((key) => rootFile('/etc/ssh', key)),
+    files: [
+      ...['sshd_config', 'migration_server.py'].map((key) => rootFile('/etc/ssh', key)),
+      ...(isHardened(scope.cr.spec) ? [migrationCommandFile] : []),
+    ],
     env: { ...nodeAddressEnv, SECRETS_DIRECTORY: migrationSecretsDirectory, OUTPUT_DIRECTORY: credentialsMount.path },
     // sshd needs these for each login. containerd grants them by default, but CRI-O does not.
     capabilities: ['AUDIT_WRITE', 'SYS_CHROOT'],

@@ -10,7 +10,7 @@ import { cephConfigPath, cephKeyRef, defineCephClient, isKeyAccepted } from '../
 import { cephClusterField, cephPoolField, cephUserFields, cephWithRbdRule } from '../../openstack/ceph/spec.ts';
 import { rbdLocation } from '../../openstack/ceph/storage-change.ts';
 import { configSecret } from '../../openstack/config/config-secret.ts';
-import { getKeystoneRegion, keystoneAuthOptions } from '../../openstack/service/identity.ts';
+import { getKeystoneRegion } from '../../openstack/service/identity.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { dependencyRefField } from '../../openstack/config/spec-fields.ts';
@@ -85,10 +85,13 @@ export function rbdDiskOptions({ rbd }: StorageSpec): IniSections[string] {
 }
 
 /** Returns the section `[cinder]` with a fixed URL, or undefined if the spec refers to no Cinder. */
-export function cinderSection(scope: RenderContext<StorageSpec>): IniSections[string] | undefined {
+export function cinderSection(
+  scope: RenderContext<StorageSpec>,
+  login: IniSections[string],
+): IniSections[string] | undefined {
   if (scope.cr.spec.cinderRef === undefined) return undefined;
   return {
-    ...keystoneAuthOptions(scope, 'nova'),
+    ...login,
     // Use a long timeout, because Cinder answers an attachment request only after an RPC call of up to 60 s.
     ...apiCallTimeoutOptions(scope, 70),
     os_region_name: getKeystoneRegion(scope),

@@ -122,8 +122,18 @@ const chassisAvailableCondition = nodeAvailabilityCondition<Spec>({
   unusable: findMisconfiguredNodes,
 });
 
-/** The certificate that the databases and all of their clients share. */
+/** The certificate that the databases share with ovn-northd and Neutron. */
 const certificate = certificateWithDedicatedCA<Spec>({ id: CertificateSecretID.transport, usage: 'peer' });
+
+/**
+ * The certificate of the node agents (ADR 69). The southbound database trusts it with each security profile, so that a
+ * change of the profile disconnects no node.
+ */
+const chassisCertificate = certificateWithDedicatedCA<Spec>({
+  id: CertificateSecretID.chassis,
+  usage: 'peer',
+  qualifier: 'Chassis',
+});
 
 const uncheckedSteps: ReconcilePlan<Spec, never>['steps'] = {
   Deployed: {
@@ -132,6 +142,7 @@ const uncheckedSteps: ReconcilePlan<Spec, never>['steps'] = {
     resources: [
       ingressNetworkPolicy<Spec>(),
       ...certificate.secrets,
+      ...chassisCertificate.secrets,
       ...databaseResources(northboundDb, northboundCluster),
       ...databaseResources(southboundDb, southboundCluster),
       podDisruptionBudget<Spec>({ workloadId: 'northd', replicas: (cr) => cr.northdReplicas }),
@@ -258,7 +269,13 @@ export const ovnNetwork = defineKind(
     },
     steps,
     conditions: (scope) => [chassisAvailableCondition(scope), ...gatewayConditions(scope)],
-    workflows: [upgrade, certificate.caRollover, northboundCluster.membership, southboundCluster.membership],
+    workflows: [
+      upgrade,
+      certificate.caRollover,
+      chassisCertificate.caRollover,
+      northboundCluster.membership,
+      southboundCluster.membership,
+    ],
     status: (scope) => ({
       northboundDBEndpoint: `ssl:${managedResourceName(scope, northboundDb.id)}.${scope.namespace}.svc:${northboundDb.port}`,
       southboundDBEndpoint: `ssl:${managedResourceName(scope, southboundDb.id)}.${scope.namespace}.svc:${southboundDb.port}`,
@@ -305,6 +322,11 @@ function databaseContainer(scope: RenderContext<Spec>, database: OvnDatabaseServ
   const { name, filePrefix, schema, port } = database;
   // Query the client port, because a probe on the local Unix socket would not prove that clients can connect.
   const listDatabases = ['ovsdb-client', '--timeout=3', ...ovnTlsArgs(), 'list-dbs', `ssl:127.0.0.1:${port}`];
+  const chassisCA = {
+    path: '/etc/ovn-chassis/ca.crt',
+    secret: managedResourceName(scope, CertificateSecretID.chassis),
+    file: 'ca.crt',
+  };
   const printVersion = ['ovs-appctl', '-t', `/run/ovn/${filePrefix}_db.ctl`, 'version'];
   return {
     name: 'ovsdb',
@@ -324,6 +346,7 @@ function databaseContainer(scope: RenderContext<Spec>, database: OvnDatabaseServ
       { path: '/run/ovn', empty: true },
       { path: '/tmp', empty: true },
       ovnCertificateMount(scope),
+      ...(database === southboundDb ? [chassisCA] : []),
     ],
     startup: { exec: { command: listDatabases }, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300 },
     readiness: { exec: { command: listDatabases }, timeoutSeconds: 5, ...infrequentReadiness },

@@ -3,7 +3,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
 import { ovnControllerLivenessCommand } from '../../openstack/nodes/ovn-liveness-probes.ts';
-import { transportSecretName } from '../../tls/transport-certificate.ts';
+import { isHardened } from '../../resources/security-profile.ts';
 import {
   renderKollaConfigJsonFiles,
   kollaPodSpec,
@@ -14,7 +14,7 @@ import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { daemonSetResource } from '../../resources/workloads/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
-import { ovnTlsArgs } from '../../openstack/nodes/ovn-client.ts';
+import { chassisSecretName, ovnTlsArgs } from '../../openstack/nodes/ovn-client.ts';
 import { asset } from '../../engine/asset.ts';
 import { getNodeGroup, nodeGroupDaemonSets } from '../../openstack/nodes/node-groups.ts';
 import { nodeNetworkSidecar, ovnControllerId, withNodeNetworkDiagnosis, type NodeNetworkSpec } from './node-network.ts';
@@ -35,6 +35,9 @@ export const openVSwitchRunMount: HostMount = { path: '/run/openvswitch' };
 
 /** The addresses of a node's Open vSwitch database: a Unix socket for root, and a loopback TCP port for other users. */
 export const openVSwitchDbAddresses = { socket: 'unix:/run/openvswitch/db.sock', loopback: 'tcp:127.0.0.1:6640' };
+
+/** Only the node agents of an OVNNetwork have configuration files. */
+const configId = 'config';
 
 const kernelModules: HostMount = { path: '/lib/modules', readOnly: true };
 
@@ -67,7 +70,7 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
     (programs: (scope: RenderContext<Spec>) => KollaContainer[]) => (scope: RenderContext<Spec>) =>
       configSourceDigest(scope, () => renderKollaConfigJsonFiles(programs(scope)));
   return [
-    configSecret<Spec>({ id: 'config', files }),
+    configSecret<Spec>({ id: configId, files }),
     privilegedNodeAgent(
       daemonSetResource<Spec>({
         id: 'ovs',
@@ -77,6 +80,7 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
         config: configSourceFor(openVSwitchContainers),
         pod: (scope) =>
           kollaPodSpec(scope, {
+            configId,
             nodeSelector: networkNodeSelector(scope),
             tolerations: scope.cr.spec.tolerations,
             initContainers: [
@@ -112,6 +116,7 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
         blockedBy,
         pod: (scope) =>
           kollaPodSpec(scope, {
+            configId,
             nodeSelector: networkNodeSelector(scope),
             tolerations: scope.cr.spec.tolerations,
             initContainers: [
@@ -194,8 +199,9 @@ function vswitchdContainer(image: string): KollaContainer {
 const tlsFileNames = ['tls.key', 'tls.crt', 'ca.crt'];
 
 function clientCertificateFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
+  const network = { name: scope.name, isHardened: isHardened(scope.cr.spec) };
   return Object.fromEntries(
-    tlsFileNames.map((key) => [key, [{ secret: transportSecretName(scope), key, encoding: 'pem' }]]),
+    tlsFileNames.map((key) => [key, [{ secret: chassisSecretName(network, key), key, encoding: 'pem' }]]),
   );
 }
 

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { podAntiAffinityFor, restrictedPodSpec } from '../../resources/pods/pod-spec.ts';
+import { podAntiAffinityFor, restrictedPodSpec, withAffinity } from '../../resources/pods/pod-spec.ts';
 import type { ContainerMount, ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { rejectStandaloneOnClusterData } from '../../resources/clustering/replicated-volumes.ts';
 import type { QuorumCluster } from '../../resources/clustering/membership.ts';
@@ -99,7 +99,7 @@ export function clusterableServer<
       const { spec } = scope.cr;
       const server = spec[flagField] ? asMember(container(scope), scope) : container(scope);
       const pod = restrictedPodSpec(scope, { ...server, image: options.image(scope), scheduling: spec });
-      return spec[flagField] ? { ...podAntiAffinityFor(scope, id, spec.spread), ...pod } : pod;
+      return spec[flagField] ? withAffinity(pod, podAntiAffinityFor(scope, id, spec.spread)) : pod;
     },
   });
   return { workload, volumes };

@@ -16,6 +16,12 @@ import { secretDigest } from '../../resources/data/secret.ts';
 import { Annotation } from '../operator.ts';
 
 /**
+ * The ID of the Secret with the files of a service's node agents. A kubelet can read every key of a Secret that one of
+ * its Pods refers to, so the agents must not refer to the service's `-config` Secret (ADR 69).
+ */
+export const nodeConfigSecretId = 'node-config';
+
+/**
  * Declares a Secret with configuration files, which can contain passwords. The templates are rendered when the Secret
  * is written. A digest of their inputs is stored, so a changed password causes the Secret to be rendered again.
  */
@@ -95,8 +101,9 @@ export function configSourceDigest<Spec>(
   buildFiles: (scope: RenderContext<Spec>) => FileTemplates,
   pod?: V1PodSpec,
 ): string {
-  const secret = managedResourceName(scope, 'config');
-  const names = pod && listSecretMounts(pod).flatMap((mount) => (mount.secret === secret ? (mount.keys ?? []) : []));
+  const secrets = ['config', nodeConfigSecretId].map((id) => managedResourceName(scope, id));
+  const names =
+    pod && listSecretMounts(pod).flatMap((mount) => (secrets.includes(mount.secret) ? (mount.keys ?? []) : []));
   const { files, sourceDigests } = getCachedConfig(scope, buildFiles);
   const cacheKey = names?.join('/') ?? '*';
   let source = sourceDigests.get(cacheKey);

@@ -4,7 +4,7 @@ import { managedResourceName, type RenderContext } from '../../engine/render-con
 import { secretDigest } from '../../resources/data/secret.ts';
 import { withKeystoneClient } from '../service/keystone-client-script.ts';
 import {
-  applicationCredentialSecretId as id,
+  applicationCredentialSecretId,
   applicationCredentialName,
   keystoneDependencyUrl,
   keystoneUid,
@@ -15,14 +15,28 @@ import type { RotatableCredential } from './credential.ts';
 import { isLeastPrivilegeEnabled, type LeastPrivilegeSpec } from './least-privilege.ts';
 import { dependencyImage } from '../pods/images.ts';
 
-/**
- * The Keystone application credential that the Pods of a service authenticate with. Only Jobs read the service user's
- * password, which can create and delete application credentials.
- */
-export const applicationCredential: RotatableCredential<LeastPrivilegeSpec> = {
+interface KeystoneCredentialOptions extends Pick<RotatableCredential<LeastPrivilegeSpec>, 'id' | 'isEnabled'> {
+  /** Names the credential in messages. */
+  readonly noun: string;
+  /** Returns the name of the current credential in Keystone. */
+  readonly name: (scope: RenderContext<LeastPrivilegeSpec>) => string;
+  /** The Python program of the Jobs. Its arguments are the verb and `args`. */
+  readonly script: string;
+  readonly args?: readonly string[];
+}
+
+/** Declares a credential that Jobs manage in Keystone with the password of the service user. */
+export const keystoneCredential = ({
+  id,
+  noun,
+  isEnabled,
+  name,
+  script,
+  args = [],
+}: KeystoneCredentialOptions): RotatableCredential<LeastPrivilegeSpec> => ({
   id,
   keys: ['password'],
-  isEnabled: isLeastPrivilegeEnabled,
+  isEnabled,
   issuer: 'identity',
   issuerInputs: (scope) => {
     const keystone = scope.dependency('identity').name;
@@ -36,7 +50,7 @@ export const applicationCredential: RotatableCredential<LeastPrivilegeSpec> = {
     return {
       blocked: {
         reason: 'Waiting',
-        message: `The application credential cannot be created until Job/${involvedObject.name} has completed`,
+        message: `The ${noun} cannot be created until Job/${involvedObject.name} has completed`,
         involvedObject,
       },
     };
@@ -45,11 +59,11 @@ export const applicationCredential: RotatableCredential<LeastPrivilegeSpec> = {
     image: dependencyImage(scope, 'identity', 'keystone'),
     user: keystoneUid,
     servers: [new URL(keystoneDependencyUrl(scope)).host],
-    command: [kollaVenvBinary('python3'), '-c', applicationCredentialScript, verb],
+    command: [kollaVenvBinary('python3'), '-c', script, verb, ...args],
     env: {
       AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
       SERVICE_USER: scope.kind.toLowerCase(),
-      ...(verb === 'remove' ? {} : { CREDENTIAL: applicationCredentialName(scope) }),
+      ...(verb === 'remove' ? {} : { CREDENTIAL: name(scope) }),
       ...apiCABundleEnv(scope),
     },
     mounts: [
@@ -64,7 +78,7 @@ export const applicationCredential: RotatableCredential<LeastPrivilegeSpec> = {
         : [{ path: '/etc/catalog/secret', secret: managedResourceName(scope, id), file: 'password' }]),
     ],
   }),
-};
+});
 
 /**
  * Returns true if the service user exists in this Keystone with the current password. The result is based on the last
@@ -81,4 +95,14 @@ function hasKeystoneUser(scope: RenderContext<LeastPrivilegeSpec>, keystone: str
   );
 }
 
-const applicationCredentialScript = withKeystoneClient(asset(import.meta.url, 'scripts/application_credential.py'));
+/**
+ * The Keystone application credential that the Pods of a service authenticate with. Only Jobs read the service user's
+ * password, which can create and delete application credentials.
+ */
+export const applicationCredential = keystoneCredential({
+  id: applicationCredentialSecretId,
+  noun: 'application credential',
+  isEnabled: isLeastPrivilegeEnabled,
+  name: applicationCredentialName,
+  script: withKeystoneClient(asset(import.meta.url, 'scripts/application_credential.py')),
+});

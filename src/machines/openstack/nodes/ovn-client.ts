@@ -1,8 +1,10 @@
 import type { V1Probe } from '@kubernetes/client-node';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { staleOvsdbClientProbe } from './ovn-liveness-probes.ts';
+import { isHardened } from '../../resources/security-profile.ts';
+import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
 import { patternStringField } from '../../resources/field-validation.ts';
 import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
@@ -24,6 +26,7 @@ export const providerNetworkNameField = patternStringField(
 /** The name and database addresses of an OVNNetwork, as clients read them from its status. */
 export interface OvnConnectionInfo {
   readonly name: string;
+  readonly isHardened?: boolean;
   readonly northboundDBAddresses?: string | undefined;
   readonly southboundDBAddresses?: string | undefined;
 }
@@ -45,7 +48,7 @@ export function ovnConnectionInfoFromStatus(
   name: string,
   object: StoredResource<unknown, OvnConnectionInfo> | undefined,
 ): OvnConnectionInfo {
-  return { ...object?.status, name };
+  return { ...object?.status, name, isHardened: isHardened(object?.spec) };
 }
 
 /**
@@ -92,16 +95,23 @@ export function ovnClientCertificatePaths(network: OvnConnectionInfo): Readonly<
   return Object.fromEntries(Object.values(tlsOptionKeys).map((key) => [mountPathFor(key), configKeyFor(key)]));
 }
 
-/** Returns the OVN client key, certificate and CA as files for the `-config` Secret. */
-export function ovnClientCertificateFiles(network: OvnConnectionInfo): FileTemplates {
+/**
+ * Returns the name of the Secret from which a node agent gets `key`: `tls.key`, `tls.crt` or `ca.crt`. Only the
+ * southbound database accepts the chassis certificate. `ca.crt` always holds the CA of the servers.
+ */
+export function chassisSecretName(network: OvnConnectionInfo, key: string): string {
+  const { chassis, transport } = CertificateSecretID;
+  return managedResourceName(network, network.isHardened === true && key !== 'ca.crt' ? chassis : transport);
+}
+
+/** Returns the OVN key, certificate and CA of a control plane Pod or of a chassis, as files for a config Secret. */
+export function ovnClientCertificateFiles(network: OvnConnectionInfo, client?: 'chassis'): FileTemplates {
   if (!hasAddresses(network)) return {};
-  const { name } = network;
-  const secret = transportSecretName({ name });
   return Object.fromEntries(
-    Object.values(tlsOptionKeys).map((key) => [
-      configKeyFor(key),
-      [{ secret, key, owner: `OVNNetwork/${name}`, encoding: 'pem' }],
-    ]),
+    Object.values(tlsOptionKeys).map((key) => {
+      const secret = client === 'chassis' ? chassisSecretName(network, key) : transportSecretName(network);
+      return [configKeyFor(key), [{ secret, key, owner: `OVNNetwork/${network.name}`, encoding: 'pem' }]];
+    }),
   );
 }
 

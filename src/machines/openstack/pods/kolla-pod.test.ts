@@ -82,7 +82,7 @@ describe('a Pod in Kolla mode', () => {
   it('mounts only its own keys of the Secret in each container', () => {
     const secretVolume = (name: string) => pod().volumes?.find((volume) => volume.name === name)?.secret;
     expect(secretVolume('compute-config')).toEqual({
-      secretName: 'a-config',
+      secretName: 'a-node-config',
       defaultMode: 0o400,
       items: [
         { key: 'compute.json', path: 'config.json' },

@@ -2,6 +2,7 @@ import type { V1Container, V1EnvVar, V1PodSpec, V1Probe, V1Toleration, V1Volume 
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { launchCommand, type LaunchMode } from '../../resources/pods/launch.ts';
+import { nodeConfigSecretId } from '../config/config-secret.ts';
 import {
   minimalResourceRequests,
   containerResourcesFor,
@@ -15,7 +16,7 @@ import { defaultNodePriorityClass } from '../nodes/node-rollout.ts';
  * owners and executes the command. Use it for node agents that need root. All other containers use `restrictedPodSpec`.
  */
 export interface KollaContainer {
-  /** The container name. The key `<name>.json` of the `-config` Secret holds its Kolla `config.json`. */
+  /** The container name. The key `<name>.json` of the config Secret holds its Kolla `config.json`. */
   readonly name: string;
   readonly image: string;
   /**
@@ -38,7 +39,7 @@ export interface KollaContainer {
   readonly scheduling?: Pick<PodScheduling, 'resources'>;
 }
 
-/** A key of the `-config` Secret that Kolla copies to `dest`. Only `owner` can read the file. */
+/** A key of the config Secret that Kolla copies to `dest`. Only `owner` can read the file. */
 export interface KollaFile {
   readonly key: string;
   /**
@@ -86,6 +87,8 @@ interface NodePrioritySpec {
 }
 
 export interface KollaPodOptions {
+  /** The ID of the Secret with the containers' files. Each node can read all of it. Defaults to `node-config`. */
+  readonly configId?: string;
   readonly containers: readonly KollaContainer[];
   readonly sidecars?: readonly KollaSidecar[];
   readonly initContainers?: readonly KollaInitContainer[];
@@ -98,17 +101,24 @@ export interface KollaPodOptions {
 }
 
 /**
- * Returns the spec of a host-network Pod without an API token. Each container mounts only its own keys of the `-config`
+ * Returns the spec of a host-network Pod without an API token. Each container mounts only its own keys of the config
  * Secret.
  */
 export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOptions): V1PodSpec {
-  const { containers, initContainers = [], sidecars = [], hostNamespaces = 'network' } = pod;
+  const {
+    containers,
+    initContainers = [],
+    sidecars = [],
+    hostNamespaces = 'network',
+    configId = nodeConfigSecretId,
+  } = pod;
   const { nodePriorityClassName = defaultNodePriorityClass } = scope.cr.spec as NodePrioritySpec;
   const volumes = new Map<string, V1Volume>();
   for (const { mounts } of [...containers, ...initContainers, ...sidecars]) {
     for (const mount of mounts) volumes.set(volumeName(mount), volumeFor(mount));
   }
-  for (const container of containers) volumes.set(configName(container), configVolume(scope, container));
+  for (const container of containers)
+    volumes.set(configName(container), configVolume(managedResourceName(scope, configId), container));
   return {
     restartPolicy: 'Always',
     automountServiceAccountToken: false,
@@ -141,7 +151,7 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
   };
 }
 
-/** Returns the Kolla `config.json` of each container, as files for the `-config` Secret. */
+/** Returns the Kolla `config.json` of each container, as files for the config Secret. */
 export function renderKollaConfigJsonFiles(containers: readonly KollaContainer[]): FileTemplates {
   return Object.fromEntries(
     containers.map((container) => [
@@ -230,14 +240,14 @@ function configName({ name }: KollaContainer): string {
   return `${name}-config`;
 }
 
-function configVolume<Spec>(scope: RenderContext<Spec>, container: KollaContainer): V1Volume {
+function configVolume(secretName: string, container: KollaContainer): V1Volume {
   const items = [
     { key: `${container.name}.json`, path: 'config.json' },
     ...(container.files ?? []).map(({ key, substituteKey = key }) => ({ key: substituteKey, path: key })),
   ];
   return {
     name: configName(container),
-    secret: { secretName: managedResourceName(scope, 'config'), defaultMode: 0o400, items },
+    secret: { secretName, defaultMode: 0o400, items },
   };
 }
 

@@ -39,11 +39,11 @@ function listEntries({ cr: { spec } }: Scope) {
 const entriesDigest = (scope: Scope): string => scope.digest(JSON.stringify(listEntries(scope)));
 
 /**
- * Returns the Secret `-extra-config`, the Job `-config-check` that reads it, and `config` with a hold. Put them in the
+ * Returns the Secret `-extra-config`, the Job `-config-check` that reads it, and `configs` with a hold. Put them in the
  * first step, so that the migration and the workloads also wait for the check.
  */
 export function checkedConfigResources<Spec extends ExtraConfigSpec>(
-  config: ManagedResource<Spec>,
+  configs: readonly ManagedResource<Spec>[],
   options: { readonly service: string; readonly image: (scope: RenderContext<Spec>) => string; readonly uid: number },
 ): ManagedResource<Spec>[] {
   // The digest keeps a Pod that starts late from approving its own inputs with the entries of another edit.
@@ -86,7 +86,7 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
       ? undefined
       : `Job/${job.name(scope)} to check extraConfig`,
   );
-  return [whileConfigured(input), check, withHold(config, untilChecked)];
+  return [whileConfigured(input), check, ...configs.map((config) => withHold(config, untilChecked))];
 }
 
 /** Adds a condition if the check has found unknown options, and an Event when that result is new. */

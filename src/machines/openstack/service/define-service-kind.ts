@@ -9,7 +9,7 @@ import {
   type ReconcilePlan,
   type ReconcileStep,
 } from '../../engine/kind.ts';
-import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
+import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
@@ -28,9 +28,10 @@ import { auditJob, type AuditOptions } from './audit.ts';
 import type { CephClient } from '../ceph/client.ts';
 import { addImageCheck } from '../../resources/workloads/image-check.ts';
 import { checkedConfigResources } from './config-check.ts';
-import { configSecret } from '../config/config-secret.ts';
+import { configSecret, nodeConfigSecretId } from '../config/config-secret.ts';
 import { applicationCredential } from '../credentials/application-credential.ts';
 import { defineCredentialRotation, type CredentialRotation } from '../credentials/credential-rotation.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
 import type { RotatableCredential } from '../credentials/credential.ts';
 import { rabbitmqUserCredential, rabbitmqUserRemovalJob } from '../credentials/rabbitmq-user.ts';
 import type { ReadinessOptions } from '../database/database-readiness.ts';
@@ -147,6 +148,8 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   readonly secrets?: readonly ManagedResource<Spec>[];
   /** Returns additional files for the `-config` Secret. */
   readonly files?: (scope: RenderContext<Spec>) => FileTemplates;
+  /** Returns the files of the `-node-config` Secret, which every node with an agent of the service can read. */
+  readonly nodeFiles?: (scope: RenderContext<Spec>) => FileTemplates;
   /** Returns the reason why the configuration cannot be rendered yet, or undefined if it can. */
   readonly configBlocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
   /**
@@ -182,6 +185,8 @@ interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKin
   readonly housekeeping?: HousekeepingOptions<Spec> | undefined;
   readonly usesApiVolume?: ((spec: Spec) => boolean) | undefined;
   readonly upgrade: ServiceUpgradeOptions<Spec>;
+  /** Additional credentials for the `CredentialRotation` workflow. */
+  readonly credentials?: readonly RotatableCredential<Spec>[];
   /** The workloads whose Pods must all be replaced before an old credential is revoked. */
   readonly credentialUsers: readonly ManagedResource<Spec>[];
   /** Returns the service's workloads and related objects, which the `Deployed` reconcile step manages. */
@@ -225,14 +230,20 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   const { keystoneRef: _, leastPrivilege: __, ...identityServiceFields } = commonServiceFields;
   const { identity, ...dataStores } = commonServiceDependencies;
   const messaging = messagingIntegration(options.messaging);
-  const credentials = [...(isKeystoneClient ? [applicationCredential] : []), ...messaging.credentials];
+  const credentials: RotatableCredential<BaseServiceSpec>[] = [
+    ...(isKeystoneClient ? [applicationCredential] : []),
+    ...messaging.credentials,
+  ];
   const standardDependencies = {
     ...dataStores,
     ...(isKeystoneClient && { identity: identity as Dependency<unknown> }),
     ...messaging.dependencies,
   };
   const dependencies = { ...standardDependencies, ...options.dependencies };
-  const credentialRotation = defineCredentialRotation<BaseServiceSpec>(credentials, options.credentialUsers);
+  const credentialRotation = defineCredentialRotation<BaseServiceSpec>(
+    credentials.concat(options.credentials ?? []),
+    options.credentialUsers,
+  );
   const context = { url, credentialRotation };
   const steps = buildStandardSteps(options, context, { entry, isKeystoneClient, messaging, standardDependencies });
   const upgrade = withHoldsAndUpgrade(options, options.steps?.(steps, context) ?? steps);
@@ -346,6 +357,10 @@ function buildStandardSteps(
   const criticalDependencies = Object.entries(options.dependencies ?? {}).filter(([, { critical }]) => critical);
   const createJob = databaseCreateJob<BaseServiceSpec>({ baseNames: migration.baseNames ?? [] });
   const syncJob = dbSyncJob(migration, blockIfRejected);
+  const blocker = (scope: RenderContext<BaseServiceSpec>) =>
+    (isKeystoneClient ? checkKeystoneExists(scope) : undefined) ??
+    ceph?.configBlocker(scope) ??
+    options.configBlocker?.(scope);
   const config = configSecret<BaseServiceSpec>({
     id: 'config',
     files: (scope) => ({
@@ -353,10 +368,7 @@ function buildStandardSteps(
       ...(isKeystoneClient && catalogJobFiles(scope, entry)),
       ...databaseSqlFiles(getServiceDatabase(scope, migration.baseNames)),
     }),
-    blocker: (scope) =>
-      (isKeystoneClient ? checkKeystoneExists(scope) : undefined) ??
-      ceph?.configBlocker(scope) ??
-      options.configBlocker?.(scope),
+    blocker,
   });
   // The Job reads the entry from the configuration. With an outdated file, it would register the old entry, and the
   // operator would record the new one as registered.
@@ -380,7 +392,7 @@ function buildStandardSteps(
         ...context.credentialRotation.secrets,
         ...(options.secrets ?? []),
         ...apiCertificateResources(workload, ...(options.api.otherServices ?? [])),
-        ...checkedConfigResources(config, checkOptions),
+        ...checkedConfigResources([config, ...nodeConfigSecrets(options, blocker)], checkOptions),
         ...policyResources({ ...checkOptions, workloads: options.credentialUsers }),
         ...(options.housekeeping ? [housekeepingJob(options.housekeeping, [createJob, syncJob])] : []),
         ...(options.audit ? [auditJob(options.audit, [createJob, syncJob], workload)] : []),
@@ -412,6 +424,19 @@ function buildStandardSteps(
       resources: [registrationJob],
     },
   };
+}
+
+/** Returns the `-node-config` Secret of a service that has node agents. */
+function nodeConfigSecrets(
+  { nodeFiles: files }: ServiceKindOptions<BaseServiceSpec>,
+  blocker: (scope: RenderContext<BaseServiceSpec>) => UndeterminedState | undefined,
+): ManagedResource<BaseServiceSpec>[] {
+  if (files === undefined) return [];
+  return [
+    optionalResource(configSecret({ id: nodeConfigSecretId, files, blocker }), ({ settings }) =>
+      settings.allowPrivileged ? undefined : { ...unneeded, message: 'The node agents are disabled' },
+    ),
+  ];
 }
 
 /**

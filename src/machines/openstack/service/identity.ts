@@ -105,7 +105,6 @@ export function applicationCredentialName<Spec>(scope: RenderContext<Spec>): str
  * section of the configuration.
  */
 export function keystoneAuthOptions<Spec>(scope: RenderContext<Spec>, user: string): IniSections[string] {
-  const regionAndTlsOptions = { region_name: getKeystoneRegion(scope), ...apiCAFileOption(scope) };
   if (isLeastPrivilegeEnabled(scope.cr.spec)) {
     return {
       auth_type: 'v3applicationcredential',
@@ -116,18 +115,31 @@ export function keystoneAuthOptions<Spec>(scope: RenderContext<Spec>, user: stri
       application_credential_secret: [
         { secret: managedResourceName(scope, applicationCredentialSecretId), key: 'password', encoding: 'ini' },
       ],
-      ...regionAndTlsOptions,
+      ...regionAndTlsOptions(scope),
     };
   }
+  return keystonePasswordOptions(scope, user, managedResourceName(scope, 'service-password'));
+}
+
+function regionAndTlsOptions<Spec>(scope: RenderContext<Spec>): IniSections[string] {
+  return { region_name: getKeystoneRegion(scope), ...apiCAFileOption(scope) };
+}
+
+/** Returns the keystoneauth options of a user of the project `service`. `secret` has the key `password`. */
+export function keystonePasswordOptions<Spec>(
+  scope: RenderContext<Spec>,
+  user: string,
+  secret: string,
+): IniSections[string] {
   return {
     auth_type: 'password',
     auth_url: keystoneDependencyUrl(scope),
     username: user,
-    password: [servicePasswordRef(scope, 'password')],
+    password: [{ secret, key: 'password', encoding: 'ini' }],
     project_name: 'service',
     user_domain_id: 'default',
     project_domain_id: 'default',
-    ...regionAndTlsOptions,
+    ...regionAndTlsOptions(scope),
   };
 }
 

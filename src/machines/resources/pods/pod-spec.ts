@@ -120,7 +120,7 @@ export type ContainerMount =
  * filesystem, no capabilities and no API token.
  */
 export function restrictedPodSpec(
-  scope: Pick<RenderContext<unknown>, 'podDefaults'> & {
+  scope: Pick<RenderContext<unknown>, 'podDefaults' | 'operator'> & {
     readonly settings: { readonly pullSecret?: string | undefined };
   },
   options: ContainerOptions,
@@ -160,11 +160,25 @@ export function restrictedPodSpec(
     ...(options.scheduling?.priorityClassName === undefined
       ? {}
       : { priorityClassName: options.scheduling.priorityClassName }),
-    ...(options.nextTo && { affinity: sameNodeAffinity(options.nextTo) }),
+    ...(options.nextTo ? { affinity: sameNodeAffinity(options.nextTo) } : preferredNodes(scope.operator)),
     ...(initContainers.length === 0 ? {} : { initContainers: initContainers.map(build) }),
     containers,
     ...(volumes.size === 0 ? {} : { volumes: [...volumes.values()] }),
   };
+}
+
+/** Returns the affinity with which a Pod prefers the nodes that lack the operator's `avoidedNodeLabel`. */
+export function preferredNodes({
+  avoidedNodeLabel: key,
+}: RenderContext<unknown>['operator']): Pick<V1PodSpec, 'affinity'> {
+  if (key === undefined) return {};
+  const term = { weight: 100, preference: { matchExpressions: [{ key, operator: 'DoesNotExist' }] } };
+  return { affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [term] } } };
+}
+
+/** Adds the affinity of `other` to that of a Pod. */
+export function withAffinity(pod: V1PodSpec, other: Pick<V1PodSpec, 'affinity'>): V1PodSpec {
+  return { ...pod, affinity: { ...other.affinity, ...pod.affinity } };
 }
 
 function sameNodeAffinity(matchLabels: Readonly<Record<string, string>>) {

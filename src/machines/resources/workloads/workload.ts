@@ -21,7 +21,7 @@ import {
 } from '../applied-resource.ts';
 import { mountedCertificatesAnnotation } from '../pods/pod-certificates.ts';
 import { withConnectionDraining } from '../pods/connection-draining.ts';
-import { podAntiAffinityFor, podMetadata, type PodScheduling } from '../pods/pod-spec.ts';
+import { podAntiAffinityFor, podMetadata, withAffinity, type PodScheduling } from '../pods/pod-spec.ts';
 import { retryPodCreation, diagnoseMissingPods, podAdmissionDenied } from '../pods/missing-pods.ts';
 import {
   isDegradedByPodDeletion,
@@ -80,11 +80,9 @@ export function deploymentResource<Spec>(
     readonly drainSeconds?: number;
   },
 ): ManagedResource<Spec> {
-  const podWithAntiAffinity = (scope: RenderContext<Spec>): V1PodSpec => ({
+  const podWithAntiAffinity = (scope: RenderContext<Spec>): V1PodSpec =>
     // Spread the replicas, so that the loss of one node does not affect several of them.
-    ...podAntiAffinityFor(scope, options.id, 'Preferred'),
-    ...options.pod(scope),
-  });
+    withAffinity(options.pod(scope), podAntiAffinityFor(scope, options.id, 'Preferred'));
   const strategyFor = (spec: Spec) =>
     typeof options.strategy === 'function' ? options.strategy(spec) : options.strategy;
   const pod = (scope: RenderContext<Spec>) =>

@@ -96,6 +96,7 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
     RabbitMQ: { clusterEnabled: true, replicas: 3 },
   }),
   dedicatedCAScenario('OVNNetwork', 'CARollover', 'transport-ca'),
+  dedicatedCAScenario('OVNNetwork', 'ChassisCARollover', 'chassis-ca'),
   dedicatedCAScenario('Nova', 'ConsoleCARollover', 'transport-ca', {
     Nova: { virtType: 'kvm', consoleEndpoint: 'https://console.example.org' },
   }),

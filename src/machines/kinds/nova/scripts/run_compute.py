@@ -194,6 +194,18 @@ def protect_restored_instances_on_start(service_class: Any) -> None:
     service_class.start = start_protected
 
 
+def use_scp_protocol(processutils: Any) -> None:
+    """scp uses SFTP by default, whose paths the forced command of the migration account cannot check."""
+    execute = processutils.execute
+
+    def execute_with_option(*command: Any, **kwargs: Any) -> Any:
+        return execute(*(("scp", "-O", *command[1:]) if command[:1] == ("scp",) else command), **kwargs)
+
+    processutils.execute = execute_with_option
+
+
+if "USE_SCP_PROTOCOL" in os.environ:
+    use_scp_protocol(importlib.import_module("oslo_concurrency.processutils"))
 keep_queued_builds_on_start(nova_service.Service)
 protect_restored_instances_on_start(nova_service.Service)
 # Only Nova 2026.1 has this function. Later releases wait for their tasks.

@@ -116,6 +116,7 @@ def remove() -> None:
             keystone.request("DELETE", "/endpoints/" + endpoint["id"])
         keystone.request("DELETE", "/services/" + service["id"])
         print("Deleted service", service["type"])
+    keystone.delete_node_users(name)
     remove_user(name, "default")
 
 

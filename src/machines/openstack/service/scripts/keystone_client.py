@@ -12,6 +12,7 @@ from keystoneauth1 import exceptions
 from keystoneauth1.identity import v3
 from keystoneauth1.session import Session
 
+NODE_USER_DESCRIPTION = "openstack-operator: compute nodes"
 REQUEST_TIMEOUT_SECONDS = 120
 # Packets to a new Service can be dropped. The kernel would then wait for more than two minutes before a retry.
 CONNECT_TIMEOUT_SECONDS = 15
@@ -73,6 +74,14 @@ class Keystone:
             print("Updated", kind, query, sorted(changes))
             self.request("PATCH", f"/{kind}s/{found['id']}", **{kind: changes})
         return found
+
+    def delete_node_users(self, service: str, keep: str = "") -> None:
+        """Deletes the users that `node_user.py` created for the service, except the user named `keep`."""
+        for user in self.request("GET", "/users?domain_id=default")["users"]:
+            is_node_user = user["name"].startswith(f"{service}-node-") and user.get("description") == NODE_USER_DESCRIPTION
+            if is_node_user and user["name"] != keep:
+                self.request("DELETE", "/users/" + user["id"])
+                print("Deleted user", user["name"])
 
     def ensure_endpoints(self, service_id: str, region: str, urls_by_interface: dict[str, str]) -> None:
         """Ensures that the service has exactly one endpoint for each given interface in the region."""

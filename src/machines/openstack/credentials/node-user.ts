@@ -1,0 +1,46 @@
+/** The Keystone user of the compute nodes, which has no `admin` role (ADR 69). */
+
+import { asset } from '../../engine/asset.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { isHardened } from '../../resources/security-profile.ts';
+import type { IniSections } from '../config/secret-encodings.ts';
+import { keystoneAuthOptions, keystonePasswordOptions } from '../service/identity.ts';
+import { withKeystoneClient } from '../service/keystone-client-script.ts';
+import { keystoneCredential } from './application-credential.ts';
+import { credentialTimestamp } from './credential.ts';
+
+const id = 'node-user';
+
+/** No upstream policy refers to this role. Only `allowNodeRequests` gives it a meaning. */
+const role = 'compute-node';
+
+const userName = <Spec>(scope: RenderContext<Spec>): string => `nova-node-${credentialTimestamp(scope, id)}`;
+
+/** Each rotation creates a new user. Deleting the old one also revokes its tokens, trusts and other credentials. */
+export const nodeUserCredential = keystoneCredential({
+  id,
+  noun: 'Keystone user of the compute nodes',
+  isEnabled: isHardened,
+  name: userName,
+  script: withKeystoneClient(asset(import.meta.url, 'scripts/node_user.py')),
+  args: ['service', role],
+});
+
+/** Returns the keystoneauth options of nova-compute. With the Legacy profile, they are those of Nova's own user. */
+export function nodeAuthOptions<Spec>(scope: RenderContext<Spec>): IniSections[string] {
+  if (!isHardened(scope.cr.spec)) return keystoneAuthOptions(scope, 'nova');
+  return keystonePasswordOptions(scope, userName(scope), managedResourceName(scope, id));
+}
+
+const nodeRequestsScript = asset(import.meta.url, 'scripts/node_requests.py');
+
+/**
+ * Returns Python source for the `preload` of an API. It lets the compute nodes send these requests for every project.
+ *
+ * @param requests Regular expressions for the method and the path below the API version, such as `GET /ports/ID`. `ID`
+ * stands for a UUID.
+ */
+export function allowNodeRequests(...requests: readonly string[]): string {
+  const pattern = requests.join('|').replaceAll('ID', '[0-9a-f-]{36}');
+  return `${nodeRequestsScript}\nallow_node_requests("${role}", ${JSON.stringify(pattern)})\n`;
+}

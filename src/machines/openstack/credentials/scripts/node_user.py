@@ -1,0 +1,51 @@
+"""Manages the Keystone users of the compute nodes, as the user $SERVICE_USER at $AUTH_URL.
+
+Usage: node_user.py grant|revoke|remove ROLE...
+
+`grant` creates the user $CREDENTIAL with the roles. `revoke` deletes all other node users. `remove` runs without
+$CREDENTIAL and therefore deletes all of them.
+"""
+
+import os
+import sys
+
+from keystone_client import NODE_USER_DESCRIPTION, Keystone, authenticate, create_session, read_file
+from keystoneauth1 import exceptions
+
+url, service, name = os.environ["AUTH_URL"], os.environ["SERVICE_USER"], os.environ.get("CREDENTIAL", "")
+keystone = Keystone(url, read_file("/etc/catalog/service-password"), service, "service")
+
+# Neither a password policy nor one compromised node may lock out the other nodes.
+OPTIONS = (
+    "ignore_change_password_upon_first_use",
+    "ignore_lockout_failure_attempts",
+    "ignore_password_expiry",
+    "ignore_user_inactivity",
+    "lock_password",
+)
+
+
+def grant() -> None:
+    password = read_file("/etc/catalog/secret")
+    desired = {
+        "name": name,
+        "domain_id": "default",
+        "description": NODE_USER_DESCRIPTION,
+        "password": password,
+        "enabled": True,
+        "options": dict.fromkeys(OPTIONS, True),
+    }
+    path = "/users/" + keystone.ensure("user", f"name={name}&domain_id=default", desired)["id"]
+    for role_name in sys.argv[2:]:
+        role = keystone.ensure("role", "name=" + role_name, {"name": role_name})
+        keystone.request("PUT", f"/projects/{keystone.session.get_project_id()}{path}/roles/{role['id']}")
+    try:
+        authenticate(create_session(url, name, password, "service"))
+    except exceptions.Unauthorized:
+        keystone.request("PATCH", path, user={"password": password})
+
+
+if sys.argv[1] == "grant":
+    grant()
+else:
+    keystone.delete_node_users(service, keep=name)
