@@ -3,15 +3,11 @@
  * network namespace `oso-outside` is the world outside the cloud (see `cluster/physical-network.sh`).
  */
 import { execFile, execFileSync } from 'node:child_process';
-import { once } from 'node:events';
 import { rmSync } from 'node:fs';
-import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
 import { join } from 'node:path';
-import { text as readText } from 'node:stream/consumers';
 import { promisify } from 'node:util';
+import { Agent, fetch } from 'undici';
 import { onTestFinished } from 'vitest';
-import { tlsPort } from '../../../src/machines/engine/ingress-rules.ts';
 import { toolCacheDir } from '../../support/tools.ts';
 import { allowPrivilegedPods, installOperator, readSecretData, waitForCondition } from '../support/cluster.ts';
 import { applyObject, getObject, kubectl, waitFor } from '../support/kubectl.ts';
@@ -53,7 +49,6 @@ export const nodeGroups = [
 ] as const;
 
 const spec = {
-  securityProfile: 'Hardened',
   ovnNetwork: {},
   nova: { virtType: 'qemu' },
   neutron: { providerNetworks: [{ name: 'physnet1' }, { name: 'datacenter', mtu: 1400 }], dnsServers: [dnsServer] },
@@ -153,67 +148,54 @@ async function createSharedResources(): Promise<void> {
 /** Runs a script with the `openstack` CLI in the image that has the guest's boot files. Returns its output. */
 export async function openstack(script: string): Promise<string> {
   const image = 'quay.io/openstack.kolla/nova-libvirt:2026.1-ubuntu-noble';
-  const { ok, text } = await runOpenStackScript(namespace, script, {
-    keystone: `${cloudName}-keystone`,
-    image,
-    ...((await readApiCA()) !== undefined && { tls: { mode: 'Required' } }),
-  });
+  const { ok, text } = await runOpenStackScript(namespace, script, { keystone: `${cloudName}-keystone`, image });
   if (!ok) throw new Error(`the script failed: ${text}`);
   return text.trim();
 }
 
 const endpoints = {
-  identity: ['keystone-api', 5000, '/v3'],
-  image: ['glance-api', 9292, '/v2'],
-  network: ['neutron-server', 9696, '/v2.0'],
-  compute: ['nova-api', 8774, '/v2.1'],
-  volume: ['cinder-api', 8776, '/v3'],
-  orchestration: ['heat-api', 8004, '/v1'],
-  keyManager: ['barbican-api', 9311, '/v1'],
+  identity: ['keystone-api', '13000/v3'],
+  image: ['glance-api', '13292/v2'],
+  network: ['neutron-server', '13696/v2.0'],
+  compute: ['nova-api', '13774/v2.1'],
+  volume: ['cinder-api', '13776/v3'],
+  orchestration: ['heat-api', '13004/v1'],
+  keyManager: ['barbican-api', '13311/v1'],
 } as const;
 
 const microversions = 'compute 2.96,volume 3.0';
-const serviceAddresses = new Map<string, string>();
-let apiCA: string | undefined;
+const dispatchers = new Map<string, Agent>();
 let adminToken: Promise<string> | undefined;
 
 /** Discards the cached Service addresses and token. Call it after the cloud has been recreated or restored. */
 export function resetApiClient(): void {
-  serviceAddresses.clear();
-  apiCA = undefined;
+  dispatchers.clear();
   adminToken = undefined;
 }
 
-async function send(service: keyof typeof endpoints, method: string, path: string, body?: object, token = '') {
-  const [name, port, version] = endpoints[service];
-  const getAddress = ['get', '-n', namespace, `service/${cloudName}-${name}`, '-o', 'jsonpath={.spec.clusterIP}'];
-  serviceAddresses.set(name, serviceAddresses.get(name) ?? (await kubectl(getAddress)));
-  const ca = await readApiCA();
-  const payload = body === undefined ? '' : JSON.stringify(body);
-  const headers = { 'Content-Type': 'application/json', 'X-Auth-Token': token, 'OpenStack-API-Version': microversions };
-  const url = `//${serviceAddresses.get(name)}:${ca === undefined ? port : tlsPort(port)}${version}${path}`;
-  const options = { method, headers, agent: false };
-  const request =
-    ca === undefined
-      ? httpRequest(`http:${url}`, options)
-      : httpsRequest(`https:${url}`, { ...options, ca, servername: `${cloudName}-${name}.${namespace}.svc` });
-  const [response] = (await once(request.end(payload), 'response')) as [IncomingMessage];
-  const text = await readText(response);
-  if ((response.statusCode ?? 500) >= 400) throw new Error(`${method} ${path}: HTTP ${response.statusCode} ${text}`);
-  return { headers: response.headers, text };
+/** The host can reach the address of a Service, but cannot resolve its name. */
+async function connectToService(name: string): Promise<Agent> {
+  const read = (object: string, path: string) => kubectl(['get', '-n', namespace, object, '-o', `jsonpath={${path}}`]);
+  const address = await read(`service/${cloudName}-${name}`, '.spec.clusterIP');
+  const ca = await read(`keystone/${cloudName}-keystone`, '.status.certificate.caBundle');
+  return new Agent({
+    pipelining: 0,
+    connect: { ca, lookup: (_host, _options, callback) => callback(null, [{ address, family: 4 }]) },
+  });
 }
 
-/** Returns the CA bundle of the APIs, or undefined if the cloud has no API TLS. */
-async function readApiCA(): Promise<string | undefined> {
-  apiCA ??= await kubectl([
-    'get',
-    '-n',
-    namespace,
-    `keystone/${cloudName}-keystone`,
-    '-o',
-    'jsonpath={.status.certificate.caBundle}',
-  ]);
-  return apiCA || undefined;
+async function send(service: keyof typeof endpoints, method: string, path: string, body?: object, token = '') {
+  const [name, portAndPath] = endpoints[service];
+  const dispatcher = dispatchers.get(name) ?? (await connectToService(name));
+  dispatchers.set(name, dispatcher);
+  const response = await fetch(`https://${cloudName}-${name}.${namespace}.svc:${portAndPath}${path}`, {
+    dispatcher,
+    method,
+    headers: { 'Content-Type': 'application/json', 'X-Auth-Token': token, 'OpenStack-API-Version': microversions },
+    ...(body && { body: JSON.stringify(body) }),
+  });
+  if (!response.ok) throw new Error(`${method} ${path}: HTTP ${response.status} ${await response.text()}`);
+  return response;
 }
 
 async function issueToken(): Promise<string> {
@@ -221,7 +203,7 @@ async function issueToken(): Promise<string> {
   const admin = { name: 'admin', domain: { id: 'default' } };
   const identity = { methods: ['password'], password: { user: { ...admin, password } } };
   const response = await send('identity', 'POST', '/auth/tokens', { auth: { identity, scope: { project: admin } } });
-  return String(response.headers['x-subject-token']);
+  return response.headers.get('X-Subject-Token') ?? '';
 }
 
 /** Calls an OpenStack API as the admin user, which is much faster than the CLI. Throws on an error status. */
@@ -232,15 +214,15 @@ export async function api<Result = unknown>(
   body?: object,
 ): Promise<Result> {
   const response = await send(service, method, path, body, await (adminToken ??= issueToken()));
-  const { text } = response;
+  const text = await response.text();
   // Heat acknowledges an update with an HTML page.
-  const isHtml = response.headers['content-type']?.startsWith('text/html') === true;
+  const isHtml = response.headers.get('Content-Type')?.startsWith('text/html') === true;
   return (text === '' || isHtml ? undefined : JSON.parse(text)) as Result;
 }
 
 /** Returns the body of a response that is not JSON. */
 export async function apiText(service: keyof typeof endpoints, path: string): Promise<string> {
-  return (await send(service, 'GET', path, undefined, await (adminToken ??= issueToken()))).text;
+  return (await send(service, 'GET', path, undefined, await (adminToken ??= issueToken()))).text();
 }
 
 const collectionOf = (type: string): string => `/${type.replaceAll('_', '-')}s`;

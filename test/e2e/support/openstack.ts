@@ -4,6 +4,7 @@ import { adminClientPodSpec } from '../../../src/cli/commands/verify/admin-pod.t
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
 import { applyObject, getObject, kubectl, waitFor } from './kubectl.ts';
+import { shouldClientsUseTls } from '../../../src/machines/tls/api-tls.ts';
 
 /** Whether a Pod succeeded, and its log. */
 export interface PodRunResult {
@@ -32,7 +33,19 @@ export async function runOpenStackScript(
   options: OpenStackClientOptions = {},
 ): Promise<PodRunResult> {
   const name = `ask-${randomUUID().slice(0, 8)}`;
-  return runPodToCompletion(openStackClientPod(namespace, name, ['bash', '-ec', script], options));
+  const tlsOptions = await detectKeystoneTls(namespace, options.keystone);
+  return runPodToCompletion(
+    openStackClientPod(namespace, name, ['bash', '-ec', script], { ...tlsOptions, ...options }),
+  );
+}
+
+/** Returns the client option `tls` if the clients of this Keystone use TLS. */
+export async function detectKeystoneTls(
+  namespace: string,
+  keystone = 'keystone',
+): Promise<Pick<OpenStackClientOptions, 'tls'>> {
+  const resource = await getObject(namespace, 'keystone', keystone);
+  return shouldClientsUseTls(resource?.['spec'] ?? {}) ? { tls: { mode: 'Required' } } : {};
 }
 
 /**
