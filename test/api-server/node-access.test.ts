@@ -47,9 +47,10 @@ beforeAll(async () => {
     );
   }
   await createCephKeySecrets(harness.client, namespace);
-  const nova = { rbd: {}, consoleEndpoint: 'https://console.example.org' };
+  const ingress = { waitForAddress: false, waitForCertificate: false };
+  const endpoints = { public: { domains: ['example.org'], ingress, consoles: true } };
   await scene.create('OpenStackControlPlane', 'cloud', {
-    spec: withCephIfUsed({ securityProfile: 'Hardened', ovnNetwork: {}, cinder: {}, nova }),
+    spec: withCephIfUsed({ securityProfile: 'Hardened', ovnNetwork: {}, cinder: {}, nova: { rbd: {} }, endpoints }),
   });
   await scene.waitForReady('OpenStackControlPlane', 'cloud', TIMEOUT_SECONDS);
 });

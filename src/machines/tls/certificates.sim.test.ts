@@ -63,7 +63,7 @@ const certificateIn = (secret: string) => new X509Certificate(dataOf(secret)['tl
 const secretsWithCertificates = () =>
   list(Builtin.Secret)
     .map(({ metadata }) => metadata.name)
-    .filter((name) => /-(tls|transport|ca|authority)$/.test(name));
+    .filter((name) => /-(tls|transport|ca|chassis|authority)$/.test(name));
 
 const parsed = new Map<string, X509Certificate>();
 
@@ -245,13 +245,13 @@ describe('the certificates of a control plane', () => {
     const days = ({ validFromDate, validToDate }: X509Certificate) =>
       Math.round((+validToDate - +validFromDate) / dayMs);
     const leaves = secretsByRole(false).map(certificateIn);
-    expect(leaves.map(days)).toEqual(Array(10).fill(90));
-    expect(secretsByRole(true).map(certificateIn).map(days)).toEqual(Array(6).fill(3650));
+    expect(leaves.map(days)).toEqual(Array(11).fill(90));
+    expect(secretsByRole(true).map(certificateIn).map(days)).toEqual(Array(7).fill(3650));
     expect(new Set(leaves.map(({ subject }) => subject)).size).toBe(leaves.length);
     const [serverAuth, clientAuth] = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
     for (const name of secretsByRole(false))
       expect(certificateIn(name).keyUsage).toEqual(
-        name.endsWith('-transport') ? [serverAuth, clientAuth] : [serverAuth],
+        /-(transport|chassis)$/.test(name) ? [serverAuth, clientAuth] : [serverAuth],
       );
   });
 

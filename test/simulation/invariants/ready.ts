@@ -210,6 +210,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
     );
 
   function isJobRequired(id: string, cr: KubeObject): boolean {
+    if (id.startsWith('node-user-')) return getPath(cr, 'spec', 'securityProfile') === 'Hardened';
     if (/-(grant|revoke)$/.test(id)) return getPath(cr, 'spec', 'leastPrivilege') === true;
     if (id === 'discover-hosts') return usesFakeDriver(cr) || listComputeHosts(cr).length > 0;
     if (id === 'availability-zones') return usesZones(cr) && listComputeHosts(cr).length > 0;

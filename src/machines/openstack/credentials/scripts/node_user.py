@@ -42,7 +42,7 @@ def grant() -> None:
     try:
         authenticate(create_session(url, name, password, "service"))
     except exceptions.Unauthorized:
-        keystone.request("PATCH", path, user={"password": password})
+        keystone.request("PATCH", path, user={"password": password, "options": desired["options"]})
 
 
 if sys.argv[1] == "grant":
