@@ -338,6 +338,7 @@ function databaseContainer(scope: RenderContext<Spec>, database: OvnDatabaseServ
       DB_FILE_PREFIX: filePrefix,
       DB_SCHEMA: schema,
       DB_PORT: `${port}`,
+      ...(database === southboundDb && { CHASSIS_CA_FILE: chassisCA.path }),
       PROBE_INTERVAL_MS: inactivityProbeMs(scope.cr.spec),
     },
     ports: { ovsdb: port },

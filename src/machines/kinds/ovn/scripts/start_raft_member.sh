@@ -9,9 +9,9 @@
 # DB_PORT, PROBE_INTERVAL_MS and ELECTION_TIMER_MS.
 # /etc/ovn-members/count contains the configured number of members and changes while the Pod runs.
 file=/var/lib/openvswitch/$DB_FILE_PREFIX.db run=/run/ovn/${DB_FILE_PREFIX}_db
-# Only the southbound database also mounts the CA of the node agents.
+# Only the southbound database also trusts the CA of the node agents.
 ca=/etc/ovn-transport/ca.crt
-if [ -f /etc/ovn-chassis/ca.crt ]; then awk 1 $ca /etc/ovn-chassis/ca.crt >/tmp/ca.crt; ca=/tmp/ca.crt; fi
+if [ -n "${CHASSIS_CA_FILE:-}" ]; then awk 1 $ca "$CHASSIS_CA_FILE" >/tmp/ca.crt; ca=/tmp/ca.crt; fi
 tls=(--private-key=/etc/ovn-transport/tls.key --certificate=/etc/ovn-transport/tls.crt "--ca-cert=$ca")
 statefulset=${HOSTNAME%-*} ordinal=${HOSTNAME##*-}
 domain=$(sed -n 's/^search \([^ ]*\).*/\1/p' /etc/resolv.conf)

@@ -10,9 +10,9 @@ elif [ "$(ovsdb-tool needs-conversion "$file" "$DB_SCHEMA")" = yes ] &&
   { ovsdb-tool db-version "$file" && ovsdb-tool schema-version "$DB_SCHEMA"; } | sort --check=quiet --version-sort; then
   ovsdb-tool convert "$file" "$DB_SCHEMA"
 fi
-# Only the southbound database also mounts the CA of the node agents.
+# Only the southbound database also trusts the CA of the node agents.
 ca=/etc/ovn-transport/ca.crt
-if [ -f /etc/ovn-chassis/ca.crt ]; then awk 1 $ca /etc/ovn-chassis/ca.crt >/tmp/ca.crt; ca=/tmp/ca.crt; fi
+if [ -n "${CHASSIS_CA_FILE:-}" ]; then awk 1 $ca "$CHASSIS_CA_FILE" >/tmp/ca.crt; ca=/tmp/ca.crt; fi
 # The command line has no option for the inactivity probe of a listener.
 printf '{"databases": {"%s": {}}, "remotes": {"punix:%s": {}, "pssl:%s:0.0.0.0": {"inactivity-probe": %s}}}' \
   "$file" "$run.sock" "$DB_PORT" "$PROBE_INTERVAL_MS" >/tmp/ovsdb-server.json
