@@ -230,20 +230,14 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   const { keystoneRef: _, leastPrivilege: __, ...identityServiceFields } = commonServiceFields;
   const { identity, ...dataStores } = commonServiceDependencies;
   const messaging = messagingIntegration(options.messaging);
-  const credentials: RotatableCredential<BaseServiceSpec>[] = [
-    ...(isKeystoneClient ? [applicationCredential] : []),
-    ...messaging.credentials,
-  ];
+  const credentials = [...(isKeystoneClient ? [applicationCredential] : []), ...messaging.credentials];
   const standardDependencies = {
     ...dataStores,
     ...(isKeystoneClient && { identity: identity as Dependency<unknown> }),
     ...messaging.dependencies,
   };
   const dependencies = { ...standardDependencies, ...options.dependencies };
-  const credentialRotation = defineCredentialRotation<BaseServiceSpec>(
-    credentials.concat(options.credentials ?? []),
-    options.credentialUsers,
-  );
+  const credentialRotation = credentialRotationFor(options, credentials);
   const context = { url, credentialRotation };
   const steps = buildStandardSteps(options, context, { entry, isKeystoneClient, messaging, standardDependencies });
   const upgrade = withHoldsAndUpgrade(options, options.steps?.(steps, context) ?? steps);
@@ -424,6 +418,13 @@ function buildStandardSteps(
       resources: [registrationJob],
     },
   };
+}
+
+function credentialRotationFor(
+  { credentials = [], credentialUsers }: ServiceKindOptions<BaseServiceSpec>,
+  standard: readonly RotatableCredential<BaseServiceSpec>[],
+): CredentialRotation<BaseServiceSpec> {
+  return defineCredentialRotation([...standard, ...credentials], credentialUsers);
 }
 
 /** Returns the `-node-config` Secret of a service that has node agents. */
