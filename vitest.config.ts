@@ -131,6 +131,7 @@ const integration: ProjectOptions[] = [
         'lost-node',
         'memory-limit',
         'mutating-policy',
+        'node-access',
         'outage-reporting',
         'pod-admission',
       ],

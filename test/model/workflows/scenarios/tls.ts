@@ -101,6 +101,7 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
     Keystone: {},
   }),
   dedicatedCAScenario('OVNNetwork', 'CARollover', 'transport-ca'),
+  dedicatedCAScenario('OVNNetwork', 'ChassisCARollover', 'chassis-ca'),
   dedicatedCAScenario('Nova', 'ConsoleCARollover', 'transport-ca', {
     Nova: { virtType: 'kvm', consoleEndpoint: 'https://console.example.org' },
   }),
