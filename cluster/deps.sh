@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|ceph|capture|physical-network|ldap|go]...
+# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|ceph|capture|physical-network|ldap|identity|go]...
 # Installs the missing Debian packages for the given targets. Defaults to cluster.
 . "$(dirname "$0")/env.sh"
 
@@ -13,6 +13,7 @@ list_packages() {
     capture) echo tcpdump;;
     physical-network) echo ethtool iputils-ping;;
     ldap) echo slapd openssl;;
+    identity) echo python3-ldap apache2-bin libapache2-mod-auth-openidc nginx;;
     go) echo golang-go;;
     release) echo skopeo jq;;
     python) echo python3-venv util-linux;;

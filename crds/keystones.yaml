@@ -511,6 +511,62 @@ spec:
                   type: integer
                   minimum: 1
                   maximum: 8760
+                passwordPolicy:
+                  description: Rules for the passwords of local users. The admin user and the service users are exempt.
+                  type: object
+                  properties:
+                    minLength:
+                      default: 12
+                      description: Minimum length of a new password. Defaults to 12.
+                      type: integer
+                      minimum: 1
+                      maximum: 64
+                    requireMixedCharacters:
+                      description: Whether a new password needs a lowercase letter, an uppercase letter, a digit and a symbol.
+                      type: boolean
+                    maxAgeDays:
+                      description: Days after which a new password expires. If omitted, passwords do not expire.
+                      type: integer
+                      minimum: 1
+                      maximum: 3650
+                    history:
+                      description: Number of recent passwords that a user cannot reuse.
+                      type: integer
+                      minimum: 1
+                      maximum: 24
+                    changeOnFirstUse:
+                      description: Whether a user must change a password that an administrator has set.
+                      type: boolean
+                lockoutPolicy:
+                  description: Rules that lock the accounts of local users. The admin user and the service users are exempt.
+                  type: object
+                  properties:
+                    failedAttempts:
+                      default: 5
+                      description: Number of consecutive wrong passwords that lock an account. Defaults to 5.
+                      type: integer
+                      minimum: 1
+                      maximum: 100
+                    durationMinutes:
+                      default: 30
+                      description: Duration of the lock. Defaults to 30.
+                      type: integer
+                      minimum: 1
+                      maximum: 525600
+                    inactiveDays:
+                      description: Days without a login after which an account is disabled. If omitted, accounts stay enabled.
+                      type: integer
+                      minimum: 1
+                      maximum: 3650
+                totpEnabled:
+                  description: Whether Keystone and Horizon accept time-based one-time passwords (TOTP). Defaults to false.
+                  type: boolean
+                auditEvents:
+                  description: CADF audit events that the API writes to its log. Changes covers changed objects and failed logins. All adds successful logins. If omitted, no events are written.
+                  type: string
+                  enum:
+                    - Changes
+                    - All
                 ldap:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -521,6 +577,8 @@ spec:
                   items:
                     type: object
                     x-kubernetes-validations:
+                      - rule: has(self.bindDN) == has(self.bindPasswordSecretRef)
+                        message: bindDN and bindPasswordSecretRef must be set together. Omit both for an anonymous bind
                       - rule: self.urls.all(u, u.matches('^ldaps:')) || self.urls.all(u, u.matches('^ldap:'))
                         message: urls must all use the same scheme, either ldaps or ldap
                       - rule: has(self.caSecretRef) || self.urls.all(u, u.matches('^ldap:'))
@@ -563,16 +621,16 @@ spec:
                         required:
                           - name
                       bindDN:
+                        description: Account with which Keystone searches the directory. If omitted, Keystone binds anonymously.
                         type: string
                         maxLength: 255
                         pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
                             message: bindDN must be one line of text that does not start or end with a space
-                        description: Account with which Keystone searches the directory.
                       bindPasswordSecretRef:
-                        type: object
                         description: Secret that contains its password in the key `bindPassword`.
+                        type: object
                         properties:
                           name:
                             type: string
@@ -640,6 +698,25 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
                                 message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
+                          disabled:
+                            description: Attribute that marks an account as disabled. An account without the attribute is enabled.
+                            type: object
+                            properties:
+                              attribute:
+                                type: string
+                                maxLength: 64
+                                pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                    message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
+                                description: Name of the attribute, such as nsAccountLock or userAccountControl.
+                              mask:
+                                description: Bits of a numeric attribute that mark the account as disabled, such as 2 for userAccountControl. If omitted, the value TRUE marks it.
+                                type: integer
+                                minimum: 1
+                                maximum: 2147483647
+                            required:
+                              - attribute
                         required:
                           - baseDN
                       groups:
@@ -708,6 +785,61 @@ spec:
                               - NestedDN
                         required:
                           - baseDN
+                      options:
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys:
+                          - key
+                        description: Further options of Keystone's `[ldap]` section for this domain. They override the generated options.
+                        maxItems: 16
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            key:
+                              type: string
+                              enum:
+                                - alias_dereferencing
+                                - auth_pool_connection_lifetime
+                                - auth_pool_size
+                                - chase_referrals
+                                - connection_timeout
+                                - group_additional_attribute_mapping
+                                - group_attribute_ignore
+                                - group_desc_attribute
+                                - page_size
+                                - pool_connection_lifetime
+                                - pool_connection_timeout
+                                - pool_retry_delay
+                                - pool_retry_max
+                                - pool_size
+                                - query_scope
+                                - randomize_urls
+                                - use_auth_pool
+                                - use_pool
+                                - user_additional_attribute_mapping
+                                - user_attribute_ignore
+                                - user_default_project_id_attribute
+                                - user_description_attribute
+                                - user_enabled_attribute
+                                - user_enabled_default
+                                - user_enabled_emulation
+                                - user_enabled_emulation_dn
+                                - user_enabled_emulation_use_group_config
+                                - user_enabled_invert
+                                - user_enabled_mask
+                                - user_pass_attribute
+                              description: Name of the option.
+                            value:
+                              type: string
+                              maxLength: 255
+                              pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                  message: value must be one line of text that does not start or end with a space
+                              description: Value of the option.
+                          required:
+                            - key
+                            - value
                       mapping:
                         description: Roles that the members of directory groups get in projects. Removing an entry revokes its roles.
                         maxItems: 64
@@ -759,8 +891,6 @@ spec:
                     required:
                       - domain
                       - urls
-                      - bindDN
-                      - bindPasswordSecretRef
                       - users
                       - groups
                 oidc:

@@ -109,6 +109,7 @@ export default defineConfig({
           page('Enable network policies', '/secure/network-policies'),
           page('Use least-privilege credentials', '/secure/least-privilege'),
           page('Restrict container images', '/secure/restrict-images'),
+          page('Protect user accounts', '/secure/user-accounts'),
           page('Rotate passwords and keys', '/secure/rotate-credentials'),
         ],
       },

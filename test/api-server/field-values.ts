@@ -40,7 +40,8 @@ const INITIAL_VALUES: Readonly<Record<string, (schema: OpenApiSchema) => unknown
       }),
     },
   ],
-  ldap: () => [testDirectory],
+  ldap: () => [{ ...testDirectory, options: [{ key: 'page_size', value: '1' }] }],
+  disabled: () => ({ attribute: 'userAccountControl' }),
   providerNetworks: () => [{ name: 'physnet1' }],
   vlanRanges: () => [{ start: 1, end: 4094 }],
 };
@@ -91,6 +92,8 @@ function fieldOf({ path }: Assignment): string {
 }
 
 function assignmentsIn(schema: OpenApiSchema, path: Assignment['path']): Assignment[] {
+  // The names of the LDAP options change only the content of a Secret, and each one would need its own spec.
+  if (path.join('.').endsWith('ldap.0.options')) return [];
   if (schema.items !== undefined) return assignmentsIn(schema.items, [...path, 0]);
   if (schema.properties === undefined) return valuesOf(schema).map((value) => ({ path, value }));
   return Object.entries(schema.properties).flatMap(([name, property]) => assignmentsIn(property, [...path, name]));

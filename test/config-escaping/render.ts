@@ -58,13 +58,15 @@ export async function renderConfigFiles(
 
 /**
  * Returns a Job container's command, environment and mounted Secret files. Each file is a `[path, text]` pair. `files`
- * holds the `subPath` mounts, and `directoryFiles` holds the directory mounts.
+ * holds the `subPath` mounts, and `directoryFiles` holds the directory mounts. `containerName` selects another
+ * container than the first. `id` can also name a Deployment.
  */
 export async function renderJobContainer(
   fixture: ResourceFixture,
   id: string,
   rewriteForHost: HostPathRewriter,
   checkpoint: Partial<Checkpoint> = {},
+  containerName?: string,
 ) {
   const resource = findManagedResource(fixture.kind, id);
   const objects = [...secretObjects(fixture), currentConfigSecret(fixture)];
@@ -74,10 +76,15 @@ export async function renderJobContainer(
     resource.undoes === undefined ? checkpoint : { dataID: 'd1', jobs: { [resource.undoes]: {} } };
   const { action, message } = resource.observe(buildRenderContext(fixture, { objects, checkpoint: storedCheckpoint }));
   if (action?.verb !== 'create') throw new Error(`${fixture.kind.declaration.kind}/${fixture.name}: ${id}: ${message}`);
-  const { containers, volumes = [] } = (action.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
+  const {
+    containers,
+    initContainers = [],
+    volumes = [],
+  } = (action.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
+  const container = [...containers, ...initContainers].find(({ name }) => name === (containerName ?? name));
   // The launcher would wait for servers that exist only in a cluster.
-  const command = launchedCommand(containers[0]);
-  const { env = [], volumeMounts = [] } = containers[0] ?? {};
+  const command = launchedCommand(container);
+  const { env = [], volumeMounts = [] } = container ?? {};
   const secrets = { ...fixture.secrets, [`${fixture.name}-config`]: await renderConfigFiles(fixture, rewriteForHost) };
   const readSecretValue = (secret: string, key: string): string => {
     const value = secrets[secret]?.[key];

@@ -65,16 +65,21 @@ export async function prepareServiceJobs(
 
   const runJob = async (id: string, checkpoint: Partial<Checkpoint> = {}) => {
     const job = await renderJobContainer(fixture, id, rewriteForHost, checkpoint);
-    const root = mkdtempSync(join(server.folder, 'root-'));
-    for (const [path, text] of [...job.files(), ...job.directoryFiles()]) {
-      const target = path.startsWith('/etc/') ? join(root, path) : path;
-      mkdirSync(dirname(target), { recursive: true });
-      writeFileSync(target, text);
-    }
-    // Overlay the Job's files on /etc in a private mount namespace. `keystone-status` opens its keys at their default
-    // path before it reads its configuration.
-    const mountEtc = `mount -t overlay -o lowerdir=${root}/etc:/etc overlay /etc && exec "$@"`;
-    return runSubprocess(['unshare', '--mount', 'sh', '-c', mountEtc, 'sh', ...job.command], '', job.env);
+    return runSubprocess(withMountedFiles(server, job), '', job.env);
   };
   return { fixture, runJob };
+}
+
+/** Returns a command that runs a container's command with its mounted files. */
+export function withMountedFiles(server: MariaDBTestServer, job: Awaited<ReturnType<typeof renderJobContainer>>) {
+  const root = mkdtempSync(join(server.folder, 'root-'));
+  for (const [path, text] of [...job.files(), ...job.directoryFiles()]) {
+    const target = path.startsWith('/etc/') ? join(root, path) : path;
+    mkdirSync(dirname(target), { recursive: true });
+    writeFileSync(target, text);
+  }
+  // Overlay the Job's files on /etc in a private mount namespace. `keystone-status` opens its keys at their default
+  // path before it reads its configuration.
+  const mountEtc = `mount -t overlay -o lowerdir=${root}/etc:/etc overlay /etc && exec "$@"`;
+  return ['unshare', '--mount', 'sh', '-c', mountEtc, 'sh', ...job.command];
 }

@@ -27,6 +27,9 @@ const groupsByUser: Readonly<Record<string, readonly string[]>> = {
   admin: ['physics'],
 };
 
+/** The provider puts every user in 200 more groups, as in a large organization. */
+const unmappedGroups = Array.from({ length: 200 }, () => randomUUID());
+
 export const passwordOf = (user: string): string => `password-of-${user}`;
 
 /** Debian's slapd. It accepts only encrypted connections, and anonymous clients cannot read it. */
@@ -84,6 +87,10 @@ export class RealDirectory {
         'inetOrgPerson',
         `cn: ${user}`,
         `sn: ${user}`,
+        // These attributes stand in for nsAccountLock and userAccountControl. Both mark bob as disabled.
+        ...(user === 'admin'
+          ? []
+          : [`employeeType: ${user === 'bob' ? 'TRUE' : 'FALSE'}`, `employeeNumber: ${user === 'bob' ? 514 : 512}`]),
         `userPassword: ${passwordOf(user)}`,
       ]),
       ...[...new Set(Object.values(groupsByUser).flat())].map((group) => [
@@ -156,7 +163,10 @@ export class RealProvider {
 
   async #createServer(): Promise<Server> {
     const { Provider } = await import('oidc-provider');
-    const claimsOf = (user: string) => ({ preferred_username: user, groups: groupsByUser[user] });
+    const claimsOf = (user: string) => ({
+      preferred_username: user,
+      groups: [...unmappedGroups, ...(groupsByUser[user] ?? [])],
+    });
     const provider = new Provider(this.issuer, {
       clients: ['keystone', 'other'].map((id) => ({
         client_id: id,

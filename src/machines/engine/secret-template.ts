@@ -36,6 +36,8 @@ export interface SecretEncodings {
   readonly json: SecretEncoding;
   /** A complete key or certificate file. */
   readonly pem: SecretEncoding;
+  /** The certificates of a user-provided CA bundle. Comments, private keys and other content are omitted. */
+  readonly certificates: SecretEncoding;
 }
 
 export const commonSecretEncodings: Partial<SecretEncodings> = {
@@ -49,6 +51,13 @@ export const commonSecretEncodings: Partial<SecretEncodings> = {
       isPem(value)
         ? undefined
         : 'the value is not a PEM-encoded key or certificate. Restore the previous value. If the operator or cert-manager generated the Secret, you can instead delete the Secret to have it regenerated',
+  },
+  certificates: {
+    validate: (value) =>
+      extractCertificates(value) === ''
+        ? 'the value has no PEM-encoded certificate, or is truncated. Store the complete CA certificates'
+        : undefined,
+    escape: extractCertificates,
   },
 };
 
@@ -91,4 +100,24 @@ export function validateValue(value: string, { validate }: SecretEncoding): stri
 /** Returns true if the value consists only of PEM blocks. */
 export function isPem(value: string): boolean {
   return /^(-----BEGIN ([A-Z ]{1,40})-----\n[A-Za-z0-9+/=\n]+\n-----END \2-----\n?)+$/.test(value);
+}
+
+/**
+ * Returns the PEM blocks in a text, with Unix line endings. RFC 7468 allows other text around them. Returns no block if
+ * one is incomplete, so that a truncated file is not mistaken for a shorter one.
+ */
+export function extractPemBlocks(text: string): string[] {
+  const blocks = Array.from(
+    text.matchAll(/-----BEGIN ([A-Z0-9 ]{1,40})-----([A-Za-z0-9+/=\s]+)-----END \1-----/g),
+    ([, label, body = '']) =>
+      [`-----BEGIN ${label}-----`, ...body.trim().split(/\s+/), `-----END ${label}-----\n`].join('\n'),
+  );
+  return blocks.length === text.split('-----BEGIN ').length - 1 ? blocks : [];
+}
+
+/** Returns the certificates in a text as a PEM bundle, or an empty string. */
+export function extractCertificates(text: string): string {
+  return extractPemBlocks(text)
+    .filter((block) => block.startsWith('-----BEGIN CERTIFICATE-----'))
+    .join('');
 }

@@ -21,7 +21,7 @@ import {
   type CachedPod,
   type CachedJob,
 } from '../../machines/engine/render-context.ts';
-import { isPem } from '../../machines/engine/secret-template.ts';
+import { extractCertificates, extractPemBlocks, isPem } from '../../machines/engine/secret-template.ts';
 import { canonicalIPAddress, certificateIDsByKey, parseTlsSecretData } from './certificates.ts';
 import { truncateName, trimMetadata } from './trim-metadata.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
@@ -215,7 +215,7 @@ function trimSecret(
   const externalWriteTime = isManaged ? lastExternalDataWriteTime(operator, secret) : undefined;
   const isUserProvided = !isManaged || externalWriteTime !== undefined;
   const invalidKeys = isUserProvided
-    ? keys.filter((key) => data[key] !== undefined && !isValidSecretValue(key, data[key]))
+    ? keys.filter((key) => data[key] !== undefined && !isValidSecretValue(key, data[key], isManaged))
     : [];
   return {
     apiVersion,
@@ -274,10 +274,14 @@ function selectSecretKeys(names: readonly string[]): readonly string[] {
  * Returns true if a base64-encoded Secret value has the right format for its key. TLS keys and certificates must be
  * PEM. Numeric key names must hold a 32-byte Fernet key. All other values must be one line of text.
  */
-function isValidSecretValue(key: string, value: string): boolean {
+function isValidSecretValue(key: string, value: string, isManaged: boolean): boolean {
   const text = Buffer.from(value, 'base64').toString();
-  if (/^((tls|ca)\.(crt|key)|(public|private)\.pem)$/.test(key)) return isPem(text);
-  return (/^[0-9]+$/.test(key) ? /^[-\w]{43}=$/ : /^[^\r\n\0]+$/).test(text);
+  if (/^((tls|ca)\.(crt|key)|(public|private)\.pem)$/.test(key)) {
+    if (isManaged) return isPem(text);
+    // Other tools add comments, blank lines and Windows line endings.
+    return key === 'ca.crt' ? extractCertificates(text) !== '' : extractPemBlocks(text).length > 0;
+  }
+  return (/^-?[0-9]+$/.test(key) ? /^[-\w]{43}=$/ : /^[^\r\n\0]+$/).test(text);
 }
 
 function trimPod(operator: OperatorDefinition, pod: KubeObject & Pick<Pod, 'spec' | 'status'>): CachedPod {

@@ -1,13 +1,16 @@
 /** The test cases for Keystone's LDAP domains and its OpenID Connect provider. */
+import { ldapOptionNames } from '../../../src/machines/kinds/keystone/ldap-spec.ts';
 import {
   celRuleMatching,
   enumFieldCases,
+  integerFieldCases,
   invalidValueCase,
+  objectFieldCases,
   stringFieldCases,
   withInvalidCases,
   type FieldValidationCases,
 } from './field-cases.ts';
-import { itemOf, listCases, objectListCases, rejectedByRule, required, strings } from './node-groups.ts';
+import { itemOf, listCases, notABoolean, objectListCases, rejectedByRule, required, strings } from './node-groups.ts';
 import { sharedFieldCases } from './shared-fields.ts';
 import { objectCases } from './storage.ts';
 
@@ -51,12 +54,14 @@ const directory = (index: number) => ({
   users: search,
   groups: search,
 });
+const option = (index: number) => ({ key: ldapOptionNames[index], value: '1' });
 const groupEntry = () => ({ group: 'Domain Users', ...grant });
 const completeDirectory = {
   ...directory(0),
   urls: ['ldaps://a.example.org', 'ldaps://192.0.2.1:3269'],
   caSecretRef: secret,
-  users: { ...searchFields, mailAttribute: 'mail' },
+  users: { ...searchFields, mailAttribute: 'mail', disabled: { attribute: 'userAccountControl', mask: 2 } },
+  options: [{ key: 'page_size', value: '100' }],
   groups: { ...searchFields, memberAttribute: 'memberUid', membership: 'ID' },
   mapping: [groupEntry()],
 };
@@ -64,7 +69,8 @@ const completeDirectory = {
 const ldapCases: FieldValidationCases = {
   invalid: [
     ...objectListCases('ldap', 8, directory, [
-      ...required('domain', 'urls', 'bindDN', 'bindPasswordSecretRef', 'users', 'groups'),
+      ...required('domain', 'urls', 'users', 'groups'),
+      rejectedByRule({ bindDN: null }, 'has(self.bindDN)'),
       ...domainCases,
       ...stringListCases('urls', 4, 'ldap://a', 255, ['ldap.example.org', 'ldap://a/dc=b', 'ldap://a,ldap://b']),
       notEmpty('urls'),
@@ -72,7 +78,20 @@ const ldapCases: FieldValidationCases = {
       rejectedByRule({ urls: ['ldaps://a'] }, 'has(self.caSecretRef)'),
       ...strings('bindDN', 255, notOneLine),
       ...['bindPasswordSecretRef', 'caSecretRef'].flatMap(secretRefCases),
-      ...objectCases('users', search, searchCases('mailAttribute')),
+      ...objectCases('users', search, [
+        ...searchCases('mailAttribute'),
+        ...objectCases('disabled', { attribute: 'nsAccountLock' }, [
+          ...required('attribute'),
+          ...strings('attribute', 64, ['a,b']),
+          ...integerFieldCases('mask', 2_147_483_647, 1).invalid,
+        ]),
+      ]),
+      ...objectListCases('options', 16, option, [
+        ...required('key', 'value'),
+        ...enumFieldCases('key', ldapOptionNames).invalid,
+        ...strings('value', 255, notOneLine),
+      ]),
+      invalidValueCase('options', [option(0), option(0)], 'Duplicate value', { field: 'spec.options[1]' }),
       ...objectCases('groups', search, [
         ...searchCases('memberAttribute'),
         ...enumFieldCases('membership', ['DN', 'ID', 'NestedDN']).invalid,
@@ -132,7 +151,23 @@ const oidcCases: FieldValidationCases = {
   boundary: { ...provider, issuer: 'https://192.0.2.1:8443/', mapping: Array.from({ length: 64 }, claimEntry) },
 };
 
+const booleanCases = (path: string) => ({ invalid: [notABoolean(path)], typical: true, boundary: false });
+
 export const keystoneIdentityCases = {
+  passwordPolicy: objectFieldCases('passwordPolicy', {
+    minLength: integerFieldCases('passwordPolicy.minLength', 64, 1),
+    requireMixedCharacters: booleanCases('passwordPolicy.requireMixedCharacters'),
+    maxAgeDays: integerFieldCases('passwordPolicy.maxAgeDays', 3650, 1),
+    history: integerFieldCases('passwordPolicy.history', 24, 1),
+    changeOnFirstUse: booleanCases('passwordPolicy.changeOnFirstUse'),
+  }),
+  lockoutPolicy: objectFieldCases('lockoutPolicy', {
+    failedAttempts: integerFieldCases('lockoutPolicy.failedAttempts', 100, 1),
+    durationMinutes: integerFieldCases('lockoutPolicy.durationMinutes', 525_600, 1),
+    inactiveDays: integerFieldCases('lockoutPolicy.inactiveDays', 3650, 1),
+  }),
+  totpEnabled: booleanCases('totpEnabled'),
+  auditEvents: enumFieldCases('auditEvents', ['Changes', 'All']),
   publicEndpoint: { invalid: [], ...sharedFieldCases['publicEndpoint'], typical: 'https://keystone.example.org' },
   ldap: ldapCases,
   oidc: oidcCases,

@@ -122,6 +122,7 @@ const conditionalJobIds: readonly string[] = [
   'deregister-hosts',
   'housekeeping',
   'kek-rewrap',
+  'key-rewrap',
   'node-maintenance',
   'ovn-sync',
 ];

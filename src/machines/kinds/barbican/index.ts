@@ -4,7 +4,7 @@ import { asset } from '../../engine/asset.ts';
 import { ownServiceUrl, resolvePublicUrl } from '../../openstack/service/api.ts';
 import { defineOpenStackService } from '../../openstack/service/define-service.ts';
 import { castellanRestrictedOptions } from '../../openstack/config/forbidden-options.ts';
-import { kekOption, kekSecret, projectKeysScript, withKekRotation } from './kek.ts';
+import { kek, kekOption, projectKeysScript } from './kek.ts';
 
 const port = 9311;
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
@@ -29,7 +29,7 @@ export const barbican = defineOpenStackService({
   },
   database: { sync: ['barbican-manage', 'db', 'upgrade'], rollback: 'unsupported' },
   controlPlane: { readsPublicUrl: true },
-  secrets: [kekSecret],
+  secrets: [kek.secret],
   config: {
     '/etc/barbican/barbican.conf': (scope) => ({
       DEFAULT: { host_href: resolvePublicUrl(scope.cr.spec, ownServiceUrl(scope, 'api', port)) },
@@ -55,6 +55,6 @@ export const barbican = defineOpenStackService({
   },
   steps: (standard, { container }) => ({
     ...standard,
-    ...withKekRotation(standard, (scope, name) => container(scope, name, ['python3'])),
+    ...kek.withRotation(standard, container),
   }),
 });

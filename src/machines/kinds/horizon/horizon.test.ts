@@ -82,6 +82,12 @@ describe('Horizon', () => {
     expect(inputs()).toMatchObject({ hasHeatPanels: true });
   });
 
+  it('prompts for a one-time password if Keystone has TOTP', async () => {
+    const { cloud, settings, expectRollout } = await startHorizon();
+    await expectRollout(() => cloud.apply('Keystone', 'keystone', { totpEnabled: true }));
+    expect(settings()).toMatchObject({ OPENSTACK_KEYSTONE_MFA_TOTP_ENABLED: true });
+  });
+
   it('offers single sign-on through the public URL of Keystone', async () => {
     const { cloud, settings, expectRollout } = await startHorizon();
     expect(settings()).not.toHaveProperty('WEBSSO_ENABLED');

@@ -45,6 +45,7 @@ export function renderSettings(scope: Scope): string {
     },
     ...proxySettings(spec),
     ...singleSignOnSettings(scope),
+    ...totpSettings(scope),
   };
   return JSON.stringify({
     settings,
@@ -88,5 +89,16 @@ function singleSignOnSettings(scope: Scope): object {
     WEBSSO_KEYSTONE_URL: `${publicEndpoint}/v3`,
     // Validate the token at Keystone's internal URL, and not at a URL that the browser provides.
     WEBSSO_USE_HTTP_REFERER: false,
+  };
+}
+
+/** Returns the settings that prompt for a one-time password if Keystone requires one from the user. */
+function totpSettings(scope: Scope): object {
+  const keystone: ResolvedDependency<{ readonly totpEnabled?: boolean }> = scope.dependency('identity');
+  if (keystone.object?.spec?.totpEnabled !== true) return {};
+  const plugins = ['totp.TotpPlugin', 'password.PasswordPlugin', 'token.TokenPlugin'];
+  return {
+    OPENSTACK_KEYSTONE_MFA_TOTP_ENABLED: true,
+    AUTHENTICATION_PLUGINS: plugins.map((plugin) => `openstack_auth.plugin.${plugin}`),
   };
 }

@@ -4,7 +4,7 @@
  * affects Ready, because local users and the other services work without the external servers.
  */
 
-import { asset } from '../../engine/asset.ts';
+import { asset, withPythonModules } from '../../engine/asset.ts';
 import { waitingFor, withHold } from '../../engine/holds.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { FileTemplates, ManagedResource, Observation } from '../../engine/managed-resource.ts';
@@ -32,7 +32,7 @@ import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 
 /** Maps the tens digit of an exit code of `check_identity.py` to the cause of the failure. */
-const causes = { 1: 'unreachable', 2: 'rejected', 3: 'misconfigured', 4: 'mappingFailed' } as const;
+const causes = { 1: 'unreachable', 2: 'rejected', 3: 'misconfigured', 4: 'mappingFailed', 5: 'degraded' } as const;
 
 type Problem = Pick<Observation, 'reason' | 'message'>;
 
@@ -49,17 +49,25 @@ export interface IdentityCheck<Spec> {
    */
   readonly caFile: { readonly key: string; readonly path: string; readonly render: (spec: Spec) => FileTemplates };
   /** Returns the condition reason and message for a failure of the directory or provider at `index` in `sources`. */
-  readonly describeProblem: (spec: Spec, cause: (typeof causes)[keyof typeof causes], index: number) => Problem;
+  readonly describeProblem: (
+    spec: Spec,
+    cause: (typeof causes)[keyof typeof causes],
+    index: number,
+  ) => Problem | undefined;
 }
 
 type CheckSpec = BaseServiceSpec & KeystoneSpec;
 
-const checkScript = withKeystoneClient(asset(import.meta.url, 'scripts/check_identity.py'));
+const ldapProbeModule = asset(import.meta.url, 'scripts/ldap_probe.py');
+/** Prepends `ldap_probe.py` to a script that imports it. */
+export const withLdapProbe = (script: string): string => withPythonModules({ ldap_probe: ldapProbeModule }, script);
+
+export const checkScript = withKeystoneClient(withLdapProbe(asset(import.meta.url, 'scripts/check_identity.py')));
 const settingsPath = '/etc/keystone/check.json';
 
 /** Returns the JSON text of `settings` with the additional field `secret`. `settings` must not be empty. */
-export function jsonWithSecret(settings: object, secret: SecretValueRef): SecretTemplate {
-  return [`${JSON.stringify(settings).slice(0, -1)},"secret":"`, secret, '"}'];
+export function jsonWithSecret(settings: object, secret: SecretValueRef | undefined): SecretTemplate {
+  return [`${JSON.stringify(settings).slice(0, -1)},"secret":"`, secret ?? '', '"}'];
 }
 
 /** Returns the configuration files, the Deployments and the status conditions of the LDAP and OpenID Connect checks. */
@@ -154,8 +162,9 @@ function assessCheck<Spec>(
   const { state, lastState } = pod?.status?.containerStatuses?.find(({ name }) => name === id) ?? {};
   const { exitCode = 0, message: log } = state?.terminated ?? lastState?.terminated ?? {};
   const [, cause] = Object.entries(causes).find(([code]) => Number(code) === Math.floor(exitCode / 10)) ?? [];
-  if (cause === undefined) return { ...unknown, message };
-  const problem = check.describeProblem(scope.cr.spec, cause, exitCode % 10);
+  const problem = cause && check.describeProblem(scope.cr.spec, cause, exitCode % 10);
+  if (problem === undefined) return { ...unknown, message };
+  const status = cause === 'degraded' ? 'True' : 'False';
   const detail = log?.trim().split('\n').at(-1);
-  return { status: 'False', ...problem, ...(detail && { message: `${problem.message}. Details: ${detail}` }) };
+  return { status, ...problem, ...(detail && { message: `${problem.message}. Details: ${detail}` }) };
 }

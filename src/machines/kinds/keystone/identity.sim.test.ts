@@ -98,6 +98,43 @@ describe('LDAP and OpenID Connect', () => {
     expect(cluster.cr('Keystone', 'keystone')?.status?.outages).toBeUndefined();
   });
 
+  it('name an unreachable server of a directory that is still available', async () => {
+    const { deploy, overridePods, waitForReason, condition } = await startFixture();
+    await deploy(bothSources);
+    overridePods('ldap-check', { crash: true, neverReady: true, exitCode: 50, log: 'ldap://first: Timed out' });
+    await waitForReason('LDAPAvailable', 'LDAPServerUnreachable');
+    expect(condition('LDAPAvailable')).toMatchObject({ status: 'True', message: expect.stringContaining('//first') });
+  });
+
+  it('take only the certificates from a CA bundle, and keep them if the bundle is truncated', async () => {
+    const { deploy, setSecret, readFile, waitForReason } = await startFixture();
+    const [certificate, key] = ['CERTIFICATE', 'PRIVATE KEY'].map(
+      (label) => `-----BEGIN ${label}-----\nQUJD\nREVG\n-----END ${label}-----\n`,
+    );
+    const bundle = `\uFEFF# Root-CA\n${certificate}\n${key}subject=CN = Issuing CA\n${certificate}`.replaceAll(
+      '\n',
+      '\r\n',
+    );
+    await setSecret({ 'ca.crt': bundle });
+    const ca = { caSecretRef: { name: 'identity' } };
+    await deploy({ ldap: [{ ...testDirectory, ...ca }], oidc: { ...testProvider, ...ca } });
+    await setSecret({ 'ca.crt': bundle.slice(0, -20) });
+    await waitForReason('Ready', 'SecretInvalid');
+    for (const file of ['ldap-ca.pem', 'oidc-ca.pem']) expect(readFile(file)).toBe(`${certificate}${certificate}`);
+  });
+
+  it('check the options of an anonymous domain before they reach its file', async () => {
+    const { apply, overridePods, waitForReason, readFile } = await startFixture();
+    const { bindDN: _, bindPasswordSecretRef: __, ...anonymous } = testDirectory;
+    const repair = overridePods('config-check', { exitCode: 1 });
+    await apply({ ldap: [{ ...anonymous, options: [{ key: 'page_size', value: '7' }] }] });
+    await waitForReason('Ready', 'JobFailed');
+    expect(readFile('keystone.corp.conf')).toBe('');
+    repair();
+    await waitForReason('LDAPAvailable', 'Available');
+    expect(readFile('keystone.corp.conf').match(/^(page_size|user|password) .*/gm)).toEqual(['page_size = 7']);
+  });
+
   it('do not delay an upgrade while the servers are down, and move the proxy to the httpd image', async () => {
     const oldStack = keystoneStack.with(keystoneStack.length - 1, ['Keystone', 'keystone', { release: '2025.1' }]);
     const { deploy, apply, overridePods, waitForReason, deployment } = await startFixture(oldStack);

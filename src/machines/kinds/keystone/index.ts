@@ -30,9 +30,30 @@ import type { ContainerMount, ContainerOptions } from '../../resources/pods/pod-
 import { generatedSecret, passwordGenerator, secretDigest, userSecret } from '../../resources/data/secret.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { caFilePath } from '../../tls/server-tls.ts';
+import {
+  accountSecurityFields,
+  accountSecurityPreload,
+  accountSecuritySections,
+  withoutAccountPolicyEnv,
+} from './account-security.ts';
+import {
+  credentialKeyDirectory,
+  credentialKeys,
+  keyRotationFiles,
+  keyRotationMountedFiles,
+} from './credential-keys.ts';
 import { identityChecks } from './identity-check.ts';
 import { ldapField } from './ldap-spec.ts';
-import { ldapCheck, ldapConfigSections, ldapFiles, ldapMountedFiles, ldapSecrets, withLoginCheck } from './ldap.ts';
+import {
+  ldapCheck,
+  ldapConfigSections,
+  ldapFiles,
+  ldapMountedFiles,
+  ldapPreload,
+  ldapSecrets,
+  withLdapTimeout,
+} from './ldap.ts';
+import { withLoginCheck } from './login-check.ts';
 import { dashboardUrlField, oidcField } from './oidc-spec.ts';
 import {
   oidcCheck,
@@ -77,6 +98,7 @@ const fields = {
     .max(8760)
     .default(24)
     .describe('Interval between rotations of the Fernet token keys, in hours. Defaults to 24.'),
+  ...accountSecurityFields,
   ldap: ldapField,
   oidc: oidcField,
   dashboardEndpoint: dashboardUrlField
@@ -133,14 +155,18 @@ export const keystone = defineOpenStackService({
     // Keystone is not thread-safe, and must never run with more than one thread per process.
     isSingleThreaded: true,
     workers: { minimum: 4, memoryMiB: 96 },
-    preload: loadPolicyScript + filterLogScript,
-    mountedFiles: ({ cr }) => ({ ...ldapMountedFiles(cr.spec), ...oidcMountedFiles(cr.spec) }),
+    preload: (spec) => loadPolicyScript + filterLogScript + accountSecurityPreload(spec) + ldapPreload(spec),
+    mountedFiles: ({ cr }) => ({
+      ...keyRotationMountedFiles,
+      ...ldapMountedFiles(cr.spec),
+      ...oidcMountedFiles(cr.spec),
+    }),
     container: (scope, base) => {
       // Do not mount the CA bundle of the OpenStack APIs. Keystone calls none of them, and its Pods would restart
       // whenever the bundle changes.
       const mounts = withKeyMounts(scope, base).mounts.filter(({ path }) => path !== caFilePath('apis'));
       const api = { ...base, mounts };
-      return withOidcProxy(scope, withLoginCheck(scope, api));
+      return withOidcProxy(scope, withLdapTimeout(scope.cr.spec, withLoginCheck(scope, api)));
     },
   },
   database: {
@@ -179,12 +205,7 @@ export const keystone = defineOpenStackService({
       keys: (cr) => ({ '0': { generate: 'fernet', keep: requiredFernetKeyCount(cr) } }),
       rotate: { target: 'fernet-keys', everyHours: (cr) => cr.fernetKeyRotationInterval },
     }),
-    generatedSecret<Spec>({
-      id: 'credential-keys',
-      keys: { '0': { generate: 'fernet', keep: 3 } },
-      findDependentData: describeExistingDatabase,
-      encryptsData: true,
-    }),
+    credentialKeys.secret,
     ...ldapSecrets,
     ...oidcSecrets,
   ],
@@ -195,14 +216,16 @@ export const keystone = defineOpenStackService({
         key_repository: '/etc/keystone/fernet-keys',
         max_active_keys: requiredFernetKeyCount(scope.cr.spec),
       },
-      credential: { key_repository: '/etc/keystone/credential-keys' },
+      credential: { key_repository: credentialKeyDirectory },
       cache: cacheConfigSection(scope),
       ...ldapConfigSections(scope.cr.spec),
       ...oidcConfigSections(scope.cr.spec),
+      ...accountSecuritySections(scope.cr.spec),
     }),
   },
   files: (scope) => ({
     'bootstrap.py': [bootstrapScript],
+    ...keyRotationFiles(scope),
     ...ldapFiles(scope.cr.spec),
     ...oidcFiles(scope),
     ...checks.files(scope),
@@ -213,6 +236,7 @@ export const keystone = defineOpenStackService({
   },
   steps: (standard, { url, container }) => ({
     ...standard,
+    ...credentialKeys.withRotation(standard, container),
     Bootstrapped: {
       description: 'The admin user, the service project and the catalog endpoints of Keystone exist.',
       completeWhen: 'bootstrap Job succeeded',
@@ -248,6 +272,7 @@ export const keystone = defineOpenStackService({
                 OS_BOOTSTRAP_REGION_ID: scope.cr.spec.region,
                 OS_BOOTSTRAP_INTERNAL_URL: url(scope),
                 OS_BOOTSTRAP_PUBLIC_URL: resolvePublicUrl(scope.cr.spec, url(scope)),
+                ...withoutAccountPolicyEnv,
                 ...apiCABundleEnv(scope),
               },
               mounts: [
@@ -300,7 +325,7 @@ function withKeyMounts(scope: RenderContext<Spec>, { mounts }: ContainerOptions)
 function keyMounts(scope: RenderContext<Spec>): ContainerMount[] {
   return [
     { path: '/etc/keystone/fernet-keys', secret: managedResourceName(scope, 'fernet-keys') },
-    { path: '/etc/keystone/credential-keys', secret: managedResourceName(scope, 'credential-keys') },
+    { path: credentialKeyDirectory, secret: managedResourceName(scope, 'credential-keys') },
   ];
 }
 

@@ -11,15 +11,15 @@ const distinguishedNameField = (name: string) =>
     `${name} must be a distinguished name, such as ou=people,dc=example,dc=org`,
   );
 
+const ldapNameField = patternStringField(
+  64,
+  /^[A-Za-z][A-Za-z0-9-]*$/,
+  'an attribute or object class must be one LDAP name, such as uid or inetOrgPerson',
+);
+
 /** Returns the schema of an attribute name or an object class. */
 function schemaNameField(description: string, defaultName: string) {
-  return patternStringField(
-    64,
-    /^[A-Za-z][A-Za-z0-9-]*$/,
-    'an attribute or object class must be one LDAP name, such as uid or inetOrgPerson',
-  )
-    .default(defaultName)
-    .describe(`${description} Defaults to ${defaultName}.`);
+  return ldapNameField.default(defaultName).describe(`${description} Defaults to ${defaultName}.`);
 }
 
 /** Returns the fields that locate the users or the groups. */
@@ -42,6 +42,18 @@ function searchFields(objectClass: string, attribute: string) {
   };
 }
 
+/**
+ * The options of Keystone's `[ldap]` section that have no field. The list omits the options that weaken TLS, and
+ * `debug_level`, which can log passwords.
+ */
+export const ldapOptionNames = `alias_dereferencing auth_pool_connection_lifetime auth_pool_size chase_referrals
+  connection_timeout group_additional_attribute_mapping group_attribute_ignore group_desc_attribute page_size
+  pool_connection_lifetime pool_connection_timeout pool_retry_delay pool_retry_max pool_size query_scope randomize_urls
+  use_auth_pool use_pool user_additional_attribute_mapping user_attribute_ignore user_default_project_id_attribute
+  user_description_attribute user_enabled_attribute user_enabled_default user_enabled_emulation
+  user_enabled_emulation_dn user_enabled_emulation_use_group_config user_enabled_invert user_enabled_mask
+  user_pass_attribute`.split(/\s+/);
+
 const ldapDomain = z
   .strictObject({
     domain: domainNameField.describe('Keystone domain of the users and groups. The operator creates it.'),
@@ -61,12 +73,30 @@ const ldapDomain = z
       .describe(
         "Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.",
       ),
-    bindDN: singleLineField('bindDN', 255).describe('Account with which Keystone searches the directory.'),
-    bindPasswordSecretRef: secretRefField.describe('Secret that contains its password in the key `bindPassword`.'),
+    bindDN: singleLineField('bindDN', 255)
+      .optional()
+      .describe('Account with which Keystone searches the directory. If omitted, Keystone binds anonymously.'),
+    bindPasswordSecretRef: secretRefField
+      .optional()
+      .describe('Secret that contains its password in the key `bindPassword`.'),
     users: z
       .strictObject({
         ...searchFields('inetOrgPerson', 'uid'),
         mailAttribute: schemaNameField('Attribute that holds the email address.', 'mail'),
+        disabled: z
+          .strictObject({
+            attribute: ldapNameField.describe('Name of the attribute, such as nsAccountLock or userAccountControl.'),
+            mask: z
+              .int()
+              .min(1)
+              .max(2_147_483_647)
+              .optional()
+              .describe(
+                'Bits of a numeric attribute that mark the account as disabled, such as 2 for userAccountControl. If omitted, the value TRUE marks it.',
+              ),
+          })
+          .optional()
+          .describe('Attribute that marks an account as disabled. An account without the attribute is enabled.'),
       })
       .describe('Location and attributes of the users.'),
     groups: z
@@ -81,6 +111,17 @@ const ldapDomain = z
           ),
       })
       .describe('Location and attributes of the groups.'),
+    options: z
+      .array(
+        z.strictObject({
+          key: z.enum(ldapOptionNames).describe('Name of the option.'),
+          value: singleLineField('value', 255).describe('Value of the option.'),
+        }),
+      )
+      .max(16)
+      .optional()
+      .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['key'] })
+      .describe("Further options of Keystone's `[ldap]` section for this domain. They override the generated options."),
     mapping: z
       .array(z.strictObject({ group: singleLineField('group', 255).describe('Name of the group.'), ...grantFields }))
       .max(64)
@@ -89,6 +130,10 @@ const ldapDomain = z
   })
   .meta(
     celValidations(
+      {
+        rule: 'has(self.bindDN) == has(self.bindPasswordSecretRef)',
+        message: 'bindDN and bindPasswordSecretRef must be set together. Omit both for an anonymous bind',
+      },
       {
         rule: "self.urls.all(u, u.matches('^ldaps:')) || self.urls.all(u, u.matches('^ldap:'))",
         message: 'urls must all use the same scheme, either ldaps or ldap',

@@ -1,19 +1,15 @@
 /** The configuration, the Secrets and the checks of Keystone's LDAP domains. */
 
-import { omitUndefined } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
-import { getDatabaseInstanceID } from '../../openstack/database/database.ts';
-import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
-import type { ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { userSecret } from '../../resources/data/secret.ts';
-import { jsonWithSecret, type IdentityCheck } from './identity-check.ts';
+import { jsonWithSecret, withLdapProbe, type IdentityCheck } from './identity-check.ts';
 import type { LdapDomain } from './ldap-spec.ts';
 import { iniTemplate, type IniSections } from '../../openstack/config/secret-encodings.ts';
 
-interface LdapSpec {
+export interface LdapSpec {
   readonly ldap?: readonly LdapDomain[] | undefined;
 }
 
@@ -25,7 +21,7 @@ const caFile = { key: 'ldap-ca.pem', path: '/etc/keystone/ldap-ca.pem' };
  */
 const timeoutSeconds = { connect: 5, request: 10 };
 
-const loginCheckScript = asset(import.meta.url, 'scripts/check_login.py');
+const failoverScript = withLdapProbe(asset(import.meta.url, 'scripts/ldap_failover.py'));
 
 const listDomains = ({ ldap = [] }: LdapSpec) => ldap;
 const configFileName = ({ domain }: LdapDomain): string => `keystone.${domain}.conf`;
@@ -35,8 +31,9 @@ const listCASecrets = (spec: LdapSpec) => [
 const usesStartTls = ({ urls, caSecretRef }: LdapDomain): boolean =>
   caSecretRef !== undefined && urls.every((url) => url.startsWith('ldap:'));
 
-function bindPasswordRef(domain: LdapDomain, encoding: SecretValueRef['encoding']): SecretValueRef {
-  return { secret: domain.bindPasswordSecretRef.name, key: 'bindPassword', providedBy: 'user', encoding };
+/** Returns undefined for an anonymous bind. */
+function bindPasswordRef({ bindPasswordSecretRef: ref }: LdapDomain, encoding: SecretValueRef['encoding']) {
+  return ref && ({ secret: ref.name, key: 'bindPassword', providedBy: 'user', encoding } as const);
 }
 
 /** Declares one user-provided Secret for each LDAP domain. `field` is the field of the domain that names the Secret. */
@@ -72,10 +69,9 @@ export function ldapFiles(spec: LdapSpec): FileTemplates {
 }
 
 function caFiles(spec: LdapSpec): FileTemplates {
-  const certificates = listCASecrets(spec).flatMap((secret) => [
-    { secret, key: 'ca.crt', providedBy: 'user', encoding: 'pem' } as const,
-    '\n',
-  ]);
+  const certificates = listCASecrets(spec).map(
+    (secret) => ({ secret, key: 'ca.crt', providedBy: 'user', encoding: 'certificates' }) as const,
+  );
   return certificates.length === 0 ? {} : { [caFile.key]: certificates };
 }
 
@@ -89,7 +85,8 @@ export function ldapMountedFiles(spec: LdapSpec): Record<string, string> {
 }
 
 function renderDomainConfig(domain: LdapDomain) {
-  const { urls, bindDN, caSecretRef, users, groups } = domain;
+  const { urls, bindDN = '', caSecretRef, users, groups, options = [] } = domain;
+  const password = bindPasswordRef(domain, 'ini');
   const searchOptions = (prefix: string, search: typeof users | typeof groups) => ({
     [`${prefix}_tree_dn`]: search.baseDN,
     [`${prefix}_objectclass`]: search.objectClass,
@@ -103,8 +100,7 @@ function renderDomainConfig(domain: LdapDomain) {
       url: urls.join(','),
       use_tls: usesStartTls(domain),
       ...(caSecretRef && { tls_cacertfile: caFile.path }),
-      user: bindDN,
-      password: [bindPasswordRef(domain, 'ini')],
+      ...(password && { user: bindDN, password: [password] }),
       query_scope: 'sub',
       // Enable paging, because Active Directory otherwise returns at most 1,000 entries. Do not follow its referrals,
       // which need other credentials.
@@ -117,42 +113,35 @@ function renderDomainConfig(domain: LdapDomain) {
       connection_timeout: timeoutSeconds.connect,
       ...searchOptions('user', users),
       user_mail_attribute: users.mailAttribute,
+      ...(users.disabled && disabledAccountOptions(users.disabled)),
       ...searchOptions('group', groups),
       group_member_attribute: groups.memberAttribute,
       group_members_are_ids: groups.membership === 'ID',
       group_ad_nesting: groups.membership === 'NestedDN',
+      ...Object.fromEntries(options.map(({ key, value }) => [key, value])),
     },
   });
 }
 
-/**
- * Adds an init container that creates the LDAP domains and then logs in as a local user. Keystone loads the domain
- * configuration files at the first login, and an error in one file breaks every login while the probes still pass. Such
- * an error makes the init container fail, so the rollout stops and the old Pods keep serving.
- */
-export function withLoginCheck(
-  scope: RenderContext<LdapSpec & PodScheduling>,
-  api: ContainerOptions,
-): ContainerOptions {
-  const domains = listDomains(scope.cr.spec).map(({ domain }) => domain);
-  if (domains.length === 0) return api;
-  const loginCheck = {
-    name: 'login-check',
-    image: api.image,
-    command: [kollaVenvBinary('python3'), '-Wignore', '-c', loginCheckScript, ...domains],
-    // The script does not read this variable. Its value changes after a database restore, which restarts the Pods, so
-    // that the script recreates any LDAP domain that the restored database lacks.
-    env: { DATABASE_ID: getDatabaseInstanceID(scope) ?? '' },
-    mounts: api.mounts,
-    ...omitUndefined({ requests: api.requests }),
-    scheduling: scope.cr.spec,
-  };
+/** Keystone also applies the mask and the inversion to the default, which is for accounts without the attribute. */
+function disabledAccountOptions({ attribute, mask }: NonNullable<LdapDomain['users']['disabled']>) {
   return {
-    ...api,
-    // Set the LDAP request timeout through libldap's environment variable, because Keystone has no option for it.
-    env: { ...api.env, LDAPTIMEOUT: String(timeoutSeconds.request) },
-    initContainers: [...(api.initContainers ?? []), loginCheck],
+    user_enabled_attribute: attribute,
+    user_enabled_mask: mask ?? 0,
+    user_enabled_invert: mask === undefined,
+    user_enabled_default: mask === undefined ? 'false' : '0',
   };
+}
+
+/** Sets the LDAP request timeout through libldap's environment variable, because Keystone has no option for it. */
+export function withLdapTimeout(spec: LdapSpec, api: ContainerOptions): ContainerOptions {
+  if (listDomains(spec).length === 0) return api;
+  return { ...api, env: { ...api.env, LDAPTIMEOUT: String(timeoutSeconds.request) } };
+}
+
+/** Returns the Python source that the API runs for the LDAP domains before it accepts requests. */
+export function ldapPreload(spec: LdapSpec): string {
+  return listDomains(spec).length > 0 ? failoverScript : '';
 }
 
 /** The check behind the `LDAPAvailable` condition. */
@@ -168,8 +157,11 @@ export const ldapCheck: IdentityCheck<LdapSpec> = {
     }),
   caFile: { ...caFile, render: caFiles },
   describeProblem: (spec, cause, index) => {
-    const { domain, urls = [], bindDN, bindPasswordSecretRef } = listDomains(spec)[index] ?? {};
+    const { domain, urls = [], bindDN = 'an anonymous client', bindPasswordSecretRef } = listDomains(spec)[index] ?? {};
     const field = `spec.ldap[${index}]`;
+    const passwordSource = bindPasswordSecretRef
+      ? `Secret/${bindPasswordSecretRef.name}`
+      : `${field}.bindPasswordSecretRef`;
     return {
       unreachable: {
         reason: 'LDAPUnreachable',
@@ -177,7 +169,7 @@ export const ldapCheck: IdentityCheck<LdapSpec> = {
       },
       rejected: {
         reason: 'LDAPBindRejected',
-        message: `Users of the domain ${domain} cannot sign in, because the directory rejects the bind as ${bindDN}. Check ${field}.bindDN and Secret/${bindPasswordSecretRef?.name}`,
+        message: `Users of the domain ${domain} cannot sign in, because the directory rejects the bind as ${bindDN}. Check ${field}.bindDN and ${passwordSource}`,
       },
       misconfigured: {
         reason: 'LDAPSearchFailed',
@@ -186,6 +178,10 @@ export const ldapCheck: IdentityCheck<LdapSpec> = {
       mappingFailed: {
         reason: 'IdentityMappingFailed',
         message: `The mapping of the domain ${domain} is not fully applied. Check ${field}.mapping`,
+      },
+      degraded: {
+        reason: 'LDAPServerUnreachable',
+        message: `A server of the domain ${domain} is unreachable, so users sign in through another one. Repair the server, or remove it from ${field}.urls`,
       },
     }[cause];
   },

@@ -12,6 +12,7 @@ import { managedResourceName, type RenderContext } from '../../engine/render-con
 import type { SecretTemplate, SecretValueRef } from '../../engine/secret-template.ts';
 import { ownServiceUrl, type ApiEndpointSpec } from '../../openstack/service/api.ts';
 import { keystoneApiPort } from '../../openstack/service/identity.ts';
+import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
 import { auxiliaryImage } from '../../openstack/pods/images.ts';
 import { desiredRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { minimalResourceRequests, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
@@ -28,8 +29,10 @@ interface Spec extends ApiEndpointSpec, ImageSpec {
 const proxyConfigFile = { key: 'oidc-proxy.conf', path: '/etc/keystone/oidc-proxy.conf' };
 const caFile = { key: 'oidc-ca.pem', path: '/etc/keystone/oidc-ca.pem' };
 const callbackPageFile = { key: 'sso-callback.html', path: '/etc/keystone/sso-callback.html' };
+const relayFile = { key: 'oidc_callback.py', path: '/etc/keystone/oidc_callback.py' };
 
 const proxyAddress = '127.0.0.1:5080';
+const relayAddress = '127.0.0.1:5081';
 /**
  * The Unix socket on which uWSGI accepts authenticated requests from Apache. It is not a TCP port, because a client
  * could reach that through a port forward or a service mesh proxy and forge the claims.
@@ -40,9 +43,10 @@ const pidFile = '/tmp/oidc-proxy.pid';
 const federationPath = `identity_providers/${oidcIdentityProviderId}/protocols/${oidcProtocol}`;
 const browserPathPrefix = '/v3/auth/OS-FEDERATION';
 const redirectPath = `${browserPathPrefix}/callback`;
-const browserPaths = `${redirectPath}|${browserPathPrefix}/${federationPath}/websso`;
+const signInPath = `${browserPathPrefix}/${federationPath}/websso`;
 const bearerPath = `/v3/OS-FEDERATION/${federationPath}/auth`;
 
+const relayScript = asset(import.meta.url, 'scripts/oidc_callback.py');
 const startProxyScript = asset(import.meta.url, 'scripts/start_oidc_proxy.sh');
 
 /** The page that hands the token to the dashboard. Keystone substitutes `$host` and `$token`. */
@@ -118,18 +122,22 @@ export function oidcFiles(scope: RenderContext<Spec>): FileTemplates {
   return {
     [proxyConfigFile.key]: renderProxyConfig(scope, spec.oidc),
     [callbackPageFile.key]: [callbackPage],
+    [relayFile.key]: [relayScript],
     ...caFiles(spec),
   };
 }
 
 function caFiles({ oidc }: Spec): FileTemplates {
   const secret = oidc?.caSecretRef?.name;
-  return secret === undefined ? {} : { [caFile.key]: [{ secret, key: 'ca.crt', providedBy: 'user', encoding: 'pem' }] };
+  return secret === undefined
+    ? {}
+    : { [caFile.key]: [{ secret, key: 'ca.crt', providedBy: 'user', encoding: 'certificates' }] };
 }
 
 /** Maps the mount path of each file from `oidcFiles` to its key in the `-config` Secret. */
 export function oidcMountedFiles({ oidc }: Spec): Record<string, string> {
-  const files = oidc === undefined ? [] : [proxyConfigFile, callbackPageFile, ...(oidc.caSecretRef ? [caFile] : [])];
+  const files =
+    oidc === undefined ? [] : [proxyConfigFile, callbackPageFile, relayFile, ...(oidc.caSecretRef ? [caFile] : [])];
   return Object.fromEntries(files.map(({ path, key }) => [path, key]));
 }
 
@@ -161,7 +169,7 @@ function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTe
     'StartServers 1',
     'MaxRequestWorkers 25',
     'MinSpareThreads 1',
-    // Raise the header size limit, because a user with many groups has large cookies and bearer tokens.
+    // Raise the header size limit, because a user with many groups has large bearer tokens.
     'LimitRequestFieldSize 32768',
     ...['Proto', 'Host', 'Port'].map((name) => `RequestHeader unset X-Forwarded-${name} early`),
     'OIDCCacheType file',
@@ -181,9 +189,9 @@ function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTe
     `OIDCScope "${[...new Set(['openid', ...scopes])].join(' ')}"`,
     'OIDCPKCEMethod S256',
     `OIDCCookiePath ${browserPathPrefix}`,
-    'OIDCSessionType client-cookie',
-    // End Apache's session after 30 s. It is needed only for the redirect after the callback, and a longer session
-    // would remain valid after the user signs out.
+    // Keep the session in the Pod. In a cookie, the claims of 20 groups exceed the 4 KiB header buffer of nginx.
+    'OIDCSessionType server-cache',
+    // End Apache's session after 30 s. It is needed only for the redirect that `oidc_callback.py` follows.
     'OIDCSessionMaxDuration 30',
     `OIDCOAuthServerMetadataURL ${discoveryUrl(oidc)}`,
     `OIDCOAuthClientID ${clientID}`,
@@ -194,7 +202,7 @@ function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTe
     '<Location />',
     'Require all denied',
     '</Location>',
-    `<LocationMatch "^(${browserPaths})$">`,
+    `<LocationMatch "^(${redirectPath}|${signInPath})$">`,
     'AuthType openid-connect',
     'Require valid-user',
     '</LocationMatch>',
@@ -211,7 +219,10 @@ function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTe
 /** Adds the Apache sidecar, and the uWSGI options that route the federation URLs through it. */
 export function withOidcProxy(scope: RenderContext<Spec>, api: ContainerOptions): ContainerOptions {
   if (scope.cr.spec.oidc === undefined) return api;
+  const host = publicOrigin(scope).split('/')[2];
+  const relay = [kollaVenvBinary('python3'), relayFile.path, relayAddress, proxyAddress, signInPath];
   const routing = [
+    ['--attach-daemon', `exec ${relay.join(' ')}`],
     ['--socket', claimsSocket],
     // Forward requests to Apache in an offload thread, so that no API process blocks on the OpenID Connect provider.
     ['--offload-threads', '1'],
@@ -221,7 +232,8 @@ export function withOidcProxy(scope: RenderContext<Spec>, api: ContainerOptions)
     ['--route-if', 'equal:${OIDC_PROXY};1 last:'],
     // Do not log callback requests, because their query string contains the authorization code.
     ['--route', `^${redirectPath}$ donotlog:`],
-    ['--route', `^(${browserPaths}|${bearerPath})$ http:${proxyAddress},${publicOrigin(scope).split('/')[2]}`],
+    ['--route', `^${redirectPath}$ http:${relayAddress},${host}`],
+    ['--route', `^(${signInPath}|${bearerPath})$ http:${proxyAddress},${host}`],
   ];
   const proxy = {
     name: 'oidc-proxy',
@@ -268,5 +280,6 @@ export const oidcCheck: IdentityCheck<Spec> = {
         reason: 'IdentityMappingFailed',
         message: 'The mapping of the OpenID Connect provider is not fully applied. Check spec.oidc.mapping',
       },
+      degraded: undefined,
     })[cause],
 };

@@ -81,7 +81,7 @@ function isDamagedPem<Spec>(
   { secret, key, encoding }: SecretValueRef,
 ): boolean {
   const source = lookup.get(Builtin.Secret, { namespace, name: secret });
-  return encoding === 'pem' && source?.invalidKeys?.includes(key) === true;
+  return (encoding === 'pem' || encoding === 'certificates') && source?.invalidKeys?.includes(key) === true;
 }
 
 /**

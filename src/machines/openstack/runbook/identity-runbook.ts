@@ -10,6 +10,11 @@ export const identityRunbook: Readonly<Record<string, RunbookEntry>> = {
     description:
       'Keystone cannot connect to any server of an LDAP domain. Check that the directory is running, that its certificate matches the hostname in the URL, and that `caSecretRef` holds its CA. Users of other domains can still sign in.',
   },
+  LDAPServerUnreachable: {
+    ...ldap,
+    description:
+      'One server of an LDAP domain is unreachable, and users sign in through another one. The condition stays `True` and names the server. Repair the server, or remove it from `urls`.',
+  },
   LDAPBindRejected: {
     ...ldap,
     requiresUserAction: true,

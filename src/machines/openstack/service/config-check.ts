@@ -22,6 +22,7 @@ export const configCheckScript = asset(import.meta.url, 'scripts/check_config.py
 interface ExtraConfigSpec {
   readonly extraConfig: readonly ExtraConfigEntry[];
   readonly nodeGroups?: readonly { readonly extraConfig?: readonly ExtraConfigEntry[] }[];
+  readonly ldap?: readonly { readonly options?: readonly { readonly key: string; readonly value: string }[] }[];
 }
 
 type Scope = RenderContext<ExtraConfigSpec>;
@@ -31,9 +32,11 @@ const file = 'extra-config.json';
 const path = `/etc/${id}/${file}`;
 
 function listEntries({ cr: { spec } }: Scope) {
+  const ldapOptions = (spec.ldap ?? []).flatMap(({ options = [] }) => options);
   return [spec, ...(spec.nodeGroups ?? [])]
     .flatMap(({ extraConfig = [] }) => extraConfig)
-    .map(({ section, key, value = '', values = [value] }) => ({ section, key, values }));
+    .map(({ section, key, value = '', values = [value] }) => ({ section, key, values }))
+    .concat(ldapOptions.map(({ key, value }) => ({ section: 'ldap', key, values: [value] })));
 }
 
 const entriesDigest = (scope: Scope): string => scope.digest(JSON.stringify(listEntries(scope)));

@@ -1,4 +1,5 @@
 import type { z } from 'zod';
+import { omitUndefined } from '../../../kube/object.ts';
 import type { ApiEndpoint } from '../../engine/kind.ts';
 import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -68,8 +69,9 @@ interface WorkloadContainerOptions<Spec> {
   readonly container?: ContainerOverrides<Spec>;
 }
 
-interface ApiOptions<Spec>
-  extends ApiEndpoint, WorkloadContainerOptions<Spec>, Pick<ReadinessOptions, 'preload' | 'dataCheck'> {
+interface ApiOptions<Spec> extends ApiEndpoint, WorkloadContainerOptions<Spec>, Pick<ReadinessOptions, 'dataCheck'> {
+  /** See `ReadinessOptions`. Use a function if the source depends on the spec. */
+  readonly preload?: string | ((spec: Spec) => string);
   /** The WSGI application, such as `placement.wsgi.api:application`. */
   readonly wsgi: string;
   /** A path that responds without authentication, for the startup and liveness probes. */
@@ -233,7 +235,7 @@ function renderConfigFiles(scope: Scope, options: Options): FileTemplates {
       port: api.port,
       conf,
       section: database.section ?? 'database',
-      preload: api.preload,
+      preload: typeof api.preload === 'function' ? api.preload(scope.cr.spec) : api.preload,
       dataCheck: api.dataCheck,
       startTime: api.needsStartTime === true,
       handlesLargeTransfers: api.hasLongTransfers === true,
@@ -263,6 +265,7 @@ function withStandardSections(scope: Scope, options: Options, { DEFAULT, ...own 
     }),
     ...(messaging && messagingConfigSections(scope)),
     ...commonOsloSections,
+    ...omitUndefined({ oslo_messaging_notifications: own['oslo_messaging_notifications'] }),
   };
 }
 

@@ -76,7 +76,7 @@ interface GeneratedSecretOptions<Spec> {
      * Returns the reason why a rotation would have no effect, for example because a user-provided Secret is used
      * instead.
      */
-    readonly noEffectReason?: (spec: Spec) => string | undefined;
+    readonly noEffectReason?: (spec: Spec, live: CachedSecret) => string | undefined;
     /**
      * Set if a rotation invalidates the old value immediately. The rotation then waits until the affected Pods can
      * restart. `self` means this resource's Pods, and `dependents` adds the Pods of dependent resources.
@@ -85,10 +85,10 @@ interface GeneratedSecretOptions<Spec> {
     /** The keys to regenerate. Defaults to all keys. */
     readonly keys?: readonly string[];
     /**
-     * If set, a rotation writes the new value to this Secret key, such as `new-kek`, and leaves the current value
+     * If set, a rotation generates these additional Secret keys, such as `new-kek`, and leaves the current value
      * unchanged. The caller must then switch to the new value.
      */
-    readonly stagesAs?: string;
+    readonly stagedKeys?: SecretGenerators;
     /**
      * Keys that are rotated individually. To rotate one, a user puts the key's name in the `rotate`
      * annotation.
@@ -216,7 +216,8 @@ function findDamagedValue(keys: SecretGenerators, live: CachedSecret): SecretDam
     const message = `Secret/${name} has no key '${missing}'. Restore the key. If no data depends on the Secret, you can instead delete the Secret so that the operator regenerates it`;
     return { completed: false, reason: 'KeyMissing', message, dataRisk: 'missingKey' };
   }
-  const invalidKey = live.invalidKeys?.find((key) => isGeneratedKey(keys, key));
+  // A Fernet key repository also loads the keys with negative numbers.
+  const invalidKey = live.invalidKeys?.find((key) => isGeneratedKey(keys, key.replace(/^-/, '')));
   if (invalidKey === undefined) return undefined;
   const message =
     keys['0']?.generate === 'fernet'
@@ -347,8 +348,7 @@ function planRotation<Spec>(
   if (rotate === undefined) return {};
   const rotateKeys = (selected: readonly string[] | undefined, reason: string) => {
     const selectedKeys = Object.entries(keys).filter(([key]) => selected?.includes(key) !== false);
-    const targets = selectedKeys.map(([key, generator]) => [rotate.stagesAs ?? key, generator]);
-    return rotateAction(scope, live, Object.fromEntries(targets), reason);
+    return rotateAction(scope, live, rotate.stagedKeys ?? Object.fromEntries(selectedKeys), reason);
   };
   const request = scope.pendingRequest('rotate') ?? '';
   const target = request.split('=')[0];
@@ -361,7 +361,7 @@ function planRotation<Spec>(
   }
   const handled = { checkpointPatch: { handledRequests: { rotate: request } } };
   if (live.metadata.annotations?.[scope.operator.annotations.rotatedFor] === request) return handled;
-  const cause = rotate.noEffectReason?.(scope.cr.spec);
+  const cause = rotate.noEffectReason?.(scope.cr.spec, live);
   if (cause !== undefined) {
     const message = `The annotation ${scope.operator.annotations.rotate}=${request} has no effect: ${cause}`;
     return { ...handled, events: [{ type: 'Warning', reason: 'UnknownRotation', message }] };
@@ -456,7 +456,7 @@ export function userSecret<Spec>(options: {
       if (live.invalidKeys?.includes(options.key) === true) {
         const problem =
           options.key === 'ca.crt' || options.key.endsWith('.pem')
-            ? `is not in PEM format. Store only the ${options.key === 'ca.crt' ? 'certificates' : 'key'}, without comments, blank lines or Windows line endings`
+            ? `is not in PEM format, or is truncated. Store the complete ${options.key === 'ca.crt' ? 'certificates' : 'key'} with the BEGIN and END lines`
             : 'is empty or contains a line break. Store the value without a trailing newline, for example with printf or echo -n';
         const message = `Secret/${name} (spec.${options.field}): the key '${options.key}' ${problem}`;
         return { health: 'blocked', completed: false, stalled: true, reason: 'SecretInvalid', message, involvedObject };

@@ -169,7 +169,9 @@ def check_token() -> str:
         raise CheckError(f"The catalog has no entry for {', '.join(missing)}")
     is_cleanup_needed = True
     create_in_domain("project", tags=[PROJECT_TAG])
-    create_in_domain("user", password=password, options={"ignore_change_password_upon_first_use": True})
+    # Together, these options also exempt the password from `password_regex`.
+    exemptions = ("change_password_upon_first_use", "lockout_failure_attempts", "password_expiry", "user_inactivity")
+    create_in_domain("user", password=password, options={f"ignore_{policy}": True for policy in exemptions})
     grant_member_role(created["project"])
     member.authorize()
     return f"Logged in as a member of the project {name}. Catalog entries: {', '.join(sorted(registered))}"

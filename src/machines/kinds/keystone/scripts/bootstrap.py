@@ -9,13 +9,14 @@ import os
 import subprocess
 import sys
 
-from keystone_client import Keystone
+from keystone_client import POLICY_EXEMPTIONS, Keystone
 
 url, region = os.environ["OS_BOOTSTRAP_INTERNAL_URL"], os.environ["OS_BOOTSTRAP_REGION_ID"]
 admin = ["--bootstrap-username", "admin", "--bootstrap-project-name", "admin", "--bootstrap-role-name", "admin"]
 subprocess.run([*sys.argv[1:], "bootstrap", *admin, "--bootstrap-service-name", "keystone"], check=True)
 
 keystone = Keystone(url, os.environ["OS_BOOTSTRAP_PASSWORD"])
+keystone.ensure("user", "name=admin&domain_id=default", {"options": POLICY_EXEMPTIONS})
 description = "Users of the OpenStack services"
 keystone.ensure(
     "project", "name=service&domain_id=default", {"name": "service", "domain_id": "default", "description": description}

@@ -14,6 +14,7 @@ import base64
 import hashlib
 import json
 import os
+import re
 import signal
 import ssl
 import sys
@@ -31,9 +32,10 @@ from urllib.parse import quote_plus, urlencode
 
 from keystone_client import Keystone
 from keystoneauth1 import exceptions
+from ldap_probe import is_handshake_late
 
 # These numbers must match `causes` in identity-check.ts.
-UNREACHABLE, REJECTED, MISCONFIGURED, MAPPING_FAILED = range(1, 5)
+UNREACHABLE, REJECTED, MISCONFIGURED, MAPPING_FAILED, DEGRADED = range(1, 6)
 TIMEOUT_SECONDS = 5
 INTERVAL_SECONDS = 20
 RETRY_SECONDS = 10
@@ -55,11 +57,11 @@ def describe_ldap_error(error: Exception) -> str:
     return ": ".join(fields[key] for key in ("desc", "info") if fields.get(key)) or type(error).__name__
 
 
-def bind_to_directory(source: Source) -> Any:
-    """Returns a connection to the first server that responds."""
+def bind_to_directory(source: Source) -> tuple[Any, str]:
+    """Returns a connection to the first server that responds, and the errors of all servers that do not."""
     import ldap
 
-    errors = []
+    connections, errors = [], []
     for url in source["urls"]:
         connection = ldap.initialize(url)
         connection.timeout = TIMEOUT_SECONDS
@@ -71,21 +73,28 @@ def bind_to_directory(source: Source) -> Any:
             connection.set_option(ldap.OPT_X_TLS_REQUIRE_CERT, ldap.OPT_X_TLS_DEMAND)
             connection.set_option(ldap.OPT_X_TLS_NEWCTX, 0)
         try:
+            if is_handshake_late(url, TIMEOUT_SECONDS):
+                raise ldap.TIMEOUT
             if source["startTLS"]:
                 connection.start_tls_s()
-            connection.simple_bind_s(source["bindDN"], source["secret"])
-            return connection
-        except (ldap.INVALID_CREDENTIALS, ldap.INVALID_DN_SYNTAX) as error:
-            raise CheckError(REJECTED, describe_ldap_error(error)) from error
+            connection.simple_bind_s(source.get("bindDN", ""), source["secret"])
+            connections.append(connection)
         except ldap.LDAPError as error:
+            if not connections and isinstance(
+                error, (ldap.INVALID_CREDENTIALS, ldap.INVALID_DN_SYNTAX, ldap.INAPPROPRIATE_AUTH)
+            ):
+                raise CheckError(REJECTED, describe_ldap_error(error)) from error
             errors.append(f"{url}: {describe_ldap_error(error)}")
-    raise CheckError(UNREACHABLE, "; ".join(errors))
+    if not connections:
+        raise CheckError(UNREACHABLE, "; ".join(errors))
+    return connections[0], "; ".join(errors)
 
 
-def check_directory(source: Source) -> None:
+def check_directory(source: Source) -> str:
+    """Returns the errors of the unreachable servers of a directory that still works."""
     import ldap
 
-    connection = bind_to_directory(source)
+    connection, server_errors = bind_to_directory(source)
     for field in ("users", "groups"):
         search = source[field]
         required = f"(objectClass={search['objectClass']})({search['idAttribute']}=*)({search['nameAttribute']}=*)"
@@ -104,6 +113,7 @@ def check_directory(source: Source) -> None:
             raise CheckError(MISCONFIGURED, f"No entry in {search['baseDN']} matches {query}")
     with suppress(ldap.LDAPError):
         connection.unbind_s()
+    return server_errors
 
 
 def request_provider(
@@ -276,12 +286,18 @@ def sync_provider(keystone: Keystone, source: Source) -> None:
 def check_source(source_type: str, source: Source) -> None:
     """Checks the server of a source, and applies the mapping if that is due."""
     is_sync_due = time.monotonic() >= source.get("nextSync", 0)
+    server_errors = ""
     if source_type == "ldap":
-        check_directory(source)
+        server_errors = check_directory(source)
     else:
         check_provider(source, is_sync_due)
-    if not is_sync_due:
-        return
+    if is_sync_due:
+        sync_source(source_type, source)
+    if server_errors:
+        raise CheckError(DEGRADED, server_errors)
+
+
+def sync_source(source_type: str, source: Source) -> None:
     try:
         keystone = Keystone(os.environ["OS_AUTH_URL"], os.environ["OS_PASSWORD"])
         (sync_directory if source_type == "ldap" else sync_provider)(keystone, source)
@@ -296,7 +312,7 @@ def main(source_type: str, settings_file: str) -> int:
     passed_file, reported_file = (Path(tempfile.gettempdir(), name) for name in ("passed", "reported"))
     passed_file.unlink(missing_ok=True)
     # The file is consumed, so that the problem is reported again after a restart that has another cause.
-    reported = int(reported_file.read_text()) if reported_file.exists() else None
+    reported = reported_file.read_text() if reported_file.exists() else None
     reported_file.unlink(missing_ok=True)
     previous = None
     while True:
@@ -307,12 +323,14 @@ def main(source_type: str, settings_file: str) -> int:
             except CheckError as error:
                 problems.append((10 * error.cause + index, " ".join(str(error).split())))
         code, detail = min(problems, default=(None, ""))
+        # The failure of another server is a new problem.
+        problem = f"{code} {re.findall(r'ldaps?://[^ ]+', detail)}"
         if code is None:
             reported = None
             passed_file.touch()
-        elif code == previous and code != reported:  # A single failure can be a restart of the server.
+        elif code == previous and problem != reported:  # A single failure can be a restart of the server.
             print(detail, file=sys.stderr)
-            reported_file.write_text(str(code))
+            reported_file.write_text(problem)
             return code
         previous = code
         time.sleep(INTERVAL_SECONDS if code is None else RETRY_SECONDS)

@@ -1,4 +1,4 @@
-"""Creates the LDAP domains, and proves that a local user can log in with this Pod's configuration.
+"""Creates the LDAP domains, exempts the operator's accounts from policies, and proves that a local user can log in.
 
 Usage: check_login.py DOMAIN...
 
@@ -10,12 +10,15 @@ import logging
 import secrets
 import sys
 import uuid
+from collections.abc import Iterator
 from contextlib import suppress
+from typing import Any
 
 from keystone import conf, exception
 from keystone.common import provider_api, sql
 from keystone.identity.backends.sql_model import LocalUser
 from keystone.server import wsgi
+from keystone_client import POLICY_EXEMPTIONS
 from werkzeug.test import Client
 
 # The status quotes the end of the log.
@@ -45,6 +48,28 @@ def prepare_ldap_domain(name: str) -> str:
     return domain_id
 
 
+def list_operator_accounts() -> Iterator[Any]:
+    """Finds the accounts of every operator version. Version 0.1.0 exempted service users only from password expiry."""
+    users, resources = providers.identity_api.driver, providers.resource_api
+    with suppress(exception.NotFound):
+        yield users.get_user_by_name("admin", "default")
+    with suppress(exception.NotFound):
+        yield users.get_user_by_name("heat_admin", resources.get_domain_by_name("heat")["id"])
+    with suppress(exception.ProjectNotFound):
+        project_id = resources.get_project_by_name("service", "default")["id"]
+        assignments = providers.assignment_api.driver.list_role_assignments(project_ids=[project_id])
+        for user_id in {each["user_id"] for each in assignments if "user_id" in each}:
+            with suppress(exception.UserNotFound):
+                if (user := users.get_user(user_id))["options"].get("ignore_password_expiry"):
+                    yield user
+
+
+def exempt_operator_accounts() -> None:
+    for user in list_operator_accounts():
+        if not all(user["options"].get(option) for option in POLICY_EXEMPTIONS):
+            providers.identity_api.update_user(user["id"], {"options": dict(POLICY_EXEMPTIONS)})
+
+
 def check_local_login() -> None:
     """Logs in as a temporary user without roles."""
     domain_id = conf.CONF.identity.default_domain_id
@@ -52,10 +77,8 @@ def check_local_login() -> None:
         providers.resource_api.get_domain(domain_id)
     except exception.DomainNotFound:  # The bootstrap Job of a new Keystone has not created it yet.
         ensure_domain("Default", domain_id, "The default domain")
-    conf.CONF.set_override("password_regex", None, "security_compliance")
     password = secrets.token_urlsafe()
     user = {"name": f"login-check-{uuid.uuid4().hex}", "domain_id": domain_id, "enabled": True, "password": password}
-    user["options"] = {"ignore_change_password_upon_first_use": True}
     user_id = providers.identity_api.create_user(user)["id"]
     try:
         identity = {"methods": ["password"], "password": {"user": {"id": user_id, "password": password}}}
@@ -71,6 +94,7 @@ try:
     check_local_login()
 except Exception as error:
     sys.exit(f"A local user cannot log in with the new configuration: {type(error).__name__}: {error}")
+exempt_operator_accounts()
 for name, domain_id in domain_ids.items():
     if domain_id not in providers.identity_api.domain_configs:
         sys.exit(

@@ -10,7 +10,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from keystone_client import Keystone, authenticate, create_session, read_file
+from keystone_client import POLICY_EXEMPTIONS, Keystone, authenticate, create_session, read_file
 from keystoneauth1 import exceptions
 from keystoneauth1.identity import v3
 
@@ -30,9 +30,8 @@ conflicts = [
 
 
 def ensure_user(user_name: str, domain_id: str, password: str) -> Any:
-    options = {"ignore_password_expiry": True}
-    desired = {"name": user_name, "domain_id": domain_id, "password": password, "enabled": True, "options": options}
-    return keystone.ensure("user", f"name={user_name}&domain_id={domain_id}", desired)
+    desired = {"name": user_name, "domain_id": domain_id, "password": password, "enabled": True}
+    return keystone.ensure("user", f"name={user_name}&domain_id={domain_id}", {**desired, "options": POLICY_EXEMPTIONS})
 
 
 def grant_role(scope_path: str, user: Any, role_name: str) -> None:
@@ -47,7 +46,7 @@ def ensure_password(user: Any, password: str, session: Any) -> None:
         authenticate(session)
     except exceptions.Unauthorized:
         # Setting the password revokes all tokens of the user, so set it only if it differs.
-        keystone.request("PATCH", f"/users/{user['id']}", user={"password": password})
+        keystone.request("PATCH", f"/users/{user['id']}", user={"password": password, "options": POLICY_EXEMPTIONS})
         print("Updated the password of user", user["name"])
 
 

@@ -15,6 +15,14 @@ from keystoneauth1.session import Session
 REQUEST_TIMEOUT_SECONDS = 120
 # Packets to a new Service can be dropped. The kernel would then wait for more than two minutes before a retry.
 CONNECT_TIMEOUT_SECONDS = 15
+# The user options that exempt an account from the policies for people. Send them in every request that sets a password,
+# so that `exempt_passwords.py` applies.
+POLICY_EXEMPTIONS = {
+    "ignore_change_password_upon_first_use": True,
+    "ignore_lockout_failure_attempts": True,
+    "ignore_password_expiry": True,
+    "ignore_user_inactivity": True,
+}
 
 
 def read_file(path: str) -> str:

@@ -1,0 +1,118 @@
+/** The password policy, the lockout policy, TOTP and audit events of Keystone (ADR 71). */
+
+import * as z from 'zod';
+import { omitUndefined } from '../../../kube/object.ts';
+import { asset } from '../../engine/asset.ts';
+import type { ExtraConfigEntry } from '../../openstack/config/oslo-config.ts';
+import type { IniSections } from '../../openstack/config/secret-encodings.ts';
+
+const integerField = (max: number) => z.int().min(1).max(max);
+
+export const accountSecurityFields = {
+  passwordPolicy: z
+    .strictObject({
+      minLength: integerField(64).default(12).describe('Minimum length of a new password. Defaults to 12.'),
+      requireMixedCharacters: z
+        .boolean()
+        .optional()
+        .describe('Whether a new password needs a lowercase letter, an uppercase letter, a digit and a symbol.'),
+      maxAgeDays: integerField(3650)
+        .optional()
+        .describe('Days after which a new password expires. If omitted, passwords do not expire.'),
+      history: integerField(24).optional().describe('Number of recent passwords that a user cannot reuse.'),
+      changeOnFirstUse: z
+        .boolean()
+        .optional()
+        .describe('Whether a user must change a password that an administrator has set.'),
+    })
+    .optional()
+    .describe('Rules for the passwords of local users. The admin user and the service users are exempt.'),
+  lockoutPolicy: z
+    .strictObject({
+      failedAttempts: integerField(100)
+        .default(5)
+        .describe('Number of consecutive wrong passwords that lock an account. Defaults to 5.'),
+      durationMinutes: integerField(525_600).default(30).describe('Duration of the lock. Defaults to 30.'),
+      inactiveDays: integerField(3650)
+        .optional()
+        .describe('Days without a login after which an account is disabled. If omitted, accounts stay enabled.'),
+    })
+    .optional()
+    .describe('Rules that lock the accounts of local users. The admin user and the service users are exempt.'),
+  totpEnabled: z
+    .boolean()
+    .optional()
+    .describe('Whether Keystone and Horizon accept time-based one-time passwords (TOTP). Defaults to false.'),
+  auditEvents: z
+    .enum(['Changes', 'All'])
+    .optional()
+    .describe(
+      'CADF audit events that the API writes to its log. Changes covers changed objects and failed logins. All adds successful logins. If omitted, no events are written.',
+    ),
+};
+
+export type AccountSecuritySpec = z.output<z.ZodObject<typeof accountSecurityFields>> & {
+  readonly extraConfig: readonly ExtraConfigEntry[];
+};
+
+const exemptPasswordsScript = asset(import.meta.url, 'scripts/exempt_passwords.py');
+const enableTotpScript = asset(import.meta.url, 'scripts/enable_totp.py');
+
+/** Returns true if a field or `extraConfig` sets a policy from which the operator's accounts must be exempt. */
+export function hasAccountPolicy({ passwordPolicy, lockoutPolicy, extraConfig }: AccountSecuritySpec): boolean {
+  return (
+    (passwordPolicy ?? lockoutPolicy) !== undefined ||
+    extraConfig.some(({ section }) => section.toLowerCase() === 'security_compliance')
+  );
+}
+
+/**
+ * Disables the policies in a process that loads Keystone to manage the operator's accounts. oslo.config prefers these
+ * variables to its files. The numeric options do not accept zero.
+ */
+export const withoutAccountPolicyEnv = {
+  OS_SECURITY_COMPLIANCE__PASSWORD_REGEX: '^',
+  OS_SECURITY_COMPLIANCE__CHANGE_PASSWORD_UPON_FIRST_USE: 'false',
+  OS_SECURITY_COMPLIANCE__LOCKOUT_FAILURE_ATTEMPTS: '2147483647',
+  OS_SECURITY_COMPLIANCE__DISABLE_USER_ACCOUNT_DAYS_INACTIVE: '36500',
+};
+
+/** Returns the Python source that the API runs for these fields before it accepts requests. */
+export function accountSecurityPreload(spec: AccountSecuritySpec): string {
+  return (hasAccountPolicy(spec) ? exemptPasswordsScript : '') + (spec.totpEnabled === true ? enableTotpScript : '');
+}
+
+/** Returns the sections of `keystone.conf` for these fields. */
+export function accountSecuritySections({
+  passwordPolicy,
+  lockoutPolicy,
+  auditEvents,
+}: AccountSecuritySpec): IniSections {
+  const policy = omitUndefined({
+    ...(passwordPolicy && passwordRule(passwordPolicy)),
+    password_expires_days: passwordPolicy?.maxAgeDays,
+    unique_last_password_count: passwordPolicy?.history,
+    change_password_upon_first_use: passwordPolicy?.changeOnFirstUse,
+    lockout_failure_attempts: lockoutPolicy?.failedAttempts,
+    lockout_duration: lockoutPolicy && lockoutPolicy.durationMinutes * 60,
+    disable_user_account_days_inactive: lockoutPolicy?.inactiveDays,
+  });
+  return {
+    ...(Object.keys(policy).length > 0 && { security_compliance: policy }),
+    ...(auditEvents && { oslo_messaging_notifications: { driver: 'log' } }),
+    // The default value also lists identity.authenticate.success.
+    ...(auditEvents === 'All' && { DEFAULT: { notification_opt_out: 'identity.authenticate.pending' } }),
+  };
+}
+
+function passwordRule({
+  minLength,
+  requireMixedCharacters: isMixed = false,
+}: NonNullable<AccountSecuritySpec['passwordPolicy']>) {
+  const lookaheads = isMixed ? '(?=.*[a-z])(?=.*[A-Z])(?=.*[0-9])(?=.*[^a-zA-Z0-9])' : '';
+  const characters = isMixed ? ', including a lowercase letter, an uppercase letter, a digit and a symbol' : '';
+  return {
+    password_regex: `^${lookaheads}.{${minLength}}`,
+    password_regex_description: `Use at least ${minLength} characters${characters}`,
+  };
+}

@@ -1,0 +1,237 @@
+/**
+ * A key that encrypts data in a service's database, and its rotation (ADR 45). The entries of the Secret are the only
+ * state of a rotation, and one patch performs each transition:
+ *
+ * 1. A request adds the new key. The Pods restart, and can then decrypt with it.
+ * 2. The new key becomes the current key, which becomes the old key. The Pods restart, and encrypt with the new key.
+ * 3. A Job re-encrypts and verifies the data. The old key then becomes a retired key.
+ */
+
+import { Builtin } from '../../../kube/object.ts';
+import { waitingFor, withHold } from '../../engine/holds.ts';
+import type { ReconcileStep } from '../../engine/kind.ts';
+import {
+  unneeded,
+  type Action,
+  type ManagedResource,
+  type SecretGenerator,
+  type SecretGenerators,
+} from '../../engine/managed-resource.ts';
+import { managedResourceName, type CachedSecret, type RenderContext } from '../../engine/render-context.ts';
+import { databaseJobMutex, describeExistingDatabase, verifyDatabaseDataID } from '../database/database.ts';
+import type { BaseServiceSpec as Spec } from '../service/define-service-kind.ts';
+import { kollaVenvBinary } from '../service/service-container.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { hasPodFinished, listComponentPods } from '../../resources/pods/pods.ts';
+import {
+  generatedSecret,
+  hasUnrecordedRotation,
+  rotateAction,
+  withoutRotationRequest,
+} from '../../resources/data/secret.ts';
+import { Annotation } from '../operator.ts';
+
+type Scope = RenderContext<Spec>;
+type Steps<S> = Readonly<Record<'SecretsReady' | 'Deployed', ReconcileStep<S>>>;
+/** Returns a container with the image and the configuration of the service. */
+type BaseContainer<S> = (scope: RenderContext<S>, name: string, command: readonly [string]) => ContainerOptions;
+
+interface DataKeyOptions {
+  /** The ID of the Secret, which is also the name of the credential in a rotation request. */
+  readonly id: string;
+  /** The name of the key in messages, such as `key encryption key`. */
+  readonly label: string;
+  /** The entries of a new Secret. */
+  readonly keys: SecretGenerators;
+  /** The names of the Secret's entries in each role. */
+  readonly entries: {
+    readonly current: (live: CachedSecret | undefined) => string;
+    readonly new: string;
+    readonly old: string;
+    readonly retired: (live: CachedSecret) => string;
+  };
+  /** Returns why a rotation must not start. The request then only causes a warning Event. */
+  readonly findRefusal?: (live: CachedSecret) => string | undefined;
+  /**
+   * The Job that re-encrypts the data. It mounts the Secret at `keyDirectory`, and runs the Python source `script` with
+   * `argument` and the service's `--config-file` arguments.
+   */
+  readonly job: Readonly<Record<'id' | 'script' | 'argument' | 'keyDirectory', string>>;
+}
+
+/**
+ * Declares a rotatable key. Add `secret` to the service's Secrets, and pass its steps through `withRotation`. A file
+ * that the API mounts must reference the entries from `listActiveEntries`, so that each transition restarts the Pods.
+ */
+export function defineDataKey(options: DataKeyOptions) {
+  const secret = generatedSecret<Spec>({
+    id: options.id,
+    keys: options.keys,
+    findDependentData: describeExistingDatabase,
+    encryptsData: true,
+    rotate: {
+      target: options.id,
+      stagedKeys: { [options.entries.new]: { generate: 'key', bytes: 32 } },
+      noEffectReason: (_, live) => options.findRefusal?.(live),
+    },
+  });
+  return {
+    secret,
+    listActiveEntries: (scope: Scope) => listActiveEntries(scope, options),
+    withRotation: <S extends Spec>(steps: Steps<S>, container: BaseContainer<S>) =>
+      withRotation(options, secret, steps, container),
+  };
+}
+
+/** Returns the key in `checkpoint.digests` that stores the last result of `listActiveEntries`, separated by commas. */
+const activeEntriesKey = ({ id }: DataKeyOptions): string => `${id}-entries`;
+
+function getLiveSecret(scope: Scope, { id }: DataKeyOptions): CachedSecret | undefined {
+  return scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+}
+
+/**
+ * Returns the entries of the Secret that the service must load, such as `['kek', 'old-kek']`. The service encrypts with
+ * the first one. If someone other than the operator removes an entry, it stays in the list. The operator then reports
+ * it as missing, and the existing configuration keeps its copy of that key.
+ */
+function listActiveEntries(scope: Scope, options: DataKeyOptions): readonly string[] {
+  const { id, entries } = options;
+  const live = getLiveSecret(scope, options);
+  if (live === undefined) return [entries.current(live)];
+  const isRemovalExpected =
+    hasUnrecordedRotation(scope, id, live) ||
+    live.metadata.annotations?.[Annotation.allowAdoptionBy] === `${scope.kind}/${scope.name}`;
+  const recorded = isRemovalExpected ? [] : (scope.checkpoint.digests[activeEntriesKey(options)]?.split(',') ?? []);
+  return [
+    entries.current(live),
+    ...[entries.new, entries.old].filter((entry) => entry in live.digests || recorded.includes(entry)),
+  ];
+}
+
+const isRotating = (scope: Scope, options: DataKeyOptions): boolean => listActiveEntries(scope, options).length > 1;
+const hasOldKey = (scope: Scope, options: DataKeyOptions): boolean =>
+  listActiveEntries(scope, options).includes(options.entries.old);
+
+/** Adds the rotation to a service's reconcile steps. The service is not Ready while a rotation is in progress. */
+function withRotation<S extends Spec>(
+  options: DataKeyOptions,
+  keySecret: ManagedResource<Spec>,
+  { SecretsReady, Deployed }: Steps<S>,
+  container: BaseContainer<S>,
+): Steps<S> {
+  const consumers = [...SecretsReady.resources, ...Deployed.resources].filter(
+    ({ id }) => id === 'config' || id === 'api',
+  );
+  const hasOldPods = (scope: RenderContext<S>) =>
+    findUnsettled(scope, consumers) !== undefined || hasPodWithOldConfig(scope);
+  const job = withHold(
+    rewrapJob(options, container),
+    waitingFor(({ scope }) =>
+      !hasOldKey(scope, options) || hasOldPods(scope)
+        ? `every API Pod to ${hasOldKey(scope, options) ? 'encrypt with' : 'load'} the new ${options.label}`
+        : undefined,
+    ),
+  );
+  const isTransitionDue = (scope: RenderContext<S>) =>
+    isRotating(scope, options) && !hasOldPods(scope) && (!hasOldKey(scope, options) || job.observe(scope).completed);
+  const secret: ManagedResource<S> = {
+    ...keySecret,
+    observe: (scope) => {
+      // Postpone a new rotation request until the current rotation has finished. It would overwrite a key that may be
+      // in use.
+      const observation = keySecret.observe(isRotating(scope, options) ? withoutRotationRequest(scope) : scope);
+      const { health, checkpointPatch } = observation;
+      const live = getLiveSecret(scope, options);
+      if (live === undefined || health !== 'ready') return observation;
+      const action = observation.action ?? (isTransitionDue(scope) ? nextTransition(scope, options, live) : undefined);
+      const entries = listActiveEntries(scope, options).join(',');
+      const digests = { ...checkpointPatch?.digests, [activeEntriesKey(options)]: entries };
+      return {
+        ...observation,
+        ...(action && { action: withIncreasingTime(action) }),
+        checkpointPatch: { ...checkpointPatch, digests },
+      };
+    },
+  };
+  const optionalJob = optionalResource(job, (scope) =>
+    isRotating(scope, options) ? undefined : { ...unneeded, message: `The ${options.label} is not being rotated` },
+  );
+  return {
+    SecretsReady: {
+      ...SecretsReady,
+      resources: SecretsReady.resources.map((resource) => (resource === keySecret ? secret : resource)),
+    },
+    Deployed: { ...Deployed, resources: [...Deployed.resources, optionalJob] },
+  };
+}
+
+/**
+ * Returns true if an API Pod runs with an older configuration than its Deployment specifies. Terminating Pods and Pods
+ * on unreachable nodes count, because they can still encrypt new data with the old key.
+ */
+function hasPodWithOldConfig(scope: Scope): boolean {
+  const name = managedResourceName(scope, 'api');
+  const { template } = scope.lookup.get(Builtin.Deployment, { namespace: scope.namespace, name })?.spec ?? {};
+  const digest = template?.metadata?.annotations?.[Annotation.config];
+  return listComponentPods(scope, 'api').some(
+    (pod) => !hasPodFinished(pod) && pod.metadata.annotations?.[Annotation.config] !== digest,
+  );
+}
+
+/**
+ * Returns the Secret patch that advances the rotation: it activates the new key or retires the old one. The patch fails
+ * if the Secret has changed since it was read.
+ */
+function nextTransition(scope: Scope, options: DataKeyOptions, live: CachedSecret): Action {
+  const { label, entries } = options;
+  const current = entries.current(live);
+  const { name, resourceVersion } = live.metadata;
+  const copyOf = (key: string): SecretGenerator => ({ generate: 'copy', privateKey: { name, resourceVersion }, key });
+  const none: SecretGenerator = { generate: 'none' };
+  if (hasOldKey(scope, options)) {
+    const why = `retiring the old ${label}, because the new key decrypts all data`;
+    return rotateAction(scope, live, { [entries.retired(live)]: copyOf(entries.old), [entries.old]: none }, why);
+  }
+  const why = `activating the new ${label}, because every API Pod has loaded it`;
+  const keys = { [current]: copyOf(entries.new), [entries.old]: copyOf(current), [entries.new]: none };
+  return rotateAction(scope, live, keys, why);
+}
+
+/**
+ * Ensures that the timestamp of a rotation is later than that of the previous rotation, even if the clock has gone
+ * back. The operator would mistake an earlier timestamp for a Secret that was restored from a backup.
+ */
+function withIncreasingTime(action: Action): Action {
+  if (action.verb !== 'rotate') return action;
+  const earliest = Date.parse(action.previous ?? '') + 1;
+  return earliest > Date.parse(action.at) ? { ...action, at: new Date(earliest).toISOString() } : action;
+}
+
+function rewrapJob<S extends Spec>(options: DataKeyOptions, container: BaseContainer<S>): ManagedResource<S> {
+  const { id, script, argument, keyDirectory } = options.job;
+  return jobResource<S>({
+    id,
+    mutex: databaseJobMutex,
+    inputs: (scope) => {
+      const database = verifyDatabaseDataID(scope);
+      if (typeof database !== 'string') return database;
+      // Include the Secret's resourceVersion in the Job inputs. The Job then runs again if a user puts the same
+      // old key back into the Secret, for example after a database restore.
+      const live = getLiveSecret(scope, options);
+      const digest = live?.digests[options.entries.current(live)] ?? '';
+      return { database, [options.id]: digest, secretVersion: live?.metadata.resourceVersion ?? '' };
+    },
+    container: (scope) => {
+      const base = container(scope, id, ['python3']);
+      return {
+        ...base,
+        command: [kollaVenvBinary('python3'), '-c', script, argument, ...base.command.slice(1)],
+        mounts: [...base.mounts, { path: keyDirectory, secret: managedResourceName(scope, options.id) }],
+      };
+    },
+  });
+}
