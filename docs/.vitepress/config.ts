@@ -111,6 +111,7 @@ export default defineConfig({
           page('Use least-privilege credentials', '/secure/least-privilege'),
           page('Secure the compute nodes', '/secure/compute-nodes'),
           page('Restrict container images', '/secure/restrict-images'),
+          page('Protect user accounts', '/secure/user-accounts'),
           page('Rotate passwords and keys', '/secure/rotate-credentials'),
         ],
       },
