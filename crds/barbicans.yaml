@@ -231,7 +231,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                       message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                  description: Additional labels of the Pods.
+                  description: Additional labels of the Pods. A change restarts the Pods.
                   type: object
                   additionalProperties:
                     type: string
@@ -241,7 +241,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                       message: keys must not start with openstack.k8s.io/ or select a security profile
-                  description: Additional annotations of the Pods.
+                  description: Additional annotations of the Pods. A change restarts the Pods.
                   type: object
                   additionalProperties:
                     type: string
@@ -456,8 +456,19 @@ spec:
                         - Advertised
                         - Preferred
                         - Required
+                securityProfile:
+                  description: Set of security defaults. Hardened adds restrictions, such as a NetworkPolicy and size limits for scratch volumes. Legacy keeps the defaults of operator version 0.1.0. A control plane sets this field on its components. Defaults to Legacy.
+                  type: string
+                  enum:
+                    - Hardened
+                    - Legacy
+                scratchSizeGiB:
+                  description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                  type: integer
+                  minimum: 1
+                  maximum: 65536
                 networkPolicy:
-                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
+                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, the Hardened profile creates a policy that leaves the ports for nodes open, and the Legacy profile creates none.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -672,6 +683,10 @@ spec:
                   type: string
                   maxLength: 32768
                   description: Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.
+                diagnosis:
+                  type: string
+                  maxLength: 32768
+                  description: Cause of the current fault of this custom resource or of one of its components, and the suggested action.
                 cause:
                   type: object
                   properties:
@@ -1048,7 +1063,7 @@ spec:
                 replicas:
                   type: integer
                   format: int32
-                  description: Desired number of Pods, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.
+                  description: Observed number of Pods, including unready ones, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.
                 selector:
                   type: string
                   maxLength: 1024

@@ -231,7 +231,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                       message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                  description: Additional labels of the Pods.
+                  description: Additional labels of the Pods. A change restarts the Pods.
                   type: object
                   additionalProperties:
                     type: string
@@ -241,7 +241,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                       message: keys must not start with openstack.k8s.io/ or select a security profile
-                  description: Additional annotations of the Pods.
+                  description: Additional annotations of the Pods. A change restarts the Pods.
                   type: object
                   additionalProperties:
                     type: string
@@ -447,8 +447,19 @@ spec:
                         - Advertised
                         - Preferred
                         - Required
+                securityProfile:
+                  description: Set of security defaults. Hardened adds restrictions, such as a NetworkPolicy and size limits for scratch volumes. Legacy keeps the defaults of operator version 0.1.0. A control plane sets this field on its components. Defaults to Legacy.
+                  type: string
+                  enum:
+                    - Hardened
+                    - Legacy
+                scratchSizeGiB:
+                  description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                  type: integer
+                  minimum: 1
+                  maximum: 65536
                 networkPolicy:
-                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
+                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, the Hardened profile creates a policy that leaves the ports for nodes open, and the Legacy profile creates none.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -511,6 +522,62 @@ spec:
                   type: integer
                   minimum: 1
                   maximum: 8760
+                passwordPolicy:
+                  description: Rules for the passwords of local users. The admin user and the service users are exempt.
+                  type: object
+                  properties:
+                    minLength:
+                      default: 12
+                      description: Minimum length of a new password. Defaults to 12.
+                      type: integer
+                      minimum: 1
+                      maximum: 64
+                    requireMixedCharacters:
+                      description: Whether a new password needs a lowercase letter, an uppercase letter, a digit and a symbol.
+                      type: boolean
+                    maxAgeDays:
+                      description: Days after which a new password expires. If omitted, passwords do not expire.
+                      type: integer
+                      minimum: 1
+                      maximum: 3650
+                    history:
+                      description: Number of recent passwords that a user cannot reuse.
+                      type: integer
+                      minimum: 1
+                      maximum: 24
+                    changeOnFirstUse:
+                      description: Whether a user must change a password that an administrator has set.
+                      type: boolean
+                lockoutPolicy:
+                  description: Rules that lock the accounts of local users. The admin user and the service users are exempt.
+                  type: object
+                  properties:
+                    failedAttempts:
+                      default: 5
+                      description: Number of consecutive wrong passwords that lock an account. Defaults to 5.
+                      type: integer
+                      minimum: 1
+                      maximum: 100
+                    durationMinutes:
+                      default: 30
+                      description: Duration of the lock. Defaults to 30.
+                      type: integer
+                      minimum: 1
+                      maximum: 525600
+                    inactiveDays:
+                      description: Days without a login after which an account is disabled. If omitted, accounts stay enabled.
+                      type: integer
+                      minimum: 1
+                      maximum: 3650
+                totpEnabled:
+                  description: Whether Keystone and Horizon accept time-based one-time passwords (TOTP). Defaults to false.
+                  type: boolean
+                auditEvents:
+                  description: CADF audit events that the API writes to its log. Changes covers changed objects and failed logins. All adds successful logins. If omitted, no events are written.
+                  type: string
+                  enum:
+                    - Changes
+                    - All
                 ldap:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -521,6 +588,8 @@ spec:
                   items:
                     type: object
                     x-kubernetes-validations:
+                      - rule: has(self.bindDN) == has(self.bindPasswordSecretRef)
+                        message: bindDN and bindPasswordSecretRef must be set together. Omit both for an anonymous bind
                       - rule: self.urls.all(u, u.matches('^ldaps:')) || self.urls.all(u, u.matches('^ldap:'))
                         message: urls must all use the same scheme, either ldaps or ldap
                       - rule: has(self.caSecretRef) || self.urls.all(u, u.matches('^ldap:'))
@@ -563,16 +632,16 @@ spec:
                         required:
                           - name
                       bindDN:
+                        description: Account with which Keystone searches the directory. If omitted, Keystone binds anonymously.
                         type: string
                         maxLength: 255
                         pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
                             message: bindDN must be one line of text that does not start or end with a space
-                        description: Account with which Keystone searches the directory.
                       bindPasswordSecretRef:
+                        description: Secret that contains the password of the bindDN account in the key `bindPassword`.
                         type: object
-                        description: Secret that contains its password in the key `bindPassword`.
                         properties:
                           name:
                             type: string
@@ -640,6 +709,25 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
                                 message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
+                          disabled:
+                            description: Attribute that marks an account as disabled. An account without the attribute is enabled.
+                            type: object
+                            properties:
+                              attribute:
+                                type: string
+                                maxLength: 64
+                                pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                    message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
+                                description: Name of the attribute, such as nsAccountLock or userAccountControl.
+                              mask:
+                                description: Bits of a numeric attribute that mark the account as disabled, such as 2 for userAccountControl. If omitted, the value TRUE marks it.
+                                type: integer
+                                minimum: 1
+                                maximum: 2147483647
+                            required:
+                              - attribute
                         required:
                           - baseDN
                       groups:
@@ -708,6 +796,61 @@ spec:
                               - NestedDN
                         required:
                           - baseDN
+                      options:
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys:
+                          - key
+                        description: Further options of Keystone's `[ldap]` section for this domain. They override the generated options.
+                        maxItems: 16
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            key:
+                              type: string
+                              enum:
+                                - alias_dereferencing
+                                - auth_pool_connection_lifetime
+                                - auth_pool_size
+                                - chase_referrals
+                                - connection_timeout
+                                - group_additional_attribute_mapping
+                                - group_attribute_ignore
+                                - group_desc_attribute
+                                - page_size
+                                - pool_connection_lifetime
+                                - pool_connection_timeout
+                                - pool_retry_delay
+                                - pool_retry_max
+                                - pool_size
+                                - query_scope
+                                - randomize_urls
+                                - use_auth_pool
+                                - use_pool
+                                - user_additional_attribute_mapping
+                                - user_attribute_ignore
+                                - user_default_project_id_attribute
+                                - user_description_attribute
+                                - user_enabled_attribute
+                                - user_enabled_default
+                                - user_enabled_emulation
+                                - user_enabled_emulation_dn
+                                - user_enabled_emulation_use_group_config
+                                - user_enabled_invert
+                                - user_enabled_mask
+                                - user_pass_attribute
+                              description: Name of the option.
+                            value:
+                              type: string
+                              maxLength: 255
+                              pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                  message: value must be one line of text that does not start or end with a space
+                              description: Value of the option.
+                          required:
+                            - key
+                            - value
                       mapping:
                         description: Roles that the members of directory groups get in projects. Removing an entry revokes its roles.
                         maxItems: 64
@@ -759,8 +902,6 @@ spec:
                     required:
                       - domain
                       - urls
-                      - bindDN
-                      - bindPasswordSecretRef
                       - users
                       - groups
                 oidc:
@@ -863,7 +1004,7 @@ spec:
                         properties:
                           claim:
                             default: groups
-                            description: Name of the claim. Defaults to groups.
+                            description: Name of the OpenID Connect claim that must contain `value` for this entry to apply to a user. Defaults to groups.
                             type: string
                             maxLength: 128
                             pattern: ^[A-Za-z][A-Za-z0-9_:/.-]*$
@@ -1138,6 +1279,10 @@ spec:
                   type: string
                   maxLength: 32768
                   description: Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.
+                diagnosis:
+                  type: string
+                  maxLength: 32768
+                  description: Cause of the current fault of this custom resource or of one of its components, and the suggested action.
                 cause:
                   type: object
                   properties:
@@ -1518,7 +1663,7 @@ spec:
                 replicas:
                   type: integer
                   format: int32
-                  description: Desired number of Pods, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.
+                  description: Observed number of Pods, including unready ones, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.
                 selector:
                   type: string
                   maxLength: 1024

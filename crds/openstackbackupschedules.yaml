@@ -307,6 +307,10 @@ spec:
                   type: string
                   maxLength: 32768
                   description: Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.
+                diagnosis:
+                  type: string
+                  maxLength: 32768
+                  description: Cause of the current fault of this custom resource or of one of its components, and the suggested action.
                 cause:
                   type: object
                   properties:

@@ -59,6 +59,10 @@ spec:
           jsonPath: .status.computes
           type: string
           priority: 0
+        - name: Security
+          jsonPath: .status.securityProfile
+          type: string
+          priority: 1
         - name: Age
           jsonPath: .metadata.creationTimestamp
           type: date
@@ -251,7 +255,7 @@ spec:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: the name of a listener must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                             backendTLS:
-                              description: Whether the Gateway connects to the APIs over TLS. Has an effect only if spec.tls.enabled is true. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.
+                              description: Whether the Gateway connects to the APIs over TLS. Has an effect only if API TLS is enabled. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.
                               type: boolean
                           required:
                             - name
@@ -288,6 +292,9 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: the name of a Secret must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                            backendTLS:
+                              description: Whether the ingress controller connects to the APIs over TLS and verifies their certificates. Has an effect only if API TLS is enabled. The controller must support the backend-protocol and proxy-ssl annotations of ingress-nginx. Defaults to false.
+                              type: boolean
                             waitForAddress:
                               description: Whether the operator waits for an Ingress to report an address in its status before it adds the URL of that Ingress to the Keystone catalog. Set to false if the ingress controller does not publish addresses. Defaults to true.
                               type: boolean
@@ -638,7 +645,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                  description: Labels that a node must have to run the Pods of the control plane. Does not apply to node agents, such as nova-compute and ovn-controller. A component that sets the same field uses its own value instead.
+                  description: Labels that a node must have to run the Pods of the control plane. Does not apply to node agents, such as nova-compute and ovn-controller. A change restarts the Pods, which interrupts each component that has only one replica. A component that sets the same field uses its own value instead.
                   type: object
                   additionalProperties:
                     type: string
@@ -648,7 +655,7 @@ spec:
                       - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                         message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
                 tolerations:
-                  description: Tolerations of all Pods, including the node agents. A component that sets the same field uses its own value instead.
+                  description: Tolerations of all Pods, including the node agents. A change restarts the Pods, which interrupts each component that has only one replica. A component that sets the same field uses its own value instead.
                   maxItems: 16
                   type: array
                   items:
@@ -702,7 +709,7 @@ spec:
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                     - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                       message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                  description: Additional labels of all Pods. A component can add keys and override values in its field of the same name, up to 16 keys in total.
+                  description: Additional labels of all Pods. A change restarts the Pods, which interrupts each component that has only one replica. A component can add keys and override values in its field of the same name, up to 16 keys in total.
                   type: object
                   additionalProperties:
                     type: string
@@ -718,7 +725,7 @@ spec:
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                     - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                       message: keys must not start with openstack.k8s.io/ or select a security profile
-                  description: Additional annotations of all Pods. A component can add keys and override values in its field of the same name, up to 16 keys in total.
+                  description: Additional annotations of all Pods. A change restarts the Pods, which interrupts each component that has only one replica. A component can add keys and override values in its field of the same name, up to 16 keys in total.
                   type: object
                   additionalProperties:
                     type: string
@@ -751,14 +758,19 @@ spec:
                   additionalProperties:
                     type: string
                     maxLength: 1024
+                securityProfile:
+                  description: Set of security defaults. Hardened enables API TLS, least-privilege credentials, NetworkPolicies and limits for tenants, and makes the databases and the message broker require TLS. Legacy keeps the defaults of operator version 0.1.0. If omitted, a new control plane is Hardened, and an existing one keeps its profile. The profile in effect is in status.securityProfile.
+                  type: string
+                  enum:
+                    - Hardened
+                    - Legacy
                 tls:
                   description: TLS configuration of all OpenStack APIs. The operator generates a CA unless issuerRef or caSecretName is set. You can change these settings on a running control plane.
                   default: {}
                   type: object
                   properties:
                     enabled:
-                      default: false
-                      description: Whether the OpenStack APIs serve TLS. Defaults to false.
+                      description: Whether the OpenStack APIs serve TLS. Defaults to true if the security profile is Hardened.
                       type: boolean
                     issuerRef:
                       description: Reference to the cert-manager issuer that issues and renews the API certificates.
@@ -884,7 +896,7 @@ spec:
                             - RSA-3072
                             - RSA-4096
                 networkPolicy:
-                  description: If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, any Pod in the cluster can connect.
+                  description: If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, the Hardened profile creates policies that leave the ports for nodes open, and the Legacy profile creates none.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -899,7 +911,7 @@ spec:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
                 leastPrivilege:
-                  description: Whether OpenStack services use restricted credentials. If true, each service gets its own Keystone application credential and RabbitMQ user, which can be rotated without downtime. If false, each service uses its Keystone password and the shared RabbitMQ administrator account. Defaults to false.
+                  description: Whether OpenStack services use restricted credentials. If true, each service gets its own Keystone application credential and RabbitMQ user, which can be rotated without downtime. If false, each service uses its Keystone password and the shared RabbitMQ administrator account. Defaults to true if the security profile is Hardened.
                   type: boolean
                 housekeeping:
                   description: If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova and Heat. The field `housekeeping` of a service overrides single settings.
@@ -1086,7 +1098,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1096,7 +1108,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1192,6 +1204,11 @@ spec:
                       type: integer
                       minimum: 1
                       maximum: 8760
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     deletionPolicy:
                       description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
@@ -1362,7 +1379,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1372,7 +1389,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1625,7 +1642,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1635,7 +1652,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1825,7 +1842,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1835,7 +1852,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -1861,12 +1878,12 @@ spec:
                         type: string
                         maxLength: 1024
                     northboundDBReplicas:
-                      description: Number of Pods that run the OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
+                      description: Number of Pods that run the OVN northbound database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
                       type: integer
                       minimum: 0
                       maximum: 5
                     southboundDBReplicas:
-                      description: Number of Pods that run the OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
+                      description: Number of Pods that run the OVN southbound database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -2115,7 +2132,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -2125,7 +2142,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -2150,6 +2167,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -2183,6 +2205,62 @@ spec:
                       type: integer
                       minimum: 1
                       maximum: 8760
+                    passwordPolicy:
+                      description: Rules for the passwords of local users. The admin user and the service users are exempt.
+                      type: object
+                      properties:
+                        minLength:
+                          default: 12
+                          description: Minimum length of a new password. Defaults to 12.
+                          type: integer
+                          minimum: 1
+                          maximum: 64
+                        requireMixedCharacters:
+                          description: Whether a new password needs a lowercase letter, an uppercase letter, a digit and a symbol.
+                          type: boolean
+                        maxAgeDays:
+                          description: Days after which a new password expires. If omitted, passwords do not expire.
+                          type: integer
+                          minimum: 1
+                          maximum: 3650
+                        history:
+                          description: Number of recent passwords that a user cannot reuse.
+                          type: integer
+                          minimum: 1
+                          maximum: 24
+                        changeOnFirstUse:
+                          description: Whether a user must change a password that an administrator has set.
+                          type: boolean
+                    lockoutPolicy:
+                      description: Rules that lock the accounts of local users. The admin user and the service users are exempt.
+                      type: object
+                      properties:
+                        failedAttempts:
+                          default: 5
+                          description: Number of consecutive wrong passwords that lock an account. Defaults to 5.
+                          type: integer
+                          minimum: 1
+                          maximum: 100
+                        durationMinutes:
+                          default: 30
+                          description: Duration of the lock. Defaults to 30.
+                          type: integer
+                          minimum: 1
+                          maximum: 525600
+                        inactiveDays:
+                          description: Days without a login after which an account is disabled. If omitted, accounts stay enabled.
+                          type: integer
+                          minimum: 1
+                          maximum: 3650
+                    totpEnabled:
+                      description: Whether Keystone and Horizon accept time-based one-time passwords (TOTP). Defaults to false.
+                      type: boolean
+                    auditEvents:
+                      description: CADF audit events that the API writes to its log. Changes covers changed objects and failed logins. All adds successful logins. If omitted, no events are written.
+                      type: string
+                      enum:
+                        - Changes
+                        - All
                     ldap:
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -2193,6 +2271,8 @@ spec:
                       items:
                         type: object
                         x-kubernetes-validations:
+                          - rule: has(self.bindDN) == has(self.bindPasswordSecretRef)
+                            message: bindDN and bindPasswordSecretRef must be set together. Omit both for an anonymous bind
                           - rule: self.urls.all(u, u.matches('^ldaps:')) || self.urls.all(u, u.matches('^ldap:'))
                             message: urls must all use the same scheme, either ldaps or ldap
                           - rule: has(self.caSecretRef) || self.urls.all(u, u.matches('^ldap:'))
@@ -2235,16 +2315,16 @@ spec:
                             required:
                               - name
                           bindDN:
+                            description: Account with which Keystone searches the directory. If omitted, Keystone binds anonymously.
                             type: string
                             maxLength: 255
                             pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
                                 message: bindDN must be one line of text that does not start or end with a space
-                            description: Account with which Keystone searches the directory.
                           bindPasswordSecretRef:
+                            description: Secret that contains the password of the bindDN account in the key `bindPassword`.
                             type: object
-                            description: Secret that contains its password in the key `bindPassword`.
                             properties:
                               name:
                                 type: string
@@ -2312,6 +2392,25 @@ spec:
                                 x-kubernetes-validations:
                                   - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
                                     message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
+                              disabled:
+                                description: Attribute that marks an account as disabled. An account without the attribute is enabled.
+                                type: object
+                                properties:
+                                  attribute:
+                                    type: string
+                                    maxLength: 64
+                                    pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                                    x-kubernetes-validations:
+                                      - rule: self.matches(r'^[A-Za-z][A-Za-z0-9-]*$')
+                                        message: an attribute or object class must be one LDAP name, such as uid or inetOrgPerson
+                                    description: Name of the attribute, such as nsAccountLock or userAccountControl.
+                                  mask:
+                                    description: Bits of a numeric attribute that mark the account as disabled, such as 2 for userAccountControl. If omitted, the value TRUE marks it.
+                                    type: integer
+                                    minimum: 1
+                                    maximum: 2147483647
+                                required:
+                                  - attribute
                             required:
                               - baseDN
                           groups:
@@ -2380,6 +2479,61 @@ spec:
                                   - NestedDN
                             required:
                               - baseDN
+                          options:
+                            x-kubernetes-list-type: map
+                            x-kubernetes-list-map-keys:
+                              - key
+                            description: Further options of Keystone's `[ldap]` section for this domain. They override the generated options.
+                            maxItems: 16
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                key:
+                                  type: string
+                                  enum:
+                                    - alias_dereferencing
+                                    - auth_pool_connection_lifetime
+                                    - auth_pool_size
+                                    - chase_referrals
+                                    - connection_timeout
+                                    - group_additional_attribute_mapping
+                                    - group_attribute_ignore
+                                    - group_desc_attribute
+                                    - page_size
+                                    - pool_connection_lifetime
+                                    - pool_connection_timeout
+                                    - pool_retry_delay
+                                    - pool_retry_max
+                                    - pool_size
+                                    - query_scope
+                                    - randomize_urls
+                                    - use_auth_pool
+                                    - use_pool
+                                    - user_additional_attribute_mapping
+                                    - user_attribute_ignore
+                                    - user_default_project_id_attribute
+                                    - user_description_attribute
+                                    - user_enabled_attribute
+                                    - user_enabled_default
+                                    - user_enabled_emulation
+                                    - user_enabled_emulation_dn
+                                    - user_enabled_emulation_use_group_config
+                                    - user_enabled_invert
+                                    - user_enabled_mask
+                                    - user_pass_attribute
+                                  description: Name of the option.
+                                value:
+                                  type: string
+                                  maxLength: 255
+                                  pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
+                                  x-kubernetes-validations:
+                                    - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                      message: value must be one line of text that does not start or end with a space
+                                  description: Value of the option.
+                              required:
+                                - key
+                                - value
                           mapping:
                             description: Roles that the members of directory groups get in projects. Removing an entry revokes its roles.
                             maxItems: 64
@@ -2431,8 +2585,6 @@ spec:
                         required:
                           - domain
                           - urls
-                          - bindDN
-                          - bindPasswordSecretRef
                           - users
                           - groups
                     oidc:
@@ -2535,7 +2687,7 @@ spec:
                             properties:
                               claim:
                                 default: groups
-                                description: Name of the claim. Defaults to groups.
+                                description: Name of the OpenID Connect claim that must contain `value` for this entry to apply to a user. Defaults to groups.
                                 type: string
                                 maxLength: 128
                                 pattern: ^[A-Za-z][A-Za-z0-9_:/.-]*$
@@ -2883,7 +3035,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -2893,7 +3045,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -2918,6 +3070,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -3268,7 +3425,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -3278,7 +3435,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -3303,6 +3460,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -3709,7 +3871,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -3719,7 +3881,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -3744,6 +3906,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -4025,7 +4192,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -4035,7 +4202,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -4060,6 +4227,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -4486,7 +4658,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -4496,7 +4668,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -4521,6 +4693,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -4913,7 +5090,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -4923,7 +5100,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -4948,6 +5125,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -5220,7 +5402,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -5230,7 +5412,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -5255,6 +5437,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -5569,7 +5756,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
                           message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
-                      description: Additional labels of the Pods.
+                      description: Additional labels of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -5579,7 +5766,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                           message: keys must not start with openstack.k8s.io/ or select a security profile
-                      description: Additional annotations of the Pods.
+                      description: Additional annotations of the Pods. A change restarts the Pods.
                       type: object
                       additionalProperties:
                         type: string
@@ -5604,6 +5791,11 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
+                    scratchSizeGiB:
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      type: integer
+                      minimum: 1
+                      maximum: 65536
                     deletionPolicy:
                       description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
                       type: string
@@ -5721,6 +5913,10 @@ spec:
                   type: string
                   maxLength: 32768
                   description: Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.
+                diagnosis:
+                  type: string
+                  maxLength: 32768
+                  description: Cause of the current fault of this custom resource or of one of its components, and the suggested action.
                 cause:
                   type: object
                   properties:
@@ -6082,6 +6278,12 @@ spec:
                   enum:
                     - Single
                     - HA
+                securityProfile:
+                  description: Security profile that the operator applies to the components.
+                  type: string
+                  enum:
+                    - Hardened
+                    - Legacy
                 publicEndpoint:
                   description: URL of the Keystone API for clients outside the cluster.
                   type: string
@@ -6124,6 +6326,9 @@ spec:
                         type: string
                         maxLength: 64
                         description: Current reconciliation state of the component, such as Pending, Ready, Upgrading or Degraded.
+                      failing:
+                        description: Whether the component reports an error of its own.
+                        type: boolean
                       step:
                         description: Progress of the planned change of the component, such as 2/5 Migrating.
                         type: string
@@ -6291,4 +6496,7 @@ spec:
               fieldPath: .metadata.name
             - rule: (has(self.spec.availability) && self.spec.availability == 'HA') || !(has(oldSelf.spec.availability) && oldSelf.spec.availability == 'HA') || (has(oldSelf.status) && has(oldSelf.status.availability) && oldSelf.status.availability == 'Single')
               message: availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas
+              fieldPath: .spec
+            - rule: "!has(self.spec.securityProfile) || self.spec.securityProfile != 'Hardened' || !has(self.spec.tls) || !has(self.spec.tls.enabled) || self.spec.tls.enabled || (has(oldSelf.spec.securityProfile) && oldSelf.spec.securityProfile == 'Hardened') || (has(oldSelf.status) && has(oldSelf.status.securityProfile) && oldSelf.status.securityProfile == 'Hardened')"
+              message: tls.enabled must not be false when securityProfile changes to Hardened. Operator version 0.1.0 stored false as the default. Set tls.enabled to true in the same change
               fieldPath: .spec

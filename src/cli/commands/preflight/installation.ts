@@ -99,7 +99,7 @@ export async function checkNamespace(
   type: ResourceType,
   { apiVersion, kind, metadata, spec }: KubeObject,
 ): Promise<Finding[]> {
-  const live = await ignoreNotFound(client.get(Builtin.Namespace, { name: namespace }));
+  const live = await ignoreApiError(client.get(Builtin.Namespace, { name: namespace }), 'NotFound');
   const enabled = passed(`Namespace/${namespace} is enabled for the operator.`);
   if (live?.metadata.labels?.[ENABLED_LABEL] === 'true') return [enabled];
   const remedy = `For a cluster-wide operator, run 'kubectl label --overwrite namespace ${namespace} ${ENABLED_LABEL}=true'.`;
