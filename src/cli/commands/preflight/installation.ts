@@ -1,5 +1,5 @@
 /** Checks whether the current user can install the operator in the cluster. */
-import { ignoreApiError } from '../../../kube/errors.ts';
+import { ignoreApiError, isApiError } from '../../../kube/errors.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import {
   apiVersionOf,
@@ -11,7 +11,6 @@ import {
 import type { CommandContext } from '../../command.ts';
 import { failed, passed, unknown, warning, type Finding } from './result.ts';
 import { ENABLED_LABEL } from '../../../machines/openstack/operator.ts';
-import { isApiError } from '../../../kube/errors.ts';
 
 /** The oldest supported minor version of Kubernetes 1. */
 const minMinorVersion = 31;
