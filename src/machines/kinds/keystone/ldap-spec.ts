@@ -91,7 +91,7 @@ const ldapDomain = z
             mask: z
               .int()
               .min(1)
-              .max(2_147_483_647)
+              .max(65_535)
               .optional()
               .describe(
                 'Bits of a numeric attribute that mark the account as disabled, such as 2 for userAccountControl. If omitted, the value TRUE marks it.',
