@@ -1315,6 +1315,10 @@ spec:
                           type: string
                           maxLength: 1024
                           description: Internal. Software version before the current run.
+                        requestedVersion:
+                          type: string
+                          maxLength: 1024
+                          description: Internal. Other version that the current run has requested.
                         earlierRuns:
                           type: string
                           maxLength: 65536

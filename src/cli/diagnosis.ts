@@ -45,6 +45,8 @@ export interface ResourceDiagnosis {
   readonly root?: ResourceSummary['cause'];
   /** The live state of the Pod that causes the problem, if a Pod does. */
   readonly pod?: PodReport;
+  /** Why the root-cause resource is unavailable, if `root` is only a refused edit. */
+  readonly outage?: string;
   /** When the root-cause resource stopped being Ready. Absent if it has never been Ready. */
   readonly wasReadyUntil?: string;
   /** The last recorded edit that reached the root-cause resource. `resource` is the edited resource, as `Kind/name`. */
@@ -99,11 +101,17 @@ export function diagnoseResource(
     ...(rootEntry.summary.cause === undefined || summary.ready === 'True' ? {} : { root: rootEntry.summary.cause }),
     ...(pod === undefined ? {} : { pod }),
     ...(wasReadyUntil === undefined ? {} : { wasReadyUntil }),
-    ...(changed === undefined ? {} : { changed }),
+    ...omitUndefined({ changed, outage: findOutageDuringRefusal(rootEntry) }),
     blocks: entries.filter((other) => other !== entry && isBlockedBy(other, entry, entries)).map(kindAndName),
     sameCause: [],
     ...(advice === undefined || summary.ready === 'True' ? {} : { advice }),
   };
+}
+
+function findOutageDuringRefusal({ cr }: ResourceEntry): string | undefined {
+  const run = readStoredStatus(cr)?.run;
+  if (run?.outcome !== 'Refused') return undefined;
+  return run.disruptions.find(({ available, endTime }) => !available && endTime === undefined)?.cause.message;
 }
 
 function findRollback(entry: ResourceEntry, entries: readonly ResourceEntry[]): string | undefined {

@@ -150,6 +150,7 @@ function formatDiagnosisDetails(diagnosis: ResourceDiagnosis, now: number): stri
   const { cause, root, pod, blocks, sameCause, advice } = diagnosis;
   const rows: DetailRow[] = [
     ...(diagnosis.workflows ?? []).map(workflowDetailRow),
+    ['Unavailable:', diagnosis.outage],
     ['Blocked by:', formatCauseChain(diagnosis)],
     ['Cause:', diagnosis.message.includes(cause?.message ?? '') ? undefined : cause?.message],
     ['Since:', root && formatTimeWithAge(root.since, now)],

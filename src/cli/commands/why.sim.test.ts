@@ -39,6 +39,16 @@ it('reports that an upgrade needs a backup, and does not blame Keystone', async 
   expect(conditionOf(cliTestCluster.cr(controlPlane, 'c'), 'Stalled')?.status).not.toBe('True');
 });
 
+it('reports a crash that happens while an upgrade is refused', async () => {
+  await startCliFixture([[controlPlane, 'c', fakeCloud]]);
+  await patch(controlPlane, 'c', { spec: { release: '2026.2' } });
+  await cliTestCluster.clock.advance(10_000);
+  cliTestCluster.world.faults.inject('pod-crash:c-keystone-api');
+  await cliTestCluster.clock.advance(60_000);
+  await runCliCommand('why');
+  expect(capturedStdout).toMatch(/Unavailable: .*CrashLoopBackOff/);
+});
+
 it('shows the rollback option while an upgrade is blocked', async () => {
   await startCliFixture([[controlPlane, 'c', fakeCloud]]);
   expect((await why('oscp/c')).rollback).toBeUndefined();

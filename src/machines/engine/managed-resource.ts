@@ -176,6 +176,8 @@ export interface Observation {
   readonly since?: number | undefined;
   /** For a workload that serves requests: true if it is serving, regardless of its Pod count or a rollout. */
   readonly available?: boolean;
+  /** Why the workload is not serving, if `reason` and `message` describe its pending update instead. */
+  readonly podFailure?: { readonly reason: string; readonly message: string };
   /**
    * The time at which the workload's last interruption started. Undefined if the object no longer records that time.
    */

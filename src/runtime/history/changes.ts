@@ -115,7 +115,7 @@ export function findChanges(
   const isCurrent = ({ time }: FieldWriter): boolean => now - Date.parse(time) <= writeLatencyMs;
   const writers = fieldWriters.filter((writer) => writer.time > lastWriteTime || isCurrent(writer));
   // Nobody owns a removed field, so only the time of a write can identify its manager.
-  const [remover, ...others] = writers.filter(isCurrent);
+  const [remover, ...others] = writers.filter((writer) => isCurrent(writer) && writer.time > lastWriteTime);
   const findWriter = (path: string): FieldWriter | undefined =>
     writers.findLast((writer) => writer.fields.split(' ').includes(path)) ??
     (others.length === 0 ? remover : undefined);

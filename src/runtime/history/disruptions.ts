@@ -26,7 +26,7 @@ function describeCurrent(run: Run, observation: RunObservation, isContinued: boo
   if (!isUnavailable && !isDegraded) return undefined;
   const { availability } = observed ?? {};
   const isOwnFault =
-    isFaulty && status.cause?.needs !== 'Dependency' && availability?.reason !== 'DependencyNotAvailable';
+    isFaulty && !isRefused && status.cause?.needs !== 'Dependency' && availability?.reason !== 'DependencyNotAvailable';
   const source =
     availability?.available === false && !isOwnFault
       ? { ...availability, ...availability.involvedObject }

@@ -54,7 +54,8 @@ export function observeRun(input: HistoryInput) {
   });
   const newFailures = Object.entries(status.machine.attempts ?? {}).map(([id, { key, failures }]) => {
     const before = previous?.machine.attempts?.[id];
-    return Math.max(0, failures - (before?.key === key ? before.failures : 0));
+    // A count that starts above 1 comes from the Job that an earlier run has left behind.
+    return before?.key === key ? Math.max(0, failures - before.failures) : Number(failures === 1);
   });
   return {
     ...input,

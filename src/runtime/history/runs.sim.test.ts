@@ -100,7 +100,85 @@ describe('the history', () => {
     await patch({ metadata: { annotations: { [Annotation.rotate]: null } } });
     repair();
     await settle();
-    expect(outcomes()).toEqual(['Rotation RolledBack']);
+    expect(outcomes()).toEqual(['Outage Superseded', 'Rotation RolledBack']);
+  });
+
+  it('reports an upgrade as rolled back if the revert has another edit, and counts its failures once', async () => {
+    const { runs, outcomes, setRelease, patch, settle, fail, clock } = await startPlacement();
+    const repair = fail(/placement-db-sync/, { exitCode: 1 });
+    await setRelease('2026.1');
+    await clock.advanceUntil(() => runs()[0]?.failedAttempts === 2, 600_000);
+    await patch({ spec: { release: '2025.2', replicas: 2 } });
+    repair();
+    await settle();
+    await setRelease('2026.1');
+    await settle();
+    expect(outcomes()).toEqual(['Upgrade RolledBack', 'Upgrade Completed']);
+    expect(runs().map(({ failedAttempts }) => failedAttempts)).toEqual([2, 0]);
+  });
+
+  it.each([
+    ['Placement', ['Change Completed', 'Change Completed']],
+    ['Keystone', ['Wait Completed']],
+  ])('records scaling %s to zero and back as %j', async (kind, expected) => {
+    const { outcomes, admin, typeOf, clock } = await startPlacement();
+    for (const replicas of [0, 1]) {
+      await admin.mergePatch(typeOf(kind), { namespace, name: kind.toLowerCase() }, { spec: { replicas } });
+      await clock.advance(60_000);
+    }
+    expect(outcomes()).toEqual(expected);
+  });
+
+  it.each([
+    [null, ['Outage Recovered']],
+    ['db-password=2', ['Outage Superseded', 'Rotation Completed']],
+  ])('keeps an outage during which the rotate annotation becomes %s', async (value, expected) => {
+    const { outcomes, patch, settle, world, clock } = await startPlacement();
+    await patch({ metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } });
+    await settle();
+    world.faults.inject('pod-crash:placement-api');
+    await clock.advance(60_000);
+    await patch({ metadata: { annotations: { [Annotation.rotate]: value } } });
+    world.faults.clear();
+    await settle();
+    expect(outcomes().slice(1)).toEqual(expected);
+  });
+
+  it('completes a rotation during which the spec is edited and reverted', async () => {
+    const { runs, patch, settle, clock } = await startPlacement();
+    await patch({ metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } });
+    for (const replicas of [2, 1]) {
+      await clock.advance(500);
+      await patch({ spec: { replicas } });
+    }
+    await settle();
+    expect(runs()).toMatchObject([{ outcome: 'Completed', message: 'Rotated db-password' }]);
+  });
+
+  it('does not blame a refused edit for later downtime', async () => {
+    const { runs, setRelease, awaitOutcome, world, clock } = await startPlacement();
+    await setRelease('2026.2');
+    await awaitOutcome('Refused');
+    world.faults.inject('pod-crash:placement-api');
+    await clock.advance(60_000);
+    expect(runs()[0]?.disruptions).toMatchObject([{ cause: { reason: 'CrashLoopBackOff' } }]);
+  });
+
+  it('does not attribute the removal of a field to the previous writer', async () => {
+    const { runs, patch, settle, world, typeOf, clock } = await startPlacement();
+    await patch({ spec: { podLabels: { team: 'a' } } });
+    await clock.advance(60_000);
+    await world
+      .client({ manager: 'flux' })
+      .mergePatch(typeOf('Placement'), { namespace, name: 'placement' }, { spec: { replicas: 2 } });
+    await clock.advance(500);
+    await patch({ spec: { podLabels: null } });
+    await settle();
+    expect(runs().flatMap(({ changes }) => changes.map(({ manager }) => manager))).toEqual([
+      'kubectl',
+      'flux',
+      undefined,
+    ]);
   });
 
   it('attributes edits to their field managers after a restart, and stores no values', async () => {

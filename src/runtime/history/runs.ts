@@ -18,6 +18,8 @@ interface Request {
   /** True if the spec is again what it was before the run. */
   readonly isReverted: boolean;
   readonly oldVersion: string | undefined;
+  /** The latest version other than `oldVersion` that the run has had as its target. */
+  readonly requestedVersion: string | undefined;
 }
 
 type Result = Pick<Run, 'outcome' | 'message'>;
@@ -37,17 +39,20 @@ export function recordHistory(input: HistoryInput): CustomResourceStatus {
   const { run: last, machine, observedGeneration } = cr.status ?? {};
   const stored = machine?.recorder;
   const changes = stored ? findChanges(cr, stored, fields, observedGeneration !== cr.metadata.generation, now) : [];
-  const request = { changes, isReverted: stored?.specBeforeRun === getSpecHash(fields), oldVersion: stored?.version };
+  const { version: oldVersion, requestedVersion } = stored ?? {};
+  const request = { changes, isReverted: stored?.specBeforeRun === getSpecHash(fields), oldVersion, requestedVersion };
   const runs = updateRuns(last, observation, request);
   const [run, ended] = [runs.at(-1), runs.slice(0, -1)];
   const isOpen = run?.endTime === undefined;
   const oldSpec = stored && getSpecHash(stored.fields);
-  const specBeforeRun =
-    (ended.length === 0 ? stored?.specBeforeRun : undefined) ?? (oldSpec === getSpecHash(fields) ? undefined : oldSpec);
+  const ofSameRun = ended.length === 0 ? stored : undefined;
+  const specBeforeRun = ofSameRun?.specBeforeRun ?? (oldSpec === getSpecHash(fields) ? undefined : oldSpec);
+  const newVersion = observed?.targetVersion === oldVersion ? undefined : observed?.targetVersion;
   const recorder = omitUndefined({
     lastWriteTime: stored?.fields === fields ? stored.lastWriteTime : cr.fieldWriters?.at(-1)?.time,
     specBeforeRun: isOpen ? specBeforeRun : undefined,
-    version: isOpen ? stored?.version : observed?.targetVersion,
+    version: isOpen ? oldVersion : observed?.targetVersion,
+    requestedVersion: isOpen && run?.type === 'Upgrade' ? (newVersion ?? ofSameRun?.requestedVersion) : undefined,
     earlierRuns: ended.length === 0 ? last && stored?.earlierRuns : appendEarlierRuns(stored?.earlierRuns, ended),
   });
   return { ...status, ...omitUndefined({ run }), machine: { ...status.machine, recorder: { fields, ...recorder } } };
@@ -56,7 +61,11 @@ export function recordHistory(input: HistoryInput): CustomResourceStatus {
 /** Returns the new version of the run `last`, followed by the runs that this reconcile has started. */
 function updateRuns(last: Run | undefined, observation: RunObservation, request: Request): Run[] {
   const start = (after: Run | undefined, startTime: string, type: Run['type']): Run =>
-    advanceRun(createRun(after, type, startTime), observation, { ...request, isReverted: false });
+    advanceRun(createRun(after, type, startTime), observation, {
+      ...request,
+      isReverted: false,
+      requestedVersion: undefined,
+    });
   const { at, now, cr, kind, state, previous, transitions } = observation;
   if (last === undefined) {
     const { creationTimestamp = at } = cr.metadata;
@@ -69,7 +78,8 @@ function updateRuns(last: Run | undefined, observation: RunObservation, request:
   const unobserved = findUnobservedOutage(observation);
   if (last.endTime === undefined) {
     if (!startsOwnRun(last, observation, request)) return [advanceRun(last, observation, request)];
-    const outcome = last.outcome === 'InProgress' ? 'Superseded' : last.outcome;
+    const ofUnfinished = isOnlyStopped(last, observation) ? 'Completed' : 'Superseded';
+    const outcome = last.outcome === 'InProgress' ? ofUnfinished : last.outcome;
     const disruptions = last.disruptions.map((period) => ({ endTime: at, ...period }));
     return [{ ...last, outcome, disruptions, endTime: at }, start(last, at, 'Wait')];
   }
@@ -109,9 +119,21 @@ function startsOwnRun(run: Run, observation: RunObservation, { changes, isRevert
   if (run.type === 'Deletion') return false;
   if (type === 'Deletion') return true;
   if (type === 'Restore') return run.type !== type && run.type !== 'Wait';
-  if (isReverted || ['Wait', 'Pause', 'Restore', 'Deployment', 'Operation'].includes(run.type)) return false;
+  if (isReverted && !isOnlyStopped(run, observation)) return false;
+  if (['Wait', 'Pause', 'Restore', 'Deployment', 'Operation'].includes(run.type)) return false;
   if (run.type === 'Upgrade' && run.outcome !== 'Refused') return false;
+  if (run.type === 'Outage' && type === 'Rotation' && changes.length > 0) return true;
+  if (isRequestedRotation(run, observation) && type !== 'Upgrade' && !observation.isRefused) return false;
   return changes.some(({ fields }) => fields.some((field) => field.startsWith('spec.')));
+}
+
+/** Returns true if a change is complete, and its run lasts only because a workload is scaled to zero replicas. */
+function isOnlyStopped({ type }: Run, { previous }: RunObservation): boolean {
+  return type === 'Change' && conditionStatus(previous, 'Ready') === 'True' && previous?.workflows === undefined;
+}
+
+function isRequestedRotation({ type, changes }: Run, { kind }: RunObservation): boolean {
+  return type === 'Rotation' && changes.some(({ fields }) => fields.includes(kind.operator.annotations.rotate));
 }
 
 function isSettled({ isReady, isUnavailable, state }: RunObservation): boolean {
@@ -139,11 +161,14 @@ function classify(observation: RunObservation, changes: readonly Change[]): Run[
     if (workflow?.activity === 'Upgrading' && category !== 'idle') return 'Upgrade';
     return workflow?.runType;
   });
+  const { rotate } = kind.operator.annotations;
   const isRotation =
-    changes.some(({ fields }) => fields.includes(kind.operator.annotations.rotate)) && !isSettled(observation);
+    cr.metadata.annotations?.[rotate] !== undefined &&
+    changes.some(({ fields }) => fields.includes(rotate)) &&
+    !isSettled(observation);
   const isWaiting =
     status.cause?.needs === 'Dependency' ||
-    (transitions.every(({ workflow }) => workflow === undefined) && isSettled(observation));
+    (transitions.every(({ workflow }) => workflow === undefined) && observation.isReady);
   const ofHealth = observation.isFaulty ? 'Outage' : isWaiting ? 'Wait' : 'Change';
   return highestType([
     ...ofWorkflows,
@@ -226,7 +251,8 @@ const completionMessages: Partial<Record<Run['type'], string>> = {
   Operation: 'The operation succeeded',
 };
 
-function describeEnd(run: Run, observation: RunObservation, { isReverted, oldVersion }: Request): Result {
+function describeEnd(run: Run, observation: RunObservation, request: Request): Result {
+  const { isReverted, oldVersion, requestedVersion } = request;
   const version = observation.observed?.targetVersion;
   if (observation.state === 'Failed') return { outcome: 'Failed', message: observation.message };
   if (run.type === 'Deployment') return { outcome: 'Completed', message: `Deployed ${version ?? 'all objects'}` };
@@ -236,22 +262,26 @@ function describeEnd(run: Run, observation: RunObservation, { isReverted, oldVer
     return version.localeCompare(oldVersion, 'en', { numeric: true }) > 0
       ? { outcome: 'Completed', message: `Upgraded from ${oldVersion} to ${version}` }
       : { outcome: 'RolledBack', message: `Rolled back from ${oldVersion} to ${version}` };
+  if (requestedVersion !== undefined && version !== undefined && version === oldVersion)
+    return {
+      outcome: 'RolledBack',
+      message: `The request for ${requestedVersion} was withdrawn before it was complete`,
+    };
+  // Reverting the spec does not undo work that was requested in another way.
+  const isWithdrawn = isReverted && !['Pause', 'Restore'].includes(run.type) && !isRequestedRotation(run, observation);
   const lastStep = run.transitions.findLast(({ workflow }) => workflow !== undefined);
-  if (isReverted || findWorkflowState(observation, lastStep?.from ?? '')?.rollsBack === true)
+  if (isWithdrawn || findWorkflowState(observation, lastStep?.from ?? '')?.rollsBack === true)
     return { outcome: 'RolledBack', message: 'The request was withdrawn before it was complete' };
   return { outcome: 'Completed', message: completionMessages[run.type] ?? describeWork(run, observation) };
 }
 
-function describeWork({ type, changes, transitions, message }: Run, { kind, cr }: RunObservation): string {
+function describeWork(run: Run, observation: RunObservation): string {
+  const { type, changes, transitions, message } = run;
+  const { kind, cr } = observation;
   const { rotate } = kind.operator.annotations;
   const [credential] = cr.metadata.annotations?.[rotate]?.split('=') ?? [];
   const workflows = [...new Set(transitions.flatMap(({ workflow }) => workflow ?? []))];
-  if (
-    type === 'Rotation' &&
-    credential !== undefined &&
-    workflows.length > 0 &&
-    changes.some(({ fields }) => fields.includes(rotate))
-  )
+  if (isRequestedRotation(run, observation) && credential !== undefined && workflows.length > 0)
     return `Rotated ${credential}`;
   if (type === 'Restore') return `Started again after a restore: ${message}`;
   if (changes.length > 0) return transitions.length === 0 ? 'The change needed no rollout' : 'Applied the change';

@@ -15,7 +15,8 @@ export function computeAvailability(
   const components = observations.filter(({ available }) => available !== undefined);
   const unavailable = components.find(({ available }) => available === false);
   if (unavailable !== undefined) {
-    const { reason, message, involvedObject, since } = unavailable;
+    const { involvedObject, since } = unavailable;
+    const { reason, message } = unavailable.podFailure ?? unavailable;
     const isStopped = unavailable.health === 'ready';
     return {
       available: false,

@@ -96,6 +96,7 @@ export const RecorderState = z.object({
   lastWriteTime: time('Internal. Time of the latest write that the history accounts for.').exactOptional(),
   specBeforeRun: text('Internal. Hash of the spec before the current run changed it.').exactOptional(),
   version: text('Internal. Software version before the current run.').exactOptional(),
+  requestedVersion: text('Internal. Other version that the current run has requested.').exactOptional(),
   earlierRuns: z
     .string()
     .max(65_536)

@@ -150,13 +150,16 @@ export function workloadResource<Spec, T extends Workload>(
     observe: (scope) => {
       const live = scope.lookup.get<Workload>(type, { namespace: scope.namespace, name: resource.name(scope) });
       const observation = resource.observe(scope);
-      const { until = Infinity, ...availability } = assessAvailability(
-        live,
-        listWorkloadPods(scope, options.id),
-        scope.now,
-      );
+      const pods = listWorkloadPods(scope, options.id);
+      const { until = Infinity, ...availability } = assessAvailability(live, pods, scope.now);
+      const podFailure = !availability.available && observation.action?.verb === 'apply' && findPodFailure(pods);
       const requeueAt = Math.min(observation.requeueAt ?? Infinity, until);
-      return { ...observation, ...availability, ...(requeueAt === Infinity ? {} : { requeueAt }) };
+      return {
+        ...observation,
+        ...availability,
+        ...(podFailure && { podFailure }),
+        ...(requeueAt === Infinity ? {} : { requeueAt }),
+      };
     },
   };
 }
