@@ -18,12 +18,20 @@ export function findStartTime({ previous, isUnavailable, observed, now, at }: Ru
 
 /** Returns the period that the new status belongs to, or undefined if the resource is not disrupted. */
 function describeCurrent(run: Run, observation: RunObservation, isContinued: boolean) {
-  const { previous, status, observed, state, cr, isUnavailable, isFaulty, isRefused, message } = observation;
+  const { previous, state, isUnavailable, isFaulty, isRefused } = observation;
   const hasFailedInUse = isFaulty && conditionStatus(previous, 'Available') === 'True';
   if (run.type === 'Deployment' && !isContinued && !hasFailedInUse) return undefined;
   // A refused change leaves the service as it was.
   const isDegraded = state === 'Degraded' && !isRefused && run.type !== 'Restore';
   if (!isUnavailable && !isDegraded) return undefined;
+  return {
+    available: !isUnavailable,
+    planned: run.type === 'Restore' || !(isFaulty || run.type === 'Outage' || run.type === 'Pause'),
+    cause: findCause(observation),
+  };
+}
+
+function findCause({ status, observed, state, cr, isFaulty, isRefused, message }: RunObservation): Disruption['cause'] {
   const { availability } = observed ?? {};
   const isOwnFault =
     isFaulty && !isRefused && status.cause?.needs !== 'Dependency' && availability?.reason !== 'DependencyNotAvailable';
@@ -32,11 +40,14 @@ function describeCurrent(run: Run, observation: RunObservation, isContinued: boo
       ? { ...availability, ...availability.involvedObject }
       : { ...status.cause, message };
   const { kind = cr.kind, name = cr.metadata.name, reason = state } = source;
-  return {
-    available: !isUnavailable,
-    planned: run.type === 'Restore' || !(isFaulty || run.type === 'Outage' || run.type === 'Pause'),
-    cause: { kind, name, reason, message: truncateMessage(source.message, maxMessageBytes) },
-  };
+  return { kind, name, reason, message: truncateMessage(source.message, maxMessageBytes) };
+}
+
+function continuePeriod(open: Disruption, current: Disruption, { status }: RunObservation): Disruption {
+  // A message about progress must not replace the error that explains the period.
+  const { needs } = status.cause ?? {};
+  const isBetterCause = needs === 'Retry' || needs === 'UserAction' || (open.planned && !current.planned);
+  return { ...open, planned: open.planned && current.planned, cause: (isBetterCause ? current : open).cause };
 }
 
 /** Returns the periods of `run` after a reconcile. A new period starts whenever the availability changes. */
@@ -44,15 +55,8 @@ export function updateDisruptions(run: Run, observation: RunObservation): Disrup
   const ended = run.disruptions.filter(({ endTime }) => endTime !== undefined);
   const open = run.disruptions.find(({ endTime }) => endTime === undefined);
   const current = describeCurrent(run, observation, open !== undefined);
-  if (open !== undefined && open.available === current?.available) {
-    // A message about progress must not replace the error that explains the period.
-    const { needs } = observation.status.cause ?? {};
-    const isBetterCause = needs === 'Retry' || needs === 'UserAction' || (open.planned && !current.planned);
-    return [
-      ...ended,
-      { ...open, planned: open.planned && current.planned, cause: (isBetterCause ? current : open).cause },
-    ];
-  }
+  if (open !== undefined && open.available === current?.available)
+    return [...ended, continuePeriod(open, current, observation)];
   const isFirstObservation = run.message === '';
   const time = isFirstObservation
     ? run.startTime

@@ -2,7 +2,13 @@
 
 import { omitUndefined } from '../../kube/object.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
-import { RunTransition, runTypes, type Change, type Run } from '../../machines/engine/status/run.ts';
+import {
+  RunTransition,
+  runTypes,
+  type Change,
+  type RecorderState,
+  type Run,
+} from '../../machines/engine/status/run.ts';
 import { omitPassedStates } from '../../machines/engine/status/status.ts';
 import type { CustomResourceStatus, StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { truncateMessage } from '../../machines/engine/status/truncate.ts';
@@ -43,19 +49,25 @@ export function recordHistory(input: HistoryInput): CustomResourceStatus {
   const request = { changes, isReverted: stored?.specBeforeRun === getSpecHash(fields), oldVersion, requestedVersion };
   const runs = updateRuns(last, observation, request);
   const [run, ended] = [runs.at(-1), runs.slice(0, -1)];
-  const isOpen = run?.endTime === undefined;
-  const oldSpec = stored && getSpecHash(stored.fields);
-  const ofSameRun = ended.length === 0 ? stored : undefined;
-  const specBeforeRun = ofSameRun?.specBeforeRun ?? (oldSpec === getSpecHash(fields) ? undefined : oldSpec);
-  const newVersion = observed?.targetVersion === oldVersion ? undefined : observed?.targetVersion;
+  const version = observed?.targetVersion;
   const recorder = omitUndefined({
     lastWriteTime: stored?.fields === fields ? stored.lastWriteTime : cr.fieldWriters?.at(-1)?.time,
-    specBeforeRun: isOpen ? specBeforeRun : undefined,
-    version: isOpen ? oldVersion : observed?.targetVersion,
-    requestedVersion: isOpen && run?.type === 'Upgrade' ? (newVersion ?? ofSameRun?.requestedVersion) : undefined,
+    ...(run?.endTime === undefined ? stored && rememberRequest(stored, runs, fields, version) : { version }),
     earlierRuns: ended.length === 0 ? last && stored?.earlierRuns : appendEarlierRuns(stored?.earlierRuns, ended),
   });
   return { ...status, ...omitUndefined({ run }), machine: { ...status.machine, recorder: { fields, ...recorder } } };
+}
+
+/** Returns what the unfinished run, which is the last of `runs`, needs to recognize a revert. */
+function rememberRequest(stored: RecorderState, runs: readonly Run[], fields: string, version: string | undefined) {
+  const ofSameRun = runs.length === 1 ? stored : undefined;
+  const oldSpec = getSpecHash(stored.fields);
+  const newVersion = version === stored.version ? undefined : version;
+  return {
+    specBeforeRun: ofSameRun?.specBeforeRun ?? (oldSpec === getSpecHash(fields) ? undefined : oldSpec),
+    version: stored.version,
+    requestedVersion: runs.at(-1)?.type === 'Upgrade' ? (newVersion ?? ofSameRun?.requestedVersion) : undefined,
+  };
 }
 
 /** Returns the new version of the run `last`, followed by the runs that this reconcile has started. */
@@ -213,7 +225,7 @@ function updateTransitions(run: Run, observation: RunObservation): RunTransition
   const isUnhealthy = (step: string) =>
     last.unhealthySteps?.includes(step) === true || conditionStatus(status, step) === 'False';
   const cause = health === last.health ? last.cause : status.cause && `${status.cause.kind}/${status.cause.name}`;
-  return transitions.with(-1, {
+  return transitions.with(transitions.length - 1, {
     ...last,
     health,
     unhealthySteps: kind.stepNames.filter(isUnhealthy),
@@ -222,22 +234,23 @@ function updateTransitions(run: Run, observation: RunObservation): RunTransition
 }
 
 function describeProgress(run: Run, observation: RunObservation, { isReverted }: Request): Result {
-  const { isRefused, isFaulty, childRun, observed, status, state } = observation;
+  const { isRefused, isFaulty, childRun, observed, state } = observation;
   const message =
     observation.message || (observation.isUnavailable && observed?.availability.message) || `The state is ${state}`;
   if (run.outcome === 'Refused' && isReverted) return run;
   if (isRefused) return { outcome: 'Refused', message: childRun?.message ?? message };
   if (run.type === 'Outage') return { outcome: 'InProgress', message: describeOutage(run) ?? message };
-  if (run.type === 'Restore') {
-    const isStalled = conditionStatus(status, 'Stalled') === 'True';
-    const restoreMessage =
-      observed?.pauseCause?.message ?? (childRun?.type === 'Restore' ? childRun.message : undefined);
-    return { outcome: isStalled ? 'Failed' : 'InProgress', message: restoreMessage ?? (run.message || message) };
-  }
+  if (run.type === 'Restore') return describeRestore(observation, run.message || message);
   // Without an edit, only the first message tells why the run started.
   const keepsMessage =
     !isFaulty && run.changes.length === 0 && run.type !== 'Deployment' && run.outcome === 'InProgress';
   return { outcome: isFaulty ? 'Failed' : 'InProgress', message: (keepsMessage && run.message) || message };
+}
+
+function describeRestore({ status, observed, childRun }: RunObservation, defaultMessage: string): Result {
+  const isStalled = conditionStatus(status, 'Stalled') === 'True';
+  const message = observed?.pauseCause?.message ?? (childRun?.type === 'Restore' ? childRun.message : defaultMessage);
+  return { outcome: isStalled ? 'Failed' : 'InProgress', message };
 }
 
 function describeOutage({ disruptions }: Run): string | undefined {
@@ -252,27 +265,31 @@ const completionMessages: Partial<Record<Run['type'], string>> = {
 };
 
 function describeEnd(run: Run, observation: RunObservation, request: Request): Result {
-  const { isReverted, oldVersion, requestedVersion } = request;
+  const { isReverted } = request;
   const version = observation.observed?.targetVersion;
   if (observation.state === 'Failed') return { outcome: 'Failed', message: observation.message };
   if (run.type === 'Deployment') return { outcome: 'Completed', message: `Deployed ${version ?? 'all objects'}` };
   if (run.type === 'Outage') return { outcome: 'Recovered', message: describeOutage(run) ?? run.message };
   if (run.outcome === 'Refused' && (isReverted || run.changes.length === 0)) return run;
-  if (run.type === 'Upgrade' && version !== undefined && oldVersion !== undefined && version !== oldVersion)
-    return version.localeCompare(oldVersion, 'en', { numeric: true }) > 0
-      ? { outcome: 'Completed', message: `Upgraded from ${oldVersion} to ${version}` }
-      : { outcome: 'RolledBack', message: `Rolled back from ${oldVersion} to ${version}` };
-  if (requestedVersion !== undefined && version !== undefined && version === oldVersion)
-    return {
-      outcome: 'RolledBack',
-      message: `The request for ${requestedVersion} was withdrawn before it was complete`,
-    };
+  const ofVersions = run.type === 'Upgrade' && describeVersions(version, request);
+  if (ofVersions) return ofVersions;
   // Reverting the spec does not undo work that was requested in another way.
   const isWithdrawn = isReverted && !['Pause', 'Restore'].includes(run.type) && !isRequestedRotation(run, observation);
   const lastStep = run.transitions.findLast(({ workflow }) => workflow !== undefined);
   if (isWithdrawn || findWorkflowState(observation, lastStep?.from ?? '')?.rollsBack === true)
     return { outcome: 'RolledBack', message: 'The request was withdrawn before it was complete' };
   return { outcome: 'Completed', message: completionMessages[run.type] ?? describeWork(run, observation) };
+}
+
+/** Returns the result of an upgrade that ended at `version`, or undefined if it involved no other version. */
+function describeVersions(version: string | undefined, { oldVersion, requestedVersion }: Request): Result | undefined {
+  if (version === undefined || oldVersion === undefined) return undefined;
+  if (version !== oldVersion)
+    return version.localeCompare(oldVersion, 'en', { numeric: true }) > 0
+      ? { outcome: 'Completed', message: `Upgraded from ${oldVersion} to ${version}` }
+      : { outcome: 'RolledBack', message: `Rolled back from ${oldVersion} to ${version}` };
+  if (requestedVersion === undefined) return undefined;
+  return { outcome: 'RolledBack', message: `The request for ${requestedVersion} was withdrawn before it was complete` };
 }
 
 function describeWork(run: Run, observation: RunObservation): string {
