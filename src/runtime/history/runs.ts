@@ -2,7 +2,13 @@
 
 import { omitUndefined } from '../../kube/object.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
-import { RunTransition, runTypes, type Change, type Run } from '../../machines/engine/status/run.ts';
+import {
+  RunTransition,
+  runTypes,
+  type Change,
+  type RecorderState,
+  type Run,
+} from '../../machines/engine/status/run.ts';
 import { omitPassedStates } from '../../machines/engine/status/status.ts';
 import type { CustomResourceStatus, StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { truncateMessage } from '../../machines/engine/status/truncate.ts';
@@ -18,6 +24,8 @@ interface Request {
   /** True if the spec is again what it was before the run. */
   readonly isReverted: boolean;
   readonly oldVersion: string | undefined;
+  /** The latest version other than `oldVersion` that the run has had as its target. */
+  readonly requestedVersion: string | undefined;
 }
 
 type Result = Pick<Run, 'outcome' | 'message'>;
@@ -37,26 +45,39 @@ export function recordHistory(input: HistoryInput): CustomResourceStatus {
   const { run: last, machine, observedGeneration } = cr.status ?? {};
   const stored = machine?.recorder;
   const changes = stored ? findChanges(cr, stored, fields, observedGeneration !== cr.metadata.generation, now) : [];
-  const request = { changes, isReverted: stored?.specBeforeRun === getSpecHash(fields), oldVersion: stored?.version };
+  const { version: oldVersion, requestedVersion } = stored ?? {};
+  const request = { changes, isReverted: stored?.specBeforeRun === getSpecHash(fields), oldVersion, requestedVersion };
   const runs = updateRuns(last, observation, request);
   const [run, ended] = [runs.at(-1), runs.slice(0, -1)];
-  const isOpen = run?.endTime === undefined;
-  const oldSpec = stored && getSpecHash(stored.fields);
-  const specBeforeRun =
-    (ended.length === 0 ? stored?.specBeforeRun : undefined) ?? (oldSpec === getSpecHash(fields) ? undefined : oldSpec);
+  const version = observed?.targetVersion;
   const recorder = omitUndefined({
     lastWriteTime: stored?.fields === fields ? stored.lastWriteTime : cr.fieldWriters?.at(-1)?.time,
-    specBeforeRun: isOpen ? specBeforeRun : undefined,
-    version: isOpen ? stored?.version : observed?.targetVersion,
+    ...(run?.endTime === undefined ? stored && rememberRequest(stored, runs, fields, version) : { version }),
     earlierRuns: ended.length === 0 ? last && stored?.earlierRuns : appendEarlierRuns(stored?.earlierRuns, ended),
   });
   return { ...status, ...omitUndefined({ run }), machine: { ...status.machine, recorder: { fields, ...recorder } } };
 }
 
+/** Returns what the unfinished run, which is the last of `runs`, needs to recognize a revert. */
+function rememberRequest(stored: RecorderState, runs: readonly Run[], fields: string, version: string | undefined) {
+  const ofSameRun = runs.length === 1 ? stored : undefined;
+  const oldSpec = getSpecHash(stored.fields);
+  const newVersion = version === stored.version ? undefined : version;
+  return {
+    specBeforeRun: ofSameRun?.specBeforeRun ?? (oldSpec === getSpecHash(fields) ? undefined : oldSpec),
+    version: stored.version,
+    requestedVersion: runs.at(-1)?.type === 'Upgrade' ? (newVersion ?? ofSameRun?.requestedVersion) : undefined,
+  };
+}
+
 /** Returns the new version of the run `last`, followed by the runs that this reconcile has started. */
 function updateRuns(last: Run | undefined, observation: RunObservation, request: Request): Run[] {
   const start = (after: Run | undefined, startTime: string, type: Run['type']): Run =>
-    advanceRun(createRun(after, type, startTime), observation, { ...request, isReverted: false });
+    advanceRun(createRun(after, type, startTime), observation, {
+      ...request,
+      isReverted: false,
+      requestedVersion: undefined,
+    });
   const { at, now, cr, kind, state, previous, transitions } = observation;
   if (last === undefined) {
     const { creationTimestamp = at } = cr.metadata;
@@ -69,7 +90,8 @@ function updateRuns(last: Run | undefined, observation: RunObservation, request:
   const unobserved = findUnobservedOutage(observation);
   if (last.endTime === undefined) {
     if (!startsOwnRun(last, observation, request)) return [advanceRun(last, observation, request)];
-    const outcome = last.outcome === 'InProgress' ? 'Superseded' : last.outcome;
+    const ofUnfinished = isOnlyStopped(last, observation) ? 'Completed' : 'Superseded';
+    const outcome = last.outcome === 'InProgress' ? ofUnfinished : last.outcome;
     const disruptions = last.disruptions.map((period) => ({ endTime: at, ...period }));
     return [{ ...last, outcome, disruptions, endTime: at }, start(last, at, 'Wait')];
   }
@@ -109,9 +131,21 @@ function startsOwnRun(run: Run, observation: RunObservation, { changes, isRevert
   if (run.type === 'Deletion') return false;
   if (type === 'Deletion') return true;
   if (type === 'Restore') return run.type !== type && run.type !== 'Wait';
-  if (isReverted || ['Wait', 'Pause', 'Restore', 'Deployment', 'Operation'].includes(run.type)) return false;
+  if (isReverted && !isOnlyStopped(run, observation)) return false;
+  if (['Wait', 'Pause', 'Restore', 'Deployment', 'Operation'].includes(run.type)) return false;
   if (run.type === 'Upgrade' && run.outcome !== 'Refused') return false;
+  if (run.type === 'Outage' && type === 'Rotation' && changes.length > 0) return true;
+  if (isRequestedRotation(run, observation) && type !== 'Upgrade' && !observation.isRefused) return false;
   return changes.some(({ fields }) => fields.some((field) => field.startsWith('spec.')));
+}
+
+/** Returns true if a change is complete, and its run lasts only because a workload is scaled to zero replicas. */
+function isOnlyStopped({ type }: Run, { previous }: RunObservation): boolean {
+  return type === 'Change' && conditionStatus(previous, 'Ready') === 'True' && previous?.workflows === undefined;
+}
+
+function isRequestedRotation({ type, changes }: Run, { kind }: RunObservation): boolean {
+  return type === 'Rotation' && changes.some(({ fields }) => fields.includes(kind.operator.annotations.rotate));
 }
 
 function isSettled({ isReady, isUnavailable, state }: RunObservation): boolean {
@@ -139,11 +173,14 @@ function classify(observation: RunObservation, changes: readonly Change[]): Run[
     if (workflow?.activity === 'Upgrading' && category !== 'idle') return 'Upgrade';
     return workflow?.runType;
   });
+  const { rotate } = kind.operator.annotations;
   const isRotation =
-    changes.some(({ fields }) => fields.includes(kind.operator.annotations.rotate)) && !isSettled(observation);
+    cr.metadata.annotations?.[rotate] !== undefined &&
+    changes.some(({ fields }) => fields.includes(rotate)) &&
+    !isSettled(observation);
   const isWaiting =
     status.cause?.needs === 'Dependency' ||
-    (transitions.every(({ workflow }) => workflow === undefined) && isSettled(observation));
+    (transitions.every(({ workflow }) => workflow === undefined) && observation.isReady);
   const ofHealth = observation.isFaulty ? 'Outage' : isWaiting ? 'Wait' : 'Change';
   return highestType([
     ...ofWorkflows,
@@ -188,7 +225,7 @@ function updateTransitions(run: Run, observation: RunObservation): RunTransition
   const isUnhealthy = (step: string) =>
     last.unhealthySteps?.includes(step) === true || conditionStatus(status, step) === 'False';
   const cause = health === last.health ? last.cause : status.cause && `${status.cause.kind}/${status.cause.name}`;
-  return transitions.with(-1, {
+  return transitions.with(transitions.length - 1, {
     ...last,
     health,
     unhealthySteps: kind.stepNames.filter(isUnhealthy),
@@ -197,22 +234,23 @@ function updateTransitions(run: Run, observation: RunObservation): RunTransition
 }
 
 function describeProgress(run: Run, observation: RunObservation, { isReverted }: Request): Result {
-  const { isRefused, isFaulty, childRun, observed, status, state } = observation;
+  const { isRefused, isFaulty, childRun, observed, state } = observation;
   const message =
     observation.message || (observation.isUnavailable && observed?.availability.message) || `The state is ${state}`;
   if (run.outcome === 'Refused' && isReverted) return run;
   if (isRefused) return { outcome: 'Refused', message: childRun?.message ?? message };
   if (run.type === 'Outage') return { outcome: 'InProgress', message: describeOutage(run) ?? message };
-  if (run.type === 'Restore') {
-    const isStalled = conditionStatus(status, 'Stalled') === 'True';
-    const restoreMessage =
-      observed?.pauseCause?.message ?? (childRun?.type === 'Restore' ? childRun.message : undefined);
-    return { outcome: isStalled ? 'Failed' : 'InProgress', message: restoreMessage ?? (run.message || message) };
-  }
+  if (run.type === 'Restore') return describeRestore(observation, run.message || message);
   // Without an edit, only the first message tells why the run started.
   const keepsMessage =
     !isFaulty && run.changes.length === 0 && run.type !== 'Deployment' && run.outcome === 'InProgress';
   return { outcome: isFaulty ? 'Failed' : 'InProgress', message: (keepsMessage && run.message) || message };
+}
+
+function describeRestore({ status, observed, childRun }: RunObservation, defaultMessage: string): Result {
+  const isStalled = conditionStatus(status, 'Stalled') === 'True';
+  const message = observed?.pauseCause?.message ?? (childRun?.type === 'Restore' ? childRun.message : defaultMessage);
+  return { outcome: isStalled ? 'Failed' : 'InProgress', message };
 }
 
 function describeOutage({ disruptions }: Run): string | undefined {
@@ -226,32 +264,41 @@ const completionMessages: Partial<Record<Run['type'], string>> = {
   Operation: 'The operation succeeded',
 };
 
-function describeEnd(run: Run, observation: RunObservation, { isReverted, oldVersion }: Request): Result {
+function describeEnd(run: Run, observation: RunObservation, request: Request): Result {
+  const { isReverted } = request;
   const version = observation.observed?.targetVersion;
   if (observation.state === 'Failed') return { outcome: 'Failed', message: observation.message };
   if (run.type === 'Deployment') return { outcome: 'Completed', message: `Deployed ${version ?? 'all objects'}` };
   if (run.type === 'Outage') return { outcome: 'Recovered', message: describeOutage(run) ?? run.message };
   if (run.outcome === 'Refused' && (isReverted || run.changes.length === 0)) return run;
-  if (run.type === 'Upgrade' && version !== undefined && oldVersion !== undefined && version !== oldVersion)
-    return version.localeCompare(oldVersion, 'en', { numeric: true }) > 0
-      ? { outcome: 'Completed', message: `Upgraded from ${oldVersion} to ${version}` }
-      : { outcome: 'RolledBack', message: `Rolled back from ${oldVersion} to ${version}` };
+  const ofVersions = run.type === 'Upgrade' && describeVersions(version, request);
+  if (ofVersions) return ofVersions;
+  // Reverting the spec does not undo work that was requested in another way.
+  const isWithdrawn = isReverted && !['Pause', 'Restore'].includes(run.type) && !isRequestedRotation(run, observation);
   const lastStep = run.transitions.findLast(({ workflow }) => workflow !== undefined);
-  if (isReverted || findWorkflowState(observation, lastStep?.from ?? '')?.rollsBack === true)
+  if (isWithdrawn || findWorkflowState(observation, lastStep?.from ?? '')?.rollsBack === true)
     return { outcome: 'RolledBack', message: 'The request was withdrawn before it was complete' };
   return { outcome: 'Completed', message: completionMessages[run.type] ?? describeWork(run, observation) };
 }
 
-function describeWork({ type, changes, transitions, message }: Run, { kind, cr }: RunObservation): string {
+/** Returns the result of an upgrade that ended at `version`, or undefined if it involved no other version. */
+function describeVersions(version: string | undefined, { oldVersion, requestedVersion }: Request): Result | undefined {
+  if (version === undefined || oldVersion === undefined) return undefined;
+  if (version !== oldVersion)
+    return version.localeCompare(oldVersion, 'en', { numeric: true }) > 0
+      ? { outcome: 'Completed', message: `Upgraded from ${oldVersion} to ${version}` }
+      : { outcome: 'RolledBack', message: `Rolled back from ${oldVersion} to ${version}` };
+  if (requestedVersion === undefined) return undefined;
+  return { outcome: 'RolledBack', message: `The request for ${requestedVersion} was withdrawn before it was complete` };
+}
+
+function describeWork(run: Run, observation: RunObservation): string {
+  const { type, changes, transitions, message } = run;
+  const { kind, cr } = observation;
   const { rotate } = kind.operator.annotations;
   const [credential] = cr.metadata.annotations?.[rotate]?.split('=') ?? [];
   const workflows = [...new Set(transitions.flatMap(({ workflow }) => workflow ?? []))];
-  if (
-    type === 'Rotation' &&
-    credential !== undefined &&
-    workflows.length > 0 &&
-    changes.some(({ fields }) => fields.includes(rotate))
-  )
+  if (isRequestedRotation(run, observation) && credential !== undefined && workflows.length > 0)
     return `Rotated ${credential}`;
   if (type === 'Restore') return `Started again after a restore: ${message}`;
   if (changes.length > 0) return transitions.length === 0 ? 'The change needed no rollout' : 'Applied the change';
