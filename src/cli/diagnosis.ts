@@ -184,11 +184,16 @@ function kindAndName({ summary }: ResourceEntry): string {
 /** Returns the start of the runs that have followed each other since the resource was last Ready. */
 function findReadyEndTime({ cr, summary }: ResourceEntry): string | undefined {
   const runs = listRuns(cr);
-  if (summary.ready === 'True' || runs.at(-1)?.endTime !== undefined) return undefined;
+  if (summary.ready === 'True' || runs.at(-1)?.endTime !== undefined || isStoppedByRestore(cr)) return undefined;
   const first = runs.findLast(
     ({ startTime }, index) => runs[index - 1]?.endTime !== startTime || runs[index - 1]?.outcome === 'Completed',
   );
   return first?.id === 1 ? undefined : first?.startTime;
+}
+
+function isStoppedByRestore(cr: KubeObject): boolean {
+  const { type, endTime } = listRuns(cr).at(-1) ?? {};
+  return type === 'Restore' && endTime === undefined;
 }
 
 /** Returns the last edit of a resource. If its owner passed on an edit, returns that edit of the owner. */
@@ -197,7 +202,7 @@ function findLastChange(entry: ResourceEntry, entries: readonly ResourceEntry[])
   const own = listRuns(cr)
     .flatMap(({ changes }) => changes)
     .at(-1);
-  if (own === undefined) return undefined;
+  if (own === undefined || isStoppedByRestore(cr)) return undefined;
   const isPassedOn = own.manager === kind.operator.name;
   const owner = isPassedOn && summary.owner ? findEntry(entries, summary.namespace, summary.owner) : undefined;
   // The owner writes its status after it has updated the child, so its record can be the later one.

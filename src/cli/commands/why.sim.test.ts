@@ -96,8 +96,8 @@ it.each([
     annotations: { [Annotation.restore]: 'r' },
     root: { name: 'r', reason: 'RestoreIncomplete' },
   },
-  { by: 'a user', annotations: {}, root: { reason: 'Paused' } },
-])('does not blame a finished rotation after $by has stopped a service', async ({ annotations, root }) => {
+  { by: 'a user', annotations: {}, root: { reason: 'Paused' }, fields: [Annotation.paused] },
+])('does not blame a finished rotation after $by has stopped a service', async ({ annotations, root, fields }) => {
   await startCliFixture(keystoneStack);
   await runCliCommand('rotate', 'keystone/keystone', 'db-password');
   await waitFor(() => !isReady(keystone()));
@@ -109,7 +109,7 @@ it.each([
   await cliTestCluster.admin.mergePatch(Builtin.Deployment, api, { spec: { replicas: 0 } });
   await waitFor(() => !isReady(keystone()));
   const diagnosis = await why('keystone/keystone');
-  expect([diagnosis.changed, diagnosis.root]).toMatchObject([undefined, root]);
+  expect([diagnosis.changed?.fields, diagnosis.root]).toMatchObject([fields, root]);
 });
 
 it('does not report a rollout as Degraded because of an old evicted Pod', async () => {

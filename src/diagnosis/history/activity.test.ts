@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildResourceWithRuns } from '../../../test/support/runs.ts';
-import { buildActivityTimeline } from './activity.ts';
+import { buildActivityTimeline, countOutages } from './activity.ts';
 import { buildAvailabilitySpans } from './availability.ts';
 
 const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
@@ -49,6 +49,7 @@ it('draws the time before the oldest run as unknown, and an outage across two ru
     ...outage('Pod/b', 150, 200),
     type: 'Change',
   });
+  expect(countOutages(buildActivityTimeline([cr]))).toBe(1);
   expect(buildAvailabilitySpans(cr, 300_000).map(({ phase, until }) => [phase, until / 1000])).toEqual([
     ['unknown', 100],
     ['unavailable', 200],

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { describeChange, listRuns, type Run } from '../../machines/engine/status/run.ts';
-import { getResourceIdentity } from '../keys.ts';
+import { formatResourceKey, getResourceIdentity } from '../keys.ts';
 import { findRootDisruption, type ResourceDisruption } from './disruptions.ts';
 
 /** A run with the resource that it belongs to. */
@@ -50,6 +50,13 @@ export function buildActivityTimeline(selected: readonly KubeObject[], all = sel
 /** Returns true if something failed during the run. */
 export function hasOutage({ disruptions }: Run): boolean {
   return disruptions.some(({ planned }) => !planned);
+}
+
+/** Counts the outages in a timeline. An outage that continues in the run of its repair counts once. */
+export function countOutages(entries: readonly TimelineEntry[]): number {
+  const outages = entries.filter(hasOutage);
+  const ends = new Set(outages.map((entry) => `${formatResourceKey(entry)} ${entry.id + 1} ${entry.endTime}`));
+  return outages.filter((entry) => !ends.has(`${formatResourceKey(entry)} ${entry.id} ${entry.startTime}`)).length;
 }
 
 /** Returns true if the run lasted until `time` or longer. `time` is in epoch milliseconds. */

@@ -196,9 +196,11 @@ function advanceRun(old: Run, observation: RunObservation, request: Request): Ru
   const keepsType =
     old.type === 'Outage' ? current === 'Change' || current === 'Pause' : old.type === 'Resync' && current === 'Wait';
   const typed = { ...old, type: keepsType ? old.type : highestType([old.type, current]) };
+  // A restore pauses and resumes the services with the annotation that users also set.
+  const isEdit = ({ fields }: Change): boolean => typed.type !== 'Restore' || fields.some((field) => field !== observation.kind.operator.annotations.paused);
   const run = {
     ...typed,
-    changes: [...old.changes, ...request.changes],
+    changes: [...old.changes, ...request.changes.filter(isEdit)],
     disruptions: updateDisruptions(typed, observation),
     failedAttempts: old.failedAttempts + observation.failedAttempts,
     transitions: updateTransitions(old, observation),

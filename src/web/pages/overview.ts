@@ -11,7 +11,7 @@ import { formatResourceKey, getResourceIdentity } from '../../diagnosis/keys.ts'
 import { isControlPlaneKind } from '../../diagnosis/owned.ts';
 import { countReadyResources, getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
 import { collectUniqueWarnings } from '../../diagnosis/warnings.ts';
-import { hasOutage, isActiveSince } from '../../diagnosis/history/activity.ts';
+import { countOutages, isActiveSince } from '../../diagnosis/history/activity.ts';
 import { listActivity, renderActivityTable } from './activity.ts';
 import {
   isDown,
@@ -60,7 +60,7 @@ export function renderOverviewPage(
   const changes = all.filter(({ health }) => isExpected(health));
   const byStatus = withQuery('/resources', { namespace, sort: 'Status' });
   const activity = listActivity(context, authorizer, namespace);
-  const outageCount = activity.filter((entry) => hasOutage(entry) && isActiveSince(entry, now - 86_400_000)).length;
+  const outageCount = countOutages(activity.filter((entry) => isActiveSince(entry, now - 86_400_000)));
   const body = html`${renderPageHeader(headline(controlPlanes, all, now))}
   ${renderHealthSummary(controlPlanes, all, incidents, outageCount, namespace)}
   ${renderSection(
