@@ -40,6 +40,7 @@ const nodeRequests = {
   cinder: [
     [`GET /volumes/${id}`, 'volume:get', true],
     [`DELETE /volumes/${id}`, 'volume:delete', true],
+    [`DELETE /volumes/${id}?force=true`, 'volume_extension:volume_admin_actions:force_delete', false],
     [`DELETE /attachments/${id}`, 'volume:attachment_delete', true],
     [`POST /attachments/${id}/action`, 'volume:attachment_complete', true],
     [`GET /volumes/${id}?_method=PUT`, 'volume:update', false],

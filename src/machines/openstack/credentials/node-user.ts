@@ -38,7 +38,7 @@ const nodeRequestsScript = asset(import.meta.url, 'scripts/node_requests.py');
  * Returns Python source for the `preload` of an API. It lets the compute nodes send these requests for every project.
  *
  * @param requests Regular expressions for the method and the path below the API version, such as `GET /ports/ID`. `ID`
- * stands for a UUID.
+ * stands for a UUID. Only a GET request may have a query string.
  */
 export function allowNodeRequests(...requests: readonly string[]): string {
   const pattern = requests.join('|').replaceAll('ID', '[0-9a-f-]{36}');

@@ -15,8 +15,12 @@ def allow_node_requests(role: str, pattern: str) -> None:
     from_environ = RequestContext.from_environ.__func__
 
     def is_listed(environ: dict[str, Any]) -> bool:
+        query = environ.get("QUERY_STRING", "")
+        # Nova's writes have no parameters. In Cinder, they would extend a deletion to attached volumes and snapshots.
+        if query and environ["REQUEST_METHOD"] != "GET":
+            return False
         # This parameter replaces the method of a request during routing.
-        if "_method" in parse_qs(environ.get("QUERY_STRING", "").replace(";", "&")):
+        if "_method" in parse_qs(query.replace(";", "&")):
             return False
         return re.fullmatch(pattern, f"{environ['REQUEST_METHOD']} {environ['PATH_INFO']}") is not None
 

@@ -9,20 +9,14 @@ $CREDENTIAL and therefore deletes all of them.
 import os
 import sys
 
-from keystone_client import NODE_USER_DESCRIPTION, Keystone, authenticate, create_session, read_file
+from keystone_client import NODE_USER_DESCRIPTION, POLICY_EXEMPTIONS, Keystone, authenticate, create_session, read_file
 from keystoneauth1 import exceptions
 
 url, service, name = os.environ["AUTH_URL"], os.environ["SERVICE_USER"], os.environ.get("CREDENTIAL", "")
 keystone = Keystone(url, read_file("/etc/catalog/service-password"), service, "service")
 
 # Neither a password policy nor one compromised node may lock out the other nodes.
-OPTIONS = (
-    "ignore_change_password_upon_first_use",
-    "ignore_lockout_failure_attempts",
-    "ignore_password_expiry",
-    "ignore_user_inactivity",
-    "lock_password",
-)
+OPTIONS = {**POLICY_EXEMPTIONS, "lock_password": True}
 
 
 def grant() -> None:
@@ -33,7 +27,7 @@ def grant() -> None:
         "description": NODE_USER_DESCRIPTION,
         "password": password,
         "enabled": True,
-        "options": dict.fromkeys(OPTIONS, True),
+        "options": OPTIONS,
     }
     path = "/users/" + keystone.ensure("user", f"name={name}&domain_id=default", desired)["id"]
     for role_name in sys.argv[2:]:
@@ -42,7 +36,7 @@ def grant() -> None:
     try:
         authenticate(create_session(url, name, password, "service"))
     except exceptions.Unauthorized:
-        keystone.request("PATCH", path, user={"password": password, "options": desired["options"]})
+        keystone.request("PATCH", path, user={"password": password, "options": OPTIONS})
 
 
 if sys.argv[1] == "grant":

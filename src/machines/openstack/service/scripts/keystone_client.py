@@ -85,10 +85,10 @@ class Keystone:
 
     def delete_node_users(self, service: str, keep: str = "") -> None:
         """Deletes the users that `node_user.py` created for the service, except the user named `keep`."""
-        for user in self.request("GET", "/users?domain_id=default")["users"]:
-            is_node_user = (
-                user["name"].startswith(f"{service}-node-") and user.get("description") == NODE_USER_DESCRIPTION
-            )
+        prefix = f"{service}-node-"
+        # Keystone lists at most `max_db_limit` users, and applies a case-sensitive filter only after that limit.
+        for user in self.request("GET", f"/users?domain_id=default&name__istartswith={prefix}")["users"]:
+            is_node_user = user["name"].startswith(prefix) and user.get("description") == NODE_USER_DESCRIPTION
             if is_node_user and user["name"] != keep:
                 self.request("DELETE", "/users/" + user["id"])
                 print("Deleted user", user["name"])
