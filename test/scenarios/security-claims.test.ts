@@ -57,7 +57,12 @@ describe('a highly available cloud with all services', () => {
     const operator = await cluster.start();
     await createCephKeySecrets(cluster.admin, namespace);
     const { kind, spec } = parse(read('samples/controlplane-all-services.yaml')) as { kind: string; spec: object };
-    await cluster.apply(kind, 'cloud', { ...spec, availability: 'HA', leastPrivilege: true });
+    await cluster.apply(kind, 'cloud', {
+      ...spec,
+      availability: 'HA',
+      securityProfile: 'Hardened',
+      keystone: { lockoutPolicy: {} },
+    });
     const isDeployed = await cluster.clock.advanceUntil(() => isReady(cluster.cr(kind, 'cloud')), 1_200_000);
     operator.kill();
     cloud = await collectAndStop(cluster);
@@ -74,6 +79,7 @@ describe('a highly available cloud with all services', () => {
         const files = mountedSecretFiles(container, pod, cloud).values();
         return {
           workload,
+          name: container.name,
           image: container.image,
           text: [JSON.stringify(container), ...variables, ...files].join('\n'),
         };
@@ -87,6 +93,15 @@ describe('a highly available cloud with all services', () => {
     const password = cloud.secrets.get(secret)!['password']!;
     const images = listContainers().flatMap(({ image, text }) => (text.includes(password) ? [image] : []));
     expect([...new Set(images)]).toEqual([expect.stringContaining(expectedImage)]);
+  });
+
+  it("gives the key of Keystone's cache only to Memcached and to each container with keystone.conf", () => {
+    const key = cloud.secrets.get('cloud-memcached-identity-tls')!['tls.key']!;
+    const select = (part: string) =>
+      listContainers().flatMap(({ workload, name, text }) => (text.includes(part) ? `${workload}/${name}` : []));
+    const clients = select('[fernet_tokens]');
+    expect(clients).toContain('Deployment/cloud-keystone-api/login-check');
+    expect(select(key).toSorted()).toEqual([...clients, 'Deployment/cloud-memcached/memcached-keystone'].toSorted());
   });
 
   it.each([

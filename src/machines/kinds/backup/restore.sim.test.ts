@@ -12,9 +12,11 @@ import {
   type Cloud,
 } from '../../../../test/support/backup-cloud.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
+import { isGate } from '../../../../test/support/tier.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { listRuns } from '../../engine/status/run.ts';
 import { Annotation } from '../../openstack/operator.ts';
+import { isReadyAtCurrentGeneration } from '../control-plane/service-tls.ts';
 
 const [kind, minute] = ['OpenStackRestore', 60_000];
 
@@ -198,6 +200,17 @@ describe('the Jobs after a restore', () => {
     expect(await restore(cloud, 'r1', { backupRef: 'new' })).toEqual([...always, ...own('r1')]);
     expect(await restore(cloud, 'r2', { backupRef: 'old' })).toEqual([...credential, ...always, ...own('r2')]);
     expect(await restore(cloud, 'r3', { backupRef: 'old' })).toEqual([...credential, ...always, ...own('r3')]);
+  });
+
+  it.skipIf(isGate)('recreate the HTTPS endpoints and the node user of a cloud that was hardened since', async () => {
+    const cloud = await startCloud();
+    await backUp(cloud);
+    await cloud.patch('OpenStackControlPlane', 'c', { spec: { securityProfile: 'Hardened' } });
+    await cloud.until(() => isReadyAtCurrentGeneration(cloud.controlPlane()!));
+    const novaJobs = ['endpoint-create', 'app-credential-grant', 'node-user-grant', 'node-user-revoke'];
+    expect(await restore(cloud, 'r', { backupRef: 'b' })).toEqual(
+      expect.arrayContaining(['c-keystone-bootstrap', ...novaJobs.map((id) => `c-nova-${id}`)]),
+    );
   });
 
   it('register every service again if another installation wrote the backup', async () => {

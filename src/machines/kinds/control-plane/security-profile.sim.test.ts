@@ -104,6 +104,15 @@ it('hardens one component at a time, and enables TLS after the last one', async 
   for (const each of apiKinds) expect(getTlsSpec(cloud.component(each)).tls?.mode).toBe('Required');
 });
 
+it.skipIf(isGate)('returns to the Legacy profile, and removes the node user', async () => {
+  const cloud = await startCloud('Hardened');
+  expect(cloud.get(Builtin.Secret, 'cloud-nova-node-user')).toBeDefined();
+  await cloud.patch({ securityProfile: 'Legacy' });
+  await cloud.waitUntilReady();
+  for (const each of apiKinds) expect(getTlsSpec(cloud.component(each)).tls).toBeUndefined();
+  await cloud.waitFor(() => cloud.get(Builtin.Secret, 'cloud-nova-node-user') === undefined);
+});
+
 it('stays Ready and warns while an option turns off a security check', async () => {
   const cloud = await startCloud('Legacy');
   for (const [value, reason] of [
