@@ -1395,7 +1395,7 @@ spec:
                             items:
                               type: string
                               maxLength: 1024
-                            description: Steps that were not healthy until the next transition.
+                            description: Steps that were not healthy until the next transition. The first one had the problem.
                           cause:
                             type: string
                             maxLength: 1024

@@ -2408,7 +2408,7 @@ spec:
                                     description: Bits of a numeric attribute that mark the account as disabled, such as 2 for userAccountControl. If omitted, the value TRUE marks it.
                                     type: integer
                                     minimum: 1
-                                    maximum: 2147483647
+                                    maximum: 65535
                                 required:
                                   - attribute
                             required:
@@ -6212,7 +6212,7 @@ spec:
                             items:
                               type: string
                               maxLength: 1024
-                            description: Steps that were not healthy until the next transition.
+                            description: Steps that were not healthy until the next transition. The first one had the problem.
                           cause:
                             type: string
                             maxLength: 1024

@@ -24,6 +24,8 @@ export interface MachineMoment {
   readonly blocker?: string | undefined;
   /** The types of the conditions that are False. */
   readonly unhealthySteps: readonly string[];
+  /** The step that had the problem. Set only for a past moment, because the conditions identify the current one. */
+  readonly pastCause?: string | undefined;
   readonly workflows: readonly WorkflowStatus[];
   /** The recorded transitions up to this point in time, oldest first. */
   readonly frames: readonly ReplayFrame[];
@@ -62,6 +64,7 @@ export function pastMoment(now: MachineMoment, index: number): MachineMoment {
     health,
     blocker: cause,
     unhealthySteps,
+    pastCause: unhealthySteps[0],
     workflows: [],
     frames,
   };
@@ -111,7 +114,7 @@ function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): 
   const chain = goal === undefined ? order : order.slice(0, order.indexOf(goal) + 1);
   const { position, next, completed } = locateState(chain, moment);
   const unhealthy = completed.filter((step) => moment.unhealthySteps.includes(step));
-  const cause = findBlockingStep(moment.cr, unhealthy) ?? unhealthy[0];
+  const cause = moment.pastCause ?? findBlockingStep(moment.cr, unhealthy) ?? unhealthy[0];
   const states = annotateCompletedSteps(moment, completed, cause, next === undefined);
   const edges = markTakenEdges(chain.slice(0, position + 1), states);
   if (next === undefined) {

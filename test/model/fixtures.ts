@@ -9,6 +9,7 @@ import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 
 /** Extra spec fields that make a kind store data, so that the effect of the deletion policy is observable. */
 const statefulSpecs: Readonly<Record<string, object>> = {
+  Memcached: { securityProfile: 'Hardened' },
   // The profile changes only the components, and Legacy deploys them with fewer Jobs.
   OpenStackControlPlane: { securityProfile: 'Legacy', tls: { enabled: true } },
 };

@@ -197,7 +197,8 @@ function advanceRun(old: Run, observation: RunObservation, request: Request): Ru
     old.type === 'Outage' ? current === 'Change' || current === 'Pause' : old.type === 'Resync' && current === 'Wait';
   const typed = { ...old, type: keepsType ? old.type : highestType([old.type, current]) };
   // A restore pauses and resumes the services with the annotation that users also set.
-  const isEdit = ({ fields }: Change): boolean => typed.type !== 'Restore' || fields.some((field) => field !== observation.kind.operator.annotations.paused);
+  const isEdit = ({ fields }: Change): boolean =>
+    typed.type !== 'Restore' || fields.some((field) => field !== observation.kind.operator.annotations.paused);
   const run = {
     ...typed,
     changes: [...old.changes, ...request.changes.filter(isEdit)],
@@ -227,10 +228,14 @@ function updateTransitions(run: Run, observation: RunObservation): RunTransition
   const isUnhealthy = (step: string) =>
     last.unhealthySteps?.includes(step) === true || conditionStatus(status, step) === 'False';
   const cause = health === last.health ? last.cause : status.cause && `${status.cause.kind}/${status.cause.name}`;
+  const isBlocking = (step: string): boolean =>
+    health === last.health
+      ? step === last.unhealthySteps?.[0]
+      : status.conditions.some(({ type, message }) => type === step && message === status.waitingFor);
   return transitions.with(transitions.length - 1, {
     ...last,
     health,
-    unhealthySteps: kind.stepNames.filter(isUnhealthy),
+    unhealthySteps: kind.stepNames.filter(isUnhealthy).sort((a, b) => Number(isBlocking(b)) - Number(isBlocking(a))),
     ...omitUndefined({ cause, failedAttempts: (last.failedAttempts ?? 0) + failedAttempts || undefined }),
   });
 }

@@ -49,7 +49,10 @@ export const RunTransition = z.object({
     .enum(['active', 'paused', 'waiting', 'failed', 'actionRequired'])
     .describe('Worst health until the next transition. Omitted if the custom resource was healthy.')
     .exactOptional(),
-  unhealthySteps: list(z.string().max(1024), 'Steps that were not healthy until the next transition.').exactOptional(),
+  unhealthySteps: list(
+    z.string().max(1024),
+    'Steps that were not healthy until the next transition. The first one had the problem.',
+  ).exactOptional(),
   cause: text('Object that blocked the custom resource, in the format KIND/NAME.').exactOptional(),
   failedAttempts: count('Number of Jobs that failed until the next transition.').exactOptional(),
 });
@@ -105,6 +108,10 @@ export const RecorderState = z.object({
 });
 export type RecorderState = z.infer<typeof RecorderState>;
 
+interface ResourceWithHistory extends KubeObject {
+  status?: { readonly run?: Run; readonly machine?: { readonly recorder?: RecorderState } };
+}
+
 const Runs = z.array(Run);
 
 /** Decodes `status.machine.recorder.earlierRuns`. A damaged value counts as empty. */
@@ -116,10 +123,10 @@ export function decodeRuns(encoded: string | undefined): Run[] {
 const decodedRuns = new WeakMap<KubeObject, WeakRef<readonly Run[]>>();
 
 /** Returns the recorded runs of a custom resource, oldest first. Nothing is known about the time before the first. */
-export function listRuns(cr: KubeObject): readonly Run[] {
+export function listRuns(cr: ResourceWithHistory): readonly Run[] {
   const cached = decodedRuns.get(cr)?.deref();
   if (cached !== undefined) return cached;
-  const { run, machine } = (cr['status'] ?? {}) as { run?: Run; machine?: { recorder?: RecorderState } };
+  const { run, machine } = cr.status ?? {};
   const runs = run === undefined ? [] : [...decodeRuns(machine?.recorder?.earlierRuns), run];
   decodedRuns.set(cr, new WeakRef(runs));
   return runs;

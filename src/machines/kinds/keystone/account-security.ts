@@ -66,17 +66,6 @@ export function hasAccountPolicy({ passwordPolicy, lockoutPolicy, extraConfig }:
   );
 }
 
-/**
- * Disables the policies in a process that loads Keystone to manage the operator's accounts. oslo.config prefers these
- * variables to its files. The numeric options do not accept zero.
- */
-export const withoutAccountPolicyEnv = {
-  OS_SECURITY_COMPLIANCE__PASSWORD_REGEX: '^',
-  OS_SECURITY_COMPLIANCE__CHANGE_PASSWORD_UPON_FIRST_USE: 'false',
-  OS_SECURITY_COMPLIANCE__LOCKOUT_FAILURE_ATTEMPTS: '2147483647',
-  OS_SECURITY_COMPLIANCE__DISABLE_USER_ACCOUNT_DAYS_INACTIVE: '36500',
-};
-
 /** Returns the Python source that the API runs for these fields before it accepts requests. */
 export function accountSecurityPreload(spec: AccountSecuritySpec): string {
   return (hasAccountPolicy(spec) ? exemptPasswordsScript : '') + (spec.totpEnabled === true ? enableTotpScript : '');

@@ -30,12 +30,7 @@ import type { ContainerMount, ContainerOptions } from '../../resources/pods/pod-
 import { generatedSecret, passwordGenerator, secretDigest, userSecret } from '../../resources/data/secret.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { caFilePath } from '../../tls/server-tls.ts';
-import {
-  accountSecurityFields,
-  accountSecurityPreload,
-  accountSecuritySections,
-  withoutAccountPolicyEnv,
-} from './account-security.ts';
+import { accountSecurityFields, accountSecurityPreload, accountSecuritySections } from './account-security.ts';
 import {
   credentialKeyDirectory,
   credentialKeys,
@@ -272,7 +267,6 @@ export const keystone = defineOpenStackService({
                 OS_BOOTSTRAP_REGION_ID: scope.cr.spec.region,
                 OS_BOOTSTRAP_INTERNAL_URL: url(scope),
                 OS_BOOTSTRAP_PUBLIC_URL: resolvePublicUrl(scope.cr.spec, url(scope)),
-                ...withoutAccountPolicyEnv,
                 ...apiCABundleEnv(scope),
               },
               mounts: [

@@ -78,9 +78,7 @@ const ldapDomain = z
       .describe('Account with which Keystone searches the directory. If omitted, Keystone binds anonymously.'),
     bindPasswordSecretRef: secretRefField
       .optional()
-      .describe(
-      'Secret that contains the password of the bindDN account in the key `bindPassword`.',
-    ),
+      .describe('Secret that contains the password of the bindDN account in the key `bindPassword`.'),
     users: z
       .strictObject({
         ...searchFields('inetOrgPerson', 'uid'),

@@ -7,7 +7,7 @@ import { getDatabaseInstanceID } from '../../openstack/database/database.ts';
 import { withKeystoneClient } from '../../openstack/service/keystone-client-script.ts';
 import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
 import type { ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
-import { hasAccountPolicy, withoutAccountPolicyEnv, type AccountSecuritySpec } from './account-security.ts';
+import { hasAccountPolicy, type AccountSecuritySpec } from './account-security.ts';
 import type { LdapSpec } from './ldap.ts';
 
 const loginCheckScript = withKeystoneClient(asset(import.meta.url, 'scripts/check_login.py'));
@@ -30,7 +30,7 @@ export function withLoginCheck(
     command: [kollaVenvBinary('python3'), '-Wignore', '-c', loginCheckScript, ...domains],
     // The script does not read DATABASE_ID. Its value changes after a database restore, which restarts the Pods, so
     // that the script recreates any domain or exemption that the restored database lacks.
-    env: { ...api.env, DATABASE_ID: getDatabaseInstanceID(scope) ?? '', ...withoutAccountPolicyEnv },
+    env: { ...api.env, DATABASE_ID: getDatabaseInstanceID(scope) ?? '' },
     mounts: api.mounts,
     ...omitUndefined({ requests: api.requests }),
     scheduling: scope.cr.spec,

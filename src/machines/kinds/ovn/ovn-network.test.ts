@@ -69,7 +69,10 @@ describe.each([
     const { env = [], ...container } = containerOf(id);
     const command = launchedCommand(container);
     const variables = Object.fromEntries(env.map(({ name, value = '' }) => [name, value]));
-    expect(shell.runCommand(command, { '/tmp/': '', '/var/lib/openvswitch/': '' }, variables).status).toBe(0);
+    for (const ca of ['transport', 'chassis']) shell.write(`${ca}.crt`, ca);
+    variables['CHASSIS_CA_FILE'] &&= shell.path('chassis.crt');
+    const paths = { '/tmp/': '', '/var/lib/openvswitch/': '', '/etc/ovn-transport/ca.crt': 'transport.crt' };
+    expect(shell.runCommand(command, paths, variables).status).toBe(0);
     return shell.calls();
   };
 
@@ -80,6 +83,11 @@ describe.each([
     expect(Object.keys(remotes)).toEqual([`punix:/run/ovn/${file}_db.sock`, `pssl:${port}:0.0.0.0`]);
     expect(specOf(`${id}-member`).ports?.map((item) => item.port)).toEqual([port]);
     expect(containerOf(id).readinessProbe?.exec?.command?.at(-1)).toBe(`ssl:127.0.0.1:${port}`);
+  });
+
+  it('trusts the CA of the node agents only if it is the southbound database', () => {
+    const [, caFile = ''] = /--ca-cert=(\S+)/.exec(start().at(-1) ?? '') ?? [];
+    expect(shell.read(caFile).includes('chassis')).toBe(id === 'sb-db');
   });
 
   it('creates its database once, and converts it to the schema of a newer image', () => {

@@ -42,7 +42,8 @@ export function renderMachineTab(tab: ResourceTabContext): Html {
   const skipped = listSkippedStates(tab, now, moment);
   const geometry = getResourceDiagram(kind, skipped, moment.workflowStates);
   const overlay = buildResourceOverlay(geometry, moment);
-  const selected = [...geometry.nodes, ...geometry.edges].find(({ id }) => id === select)?.id ?? findTaken(geometry, frame);
+  const selected =
+    [...geometry.nodes, ...geometry.edges].find(({ id }) => id === select)?.id ?? findTaken(geometry, frame);
   const subject = selected ?? overlay.focus ?? moment.state;
   const expanded = show?.split(',') ?? [];
   const visible = selectVisibleNodes(geometry, [moment.state, ...moment.workflowStates], subject, expanded);

@@ -9,8 +9,9 @@ import os
 import subprocess
 import sys
 
-from keystone_client import POLICY_EXEMPTIONS, Keystone
+from keystone_client import POLICY_EXEMPTIONS, WITHOUT_POLICIES_ENV, Keystone
 
+os.environ.update(WITHOUT_POLICIES_ENV)
 url, region = os.environ["OS_BOOTSTRAP_INTERNAL_URL"], os.environ["OS_BOOTSTRAP_REGION_ID"]
 admin = ["--bootstrap-username", "admin", "--bootstrap-project-name", "admin", "--bootstrap-role-name", "admin"]
 subprocess.run([*sys.argv[1:], "bootstrap", *admin, "--bootstrap-service-name", "keystone"], check=True)

@@ -7,6 +7,7 @@ a directory, because an outage of a directory must not keep Keystone from starti
 """
 
 import logging
+import os
 import secrets
 import sys
 import uuid
@@ -18,9 +19,10 @@ from keystone import conf, exception
 from keystone.common import provider_api, sql
 from keystone.identity.backends.sql_model import LocalUser
 from keystone.server import wsgi
-from keystone_client import POLICY_EXEMPTIONS
+from keystone_client import POLICY_EXEMPTIONS, WITHOUT_POLICIES_ENV
 from werkzeug.test import Client
 
+os.environ.update(WITHOUT_POLICIES_ENV)
 # The status quotes the end of the log.
 logging.disable(logging.WARNING)
 # Keystone parses the command line.

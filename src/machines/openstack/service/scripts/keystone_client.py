@@ -24,6 +24,14 @@ POLICY_EXEMPTIONS = {
     "ignore_password_expiry": True,
     "ignore_user_inactivity": True,
 }
+# Disables those policies in a process that loads Keystone. oslo.config prefers these variables to its files. The
+# numeric options do not accept zero.
+WITHOUT_POLICIES_ENV = {
+    "OS_SECURITY_COMPLIANCE__PASSWORD_REGEX": "^",
+    "OS_SECURITY_COMPLIANCE__CHANGE_PASSWORD_UPON_FIRST_USE": "false",
+    "OS_SECURITY_COMPLIANCE__LOCKOUT_FAILURE_ATTEMPTS": "2147483647",
+    "OS_SECURITY_COMPLIANCE__DISABLE_USER_ACCOUNT_DAYS_INACTIVE": "36500",
+}
 
 
 def read_file(path: str) -> str:
