@@ -21,11 +21,7 @@ export const reviewedUnreachableTransitions: Readonly<Record<string, readonly st
   RabbitMQ: unreachableWithoutCleanUp,
   OVNNetwork: unreachableWithoutCleanUp,
   Horizon: unreachableWithoutCleanUp,
-  Memcached: [
-    ...unreachableWithoutCleanUp,
-    // This transition is unreachable because Memcached stores no data, so its `Removed` deletion step is always done.
-    'Deleting.Removed → Deleting.CleanedUp',
-  ],
+  Memcached: unreachableWithoutCleanUp,
   // This transition is unreachable because Neutron's `NodesReady` step is always done. It has no objects with the
   // default spec, which the model tests use.
   Neutron: ['NodesReady → Bootstrapped'],
