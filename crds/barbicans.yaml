@@ -821,6 +821,7 @@ spec:
                       type: string
                       enum:
                         - InProgress
+                        - Blocked
                         - Completed
                         - Recovered
                         - RolledBack

@@ -878,6 +878,7 @@ spec:
                       type: string
                       enum:
                         - InProgress
+                        - Blocked
                         - Completed
                         - Recovered
                         - RolledBack

@@ -590,6 +590,7 @@ spec:
                       type: string
                       enum:
                         - InProgress
+                        - Blocked
                         - Completed
                         - Recovered
                         - RolledBack

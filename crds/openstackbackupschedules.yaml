@@ -445,6 +445,7 @@ spec:
                       type: string
                       enum:
                         - InProgress
+                        - Blocked
                         - Completed
                         - Recovered
                         - RolledBack

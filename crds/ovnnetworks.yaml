@@ -756,6 +756,7 @@ spec:
                       type: string
                       enum:
                         - InProgress
+                        - Blocked
                         - Completed
                         - Recovered
                         - RolledBack

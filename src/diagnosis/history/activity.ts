@@ -74,7 +74,7 @@ export function listRunDetails({
   message,
 }: TimelineEntry): string[] {
   const faults = disruptions.flatMap(({ planned, cause }) =>
-    planned || type === 'Outage' || cause.message === message ? [] : cause.message,
+    planned || type === 'Outage' || message.startsWith(cause.message) ? [] : cause.message,
   );
   return [
     ...changes.map(describeChange),

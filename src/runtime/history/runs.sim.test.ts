@@ -71,7 +71,7 @@ describe('the history', () => {
     const { runs, outcomes, setRelease, settle, awaitOutcome, fail, clock } = await startPlacement();
     const repair = fail(/placement-db-sync/, { exitCode: 1 });
     await setRelease('2026.1');
-    await awaitOutcome('Failed');
+    await awaitOutcome('Blocked');
     await clock.advanceUntil(() => runs()[0]?.failedAttempts === 2, 600_000);
     await setRelease('2025.2');
     repair();
@@ -84,7 +84,7 @@ describe('the history', () => {
     const { outcomes, setRelease, settle, awaitOutcome, fail, clock } = await startPlacement();
     const repair = fail(/placement-api/, { crash: true });
     await setRelease('2026.1');
-    await awaitOutcome('Failed');
+    await awaitOutcome('Blocked');
     await clock.advance(600_000);
     repair();
     await settle();

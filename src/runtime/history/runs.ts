@@ -91,7 +91,7 @@ function updateRuns(last: Run | undefined, observation: RunObservation, request:
   if (last.endTime === undefined) {
     if (!startsOwnRun(last, observation, request)) return [advanceRun(last, observation, request)];
     const ofUnfinished = isOnlyStopped(last, observation) ? 'Completed' : 'Superseded';
-    const outcome = last.outcome === 'InProgress' ? ofUnfinished : last.outcome;
+    const outcome = last.outcome === 'InProgress' ? ofUnfinished : last.outcome === 'Blocked' ? 'Failed' : last.outcome;
     const disruptions = last.disruptions.map((period) => ({ endTime: at, ...period }));
     return [{ ...last, outcome, disruptions, endTime: at }, start(last, at, 'Wait')];
   }
@@ -251,13 +251,13 @@ function describeProgress(run: Run, observation: RunObservation, { isReverted }:
   // Without an edit, only the first message tells why the run started.
   const keepsMessage =
     !isFaulty && run.changes.length === 0 && run.type !== 'Deployment' && run.outcome === 'InProgress';
-  return { outcome: isFaulty ? 'Failed' : 'InProgress', message: (keepsMessage && run.message) || message };
+  return { outcome: isFaulty ? 'Blocked' : 'InProgress', message: (keepsMessage && run.message) || message };
 }
 
 function describeRestore({ status, observed, childRun }: RunObservation, defaultMessage: string): Result {
   const isStalled = conditionStatus(status, 'Stalled') === 'True';
   const message = observed?.pauseCause?.message ?? (childRun?.type === 'Restore' ? childRun.message : defaultMessage);
-  return { outcome: isStalled ? 'Failed' : 'InProgress', message };
+  return { outcome: isStalled ? 'Blocked' : 'InProgress', message };
 }
 
 function describeOutage({ disruptions }: Run): string | undefined {

@@ -88,6 +88,7 @@ export function listActivity(
 
 const outcomeBadges: Readonly<Record<TimelineEntry['outcome'], readonly [ResourceHealth, string]>> = {
   InProgress: ['active', 'In progress'],
+  Blocked: ['waiting', 'Blocked'],
   Completed: ['done', 'Completed'],
   Recovered: ['done', 'Recovered'],
   RolledBack: ['waiting', 'Rolled back'],
@@ -106,7 +107,7 @@ export function renderActivityTable(
   const rows = entries.map((entry) => {
     const [health, label] = outcomeBadges[entry.outcome];
     return [
-      renderPeriod(entry, now),
+      html`<span class="period">${renderPeriod(entry, now)}</span>`,
       ...(withResource ? [renderResourceLink(entry)] : []),
       html`<a href="${withQuery(`${resourcePagePath(entry)}/timeline`, { run: String(entry.id) })}"
         >${entry.id}&nbsp;${entry.type}</a

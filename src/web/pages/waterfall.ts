@@ -69,11 +69,12 @@ function findSlowestService({ type }: Run, { groups }: Waterfall): { kind: strin
 }
 
 function renderHeadline(run: Run, chart: Waterfall): Html {
-  const { type, endTime } = run;
+  const { type, endTime, outcome } = run;
+  const ending = outcome === 'Refused' ? 'was refused. The run lasted' : 'took';
   const { longest } = chart;
   const slowest = findSlowestService(run, chart);
   return html`<p id="waterfall-headline">
-    ${type} ${endTime === undefined ? 'has been running for' : 'took'}
+    ${type} ${endTime === undefined ? 'has been running for' : ending}
     <strong>${formatStepDuration(durationOf(chart))}</strong>.
     ${slowest && html`The service that took longest is ${slowest.kind}, with <strong>${formatStepDuration(slowest.ms)}</strong>.`}
     ${

@@ -82,7 +82,7 @@ export const Run = z.object({
   startTime: time('Start of the run.'),
   endTime: time('End of the run. Omitted while it lasts.').exactOptional(),
   outcome: z
-    .enum(['InProgress', 'Completed', 'Recovered', 'RolledBack', 'Refused', 'Failed', 'Superseded'])
+    .enum(['InProgress', 'Blocked', 'Completed', 'Recovered', 'RolledBack', 'Refused', 'Failed', 'Superseded'])
     .describe('Result of the run. It is final once endTime is set.'),
   message: text('Human-readable explanation of the outcome.'),
   changes: list(Change, 'Edits of the custom resource that belong to the run.'),
