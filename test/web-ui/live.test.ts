@@ -110,7 +110,7 @@ it('counts down to the next retry and shows the failure count from the status', 
   await page.goto(harness.url + keystone);
   for (const seconds of [9, 4]) {
     await page.clock.setFixedTime(Date.parse(machine().retryAt ?? '') - seconds * 1000);
-    await page.locator('time[data-until]', { hasText: new RegExp(`^\\D*${seconds}\\D*$`) }).waitFor();
+    await page.locator('p > time[data-until]', { hasText: new RegExp(`^\\D*${seconds}\\D*$`) }).waitFor();
   }
   expect(await page.locator('#message time').innerText()).toMatch(/^\d\d:\d\d:\d\d$/);
   const withoutTimes = await page
