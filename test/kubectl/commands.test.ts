@@ -31,8 +31,9 @@ beforeAll(async () => {
   await sandbox.waitForAllReady();
 });
 afterAll(async () => {
+  const { url } = sandbox;
   expect(await sandbox.stop()).toBe(0);
-  expect(await sandbox.leftovers()).toEqual([]);
+  expect(await sandbox.leftovers(url)).toEqual([]);
   rmSync(folder, { recursive: true, force: true });
 });
 

@@ -141,16 +141,16 @@ export class SandboxProcess {
 
   /**
    * Lists what the sandbox has left behind: its temporary directory, its open port or its process. The list must be
-   * empty after `stop`.
+   * empty after `stop`. `url` is the URL that the sandbox had while it was running.
    */
-  async leftovers(): Promise<string[]> {
-    const isListening = await fetch(`${this.url}/version`).then(
+  async leftovers(url: string): Promise<string[]> {
+    const isListening = await fetch(`${url}/version`).then(
       () => true,
       () => false,
     );
     return [
       ...(existsSync(dirname(this.kubeconfig)) ? [dirname(this.kubeconfig)] : []),
-      ...(isListening ? [this.url] : []),
+      ...(isListening ? [url] : []),
       ...(this.#child.exitCode === null && this.#child.signalCode === null ? ['the process'] : []),
     ];
   }
