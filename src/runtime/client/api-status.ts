@@ -58,7 +58,7 @@ const safeMessagePattern =
   /exceeded quota: [-\w., :=/]+|failed calling webhook "[-\w.]+"|admission webhook "[-\w.]+" denied the request|ValidatingAdmissionPolicy '[-\w.]+' with binding '[-\w.]+' denied request(?:: the namespace is not enabled[\w., ]+: kubectl label [-\w./ ]+=true)?/;
 
 /** Limits the message length, because some errors quote the entire object. */
-const MAX_MESSAGE_LENGTH = 1_000;
+const MAX_MESSAGE_LENGTH = 2_000;
 
 function messageOf(
   subject: RequestSubject,

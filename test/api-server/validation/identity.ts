@@ -83,7 +83,7 @@ const ldapCases: FieldValidationCases = {
         ...objectCases('disabled', { attribute: 'nsAccountLock' }, [
           ...required('attribute'),
           ...strings('attribute', 64, ['a,b']),
-          ...integerFieldCases('mask', 2_147_483_647, 1).invalid,
+          ...integerFieldCases('mask', 65_535, 1).invalid,
         ]),
       ]),
       ...objectListCases('options', 16, option, [
