@@ -46,8 +46,9 @@ it.each(cloudKinds.map(({ type }) => type.kind))('%s › no field value causes f
     for (const object of objects) applied.set(JSON.stringify([object.type.kind, object.desired['spec']]), object);
   }
   expect(applied.size).toBeGreaterThan(0);
+  const enabledNamespace = await harness.createNamespace();
   for (const { type, desired, stored } of applied.values()) {
-    const { uid: _, resourceVersion: __, ...metadata } = desired.metadata;
+    const { uid: _, resourceVersion: __, ...metadata } = { ...desired.metadata, namespace: enabledNamespace };
     const real = await harness.client.apply(type, { ...desired, metadata }, { dryRun: true });
     expect.soft(comparableSpec(stored), `${type.kind}/${metadata.name}`).toEqual(comparableSpec(real));
   }

@@ -97,7 +97,9 @@ function defaultProbe(record: JsonObject): JsonObject {
 }
 
 function defaultVolume(record: JsonObject): JsonObject {
-  let defaulted = record;
+  let defaulted = updateRecordField(record, 'emptyDir', (source) =>
+    typeof source['sizeLimit'] === 'string' ? { ...source, sizeLimit: canonicalQuantity(source['sizeLimit']) } : source,
+  );
   for (const name of ['secret', 'configMap', 'downwardAPI', 'projected']) {
     defaulted = updateRecordField(defaulted, name, (source) =>
       defaultFieldRefs(fillMissingFields(source, { defaultMode: 420 })),
