@@ -1,4 +1,4 @@
-import { omitUndefined } from '../kube/object.ts';
+import { omitUndefined, type KubeObject } from '../kube/object.ts';
 import { listRuns, type Change } from '../machines/engine/status/run.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 import { buildSuggestedAction, type SuggestedAction } from '../diagnosis/advice.ts';

@@ -41,7 +41,7 @@ export function selectVisibleNodes(
     (node.category === undefined || !activeLanes.has(laneOf(node)) || onBranch.has(node.id));
   const showsLifecycle = requiredLanes.has('Deleting') || expanded.includes('Deleting');
   return {
-    // Edges outside the normal sequence of states are rarely taken. Show one only if it is the subject, if it ends
+    // Edges outside the normal sequence of states are rarely taken. Show one only if it is the subject, if the edge ends
     // an operation, or if the `Paused` and `Deleting` states are shown.
     edges: edges.filter(
       (each) => each.direction !== 'other' || each === edge || each.to === 'Failed' || showsLifecycle,

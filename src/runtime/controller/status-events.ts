@@ -73,6 +73,11 @@ function transitionEvent(
   return { type: isWarning ? 'Warning' : 'Normal', reason: cause.reason, message };
 }
 
+function findStateBeforeOutage(run: CustomResourceStatus['run'], degradedSince: string): string {
+  const last = run?.transitions.findLast(({ workflow }) => workflow === undefined);
+  return last?.from === 'Progressing' && last.to === 'Degraded' && last.at === degradedSince ? last.from : 'Ready';
+}
+
 function outageEvents(
   before: CustomResourceStatus | undefined,
   { outages = [], state, machine, run }: CustomResourceStatus,
@@ -85,9 +90,7 @@ function outageEvents(
   if (endTime === undefined) {
     // If the outage interrupted a change, the history already has the transition from Progressing to Degraded. Add a
     // transition only for an outage that started in Ready.
-    const last = run?.transitions.findLast(({ workflow }) => workflow === undefined);
-    const from =
-      last?.from === 'Progressing' && last.to === 'Degraded' && last.at === machine.since ? last.from : 'Ready';
+    const from = findStateBeforeOutage(run, machine.since);
     const availabilityNote = latest.remainedAvailable === true ? ' (still available)' : '';
     return {
       transitions: from === 'Ready' ? [{ at: startTime ?? '', from, to: 'Degraded', reason: message }] : [],

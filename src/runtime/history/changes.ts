@@ -114,7 +114,7 @@ export function findChanges(
   if (fields === oldFields) return [];
   const isCurrent = ({ time }: FieldWriter): boolean => now - Date.parse(time) <= writeLatencyMs;
   const writers = fieldWriters.filter((writer) => writer.time > lastWriteTime || isCurrent(writer));
-  // Nobody owns a removed field, so only the time of a write can identify its manager.
+  // A removed field has no owner, so only the time of a write can identify its manager.
   const [remover, ...others] = writers.filter((writer) => isCurrent(writer) && writer.time > lastWriteTime);
   const findWriter = (path: string): FieldWriter | undefined =>
     writers.findLast((writer) => writer.fields.split(' ').includes(path)) ??

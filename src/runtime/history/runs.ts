@@ -78,15 +78,8 @@ function updateRuns(last: Run | undefined, observation: RunObservation, request:
       isReverted: false,
       requestedVersion: undefined,
     });
-  const { at, now, cr, kind, state, previous, transitions } = observation;
-  if (last === undefined) {
-    const { creationTimestamp = at } = cr.metadata;
-    const isYoung = now - Date.parse(creationTimestamp) < maxNewResourceAgeMs;
-    const isNew = isYoung
-      ? previous === undefined
-      : observation.status.machine.checkpoint?.provisioned === undefined && !isOperatingState(state);
-    return [start(undefined, at, isNew ? (kind.plan.operation ? 'Operation' : 'Deployment') : 'Resync')];
-  }
+  const { at, transitions } = observation;
+  if (last === undefined) return [start(undefined, at, classifyFirstRun(observation))];
   const unobserved = findUnobservedOutage(observation);
   if (last.endTime === undefined) {
     if (!startsOwnRun(last, observation, request)) return [advanceRun(last, observation, request)];
@@ -108,6 +101,16 @@ function updateRuns(last: Run | undefined, observation: RunObservation, request:
   }
   if (request.changes.length === 0 && transitions.length === 0 && isSettled(observation)) return runs;
   return [...runs, start(runs.at(-1), findStartTime(observation, runs.at(-1)?.endTime), 'Wait')];
+}
+
+function classifyFirstRun({ at, now, cr, kind, state, status, previous }: RunObservation): Run['type'] {
+  const { creationTimestamp = at } = cr.metadata;
+  const isYoung = now - Date.parse(creationTimestamp) < maxNewResourceAgeMs;
+  const isNew = isYoung
+    ? previous === undefined
+    : status.machine.checkpoint?.provisioned === undefined && !isOperatingState(state);
+  if (!isNew) return 'Resync';
+  return kind.plan.operation ? 'Operation' : 'Deployment';
 }
 
 function createRun(after: Run | undefined, type: Run['type'], startTime: string): Run {
@@ -248,7 +251,7 @@ function describeProgress(run: Run, observation: RunObservation, { isReverted }:
   if (isRefused) return { outcome: 'Refused', message: childRun?.message ?? message };
   if (run.type === 'Outage') return { outcome: 'InProgress', message: describeOutage(run) ?? message };
   if (run.type === 'Restore') return describeRestore(observation, run.message || message);
-  // Without an edit, only the first message tells why the run started.
+  // Without an edit, only the first message explains why the run started.
   const keepsMessage =
     !isFaulty && run.changes.length === 0 && run.type !== 'Deployment' && run.outcome === 'InProgress';
   return { outcome: isFaulty ? 'Blocked' : 'InProgress', message: (keepsMessage && run.message) || message };

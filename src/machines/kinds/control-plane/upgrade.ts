@@ -214,8 +214,7 @@ function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: Upgrad
     : release > target;
   const isUpgrading = !isAtTarget || apiRelease < target || state !== undefined;
   // A service that has refused another image still runs the target release, so only its spec must be corrected.
-  const hasRefused = state === releaseRejectedState || live.status?.cause?.reason === 'ImageNotAllowed';
-  const isUnchanged = hasRefused && apiRelease === target && schema === target;
+  const isUnchanged = hasRefusedImage(live, state) && [apiRelease, schema].every((each) => each === target);
   const pending = isUnchanged ? undefined : isRollingBack ? 'rollback' : isUpgrading ? 'upgrade' : undefined;
   return {
     kind: live.kind,
@@ -229,6 +228,10 @@ function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: Upgrad
     rejectsRollback,
     pending,
   };
+}
+
+function hasRefusedImage({ status }: StoredResource, state: string | undefined): boolean {
+  return state === releaseRejectedState || status?.cause?.reason === 'ImageNotAllowed';
 }
 
 /** Returns true if the service has not finished applying the release in its spec. */
