@@ -70,6 +70,10 @@ export function compareFiles(before: KubeObject, after: KubeObject, secretValues
     });
 }
 
+function maskValues(text: string, secretValues: readonly string[]): string {
+  return secretValues.reduce((rest, value) => rest.replaceAll(value, mask), text);
+}
+
 function maskSensitiveOption(line: string): string | undefined {
   const [option, name = ''] = /^\s*"?([\w.-]+)"?\s*[=: ]\s*/.exec(line) ?? [];
   return sensitiveName.test(name) ? option + mask : undefined;
@@ -78,22 +82,21 @@ function maskSensitiveOption(line: string): string | undefined {
 /** Returns the configuration files of a rendered Secret, with Secret values and sensitive options masked. */
 export function listMaskedFiles(secret: KubeObject, secretValues: readonly string[]): { file: string; text: string }[] {
   return Object.entries(dataOf(secret)).flatMap(([file, data]) => {
-    const text = secretValues.reduce((rest, value) => rest.replaceAll(value, mask), decode(data));
+    const text = maskValues(decode(data), secretValues);
     if (!/\.(conf|cnf|ini|yaml)$/.test(file) || text.includes('-----BEGIN')) return [];
     return { file, text: text.replaceAll(/^.+$/gm, (line) => maskSensitiveOption(line) ?? maskUrls(line)) };
   });
 }
 
 function compareLines(oldText: string, newText: string, secretValues: readonly string[]): string[] {
-  const maskValues = (text: string): string => secretValues.reduce((rest, value) => rest.replaceAll(value, mask), text);
   // The old file can contain a value that no Secret has any more. Such a value is recognized by its position.
-  const prefixes = maskValues(newText)
+  const prefixes = maskValues(newText, secretValues)
     .split('\n')
     .flatMap((line) => (line.includes(mask) ? line.slice(0, line.indexOf(mask)) : []));
   const maskLine = (line: string): string => {
     const option = maskSensitiveOption(line);
     if (option !== undefined) return option;
-    const masked = maskUrls(maskValues(line));
+    const masked = maskUrls(maskValues(line, secretValues));
     const prefix = prefixes.find((each) => masked.startsWith(each) && !masked.startsWith(each + mask));
     return prefix === undefined ? masked : prefix + mask;
   };

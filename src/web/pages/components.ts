@@ -280,3 +280,10 @@ export function renderSearchField(value: string, placeholder: string): Html {
     >Search<input type="search" name="q" id="search" maxlength="200" value="${value}" placeholder="${placeholder}"
   /></label>`;
 }
+
+/** Renders a link as a button that shows only an icon. `label` is its tooltip and its accessible name. */
+export function renderIconLink(id: string, icon: IconName, label: string, href: string): Html {
+  return html`<a class="button icon-only" id="${id}" href="${href}" aria-label="${label}" title="${label}"
+    >${renderIcon(icon)}</a
+  >`;
+}

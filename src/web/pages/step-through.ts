@@ -6,7 +6,7 @@ import { laneTitle, renderSvg } from '../../diagram/svg.ts';
 import { buildWalkOverlay, listChoices, traceWalk } from '../../diagram/walk.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { HttpProblemError } from '../api/problem.ts';
-import { renderIcon, withQuery } from './components.ts';
+import { renderIcon, renderIconLink, withQuery } from './components.ts';
 import { renderSection, renderStateWork } from './state-work.ts';
 
 const maxWalkLength = 200;
@@ -65,22 +65,8 @@ export function renderWalk(kind: KindDefinition, graph: StateMachineGraph, query
   const inspector = renderInspector(
     html`<h2><span class="note">${current.isFinal ? 'Final state' : 'State'}</span> ${shortStateName(current.id)}</h2>
       <div class="button-group">
-        <a
-          class="button icon-only"
-          id="walk-back"
-          href="${walkPath(graph, walk.slice(0, -1))}"
-          aria-label="Step back"
-          title="Step back"
-          >${renderIcon('undo-2')}</a
-        >
-        <a
-          class="button icon-only"
-          id="details-close"
-          href="${walkPath(graph, [])}"
-          aria-label="Show all regions"
-          title="Show all regions"
-          >${renderIcon('x')}</a
-        >
+        ${renderIconLink('walk-back', 'undo-2', 'Step back', walkPath(graph, walk.slice(0, -1)))}
+        ${renderIconLink('details-close', 'x', 'Show all regions', walkPath(graph, []))}
       </div>`,
     html`<p class="note">${current.description}</p>
       <div>

@@ -12,7 +12,13 @@ import { formatStepDuration } from '../../../diagnosis/duration.ts';
 import { listStateVisits, type ReplayFrame, type StateVisit } from '../../../diagnosis/history/replay.ts';
 import { html, type Html } from '../../../markup/html.ts';
 import { findEdge, type MachineMoment } from '../../../diagram/overlay.ts';
-import { renderElapsedSince, renderHealthBadge, renderHealthIcon, renderIcon, renderTimestamp } from '../components.ts';
+import {
+  renderElapsedSince,
+  renderHealthBadge,
+  renderHealthIcon,
+  renderIconLink,
+  renderTimestamp,
+} from '../components.ts';
 import { describeTrigger } from '../history.ts';
 import { linkifyResourceNames } from '../linkify.ts';
 import { listStateResources, renderSection, renderStateWork } from '../state-work.ts';
@@ -67,7 +73,7 @@ export function renderMachineDetails(tab: ResourceTabContext, view: MachineDetai
   >
     <div class="card-header">
       <h2>${details.title}</h2>
-      ${view.isSelected && html`<a class="button icon-only" id="details-close" href="${view.link(undefined)}" aria-label="Close details" title="Close details">${renderIcon('x')}</a>`}
+      ${view.isSelected && renderIconLink('details-close', 'x', 'Close details', view.link(undefined))}
     </div>
     ${details.message && html`<p class="callout"><span>${details.message}</span></p>`}
     <div class="details-columns">

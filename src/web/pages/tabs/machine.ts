@@ -13,7 +13,14 @@ import {
   type MachineMoment,
 } from '../../../diagram/overlay.ts';
 import { hasNarrowScreen, renderCanvas, renderLegend, renderZoomControls } from '../canvas.ts';
-import { renderDownloadLinks, renderIcon, renderTimestamp, resourcePagePath, withQuery } from '../components.ts';
+import {
+  renderDownloadLinks,
+  renderIcon,
+  renderIconLink,
+  renderTimestamp,
+  resourcePagePath,
+  withQuery,
+} from '../components.ts';
 import { renderMachineDetails } from './machine-details.ts';
 import type { ResourceTabContext } from './tab.ts';
 import type { IconName } from '../icon-shapes.ts';
@@ -162,14 +169,7 @@ function renderReplayControls(frames: readonly ReplayFrame[], index: number | un
   const position = index ?? frames.length;
   const frame = frames[position];
   const step = (id: string, icon: IconName, label: string, target: number): Html =>
-    html`<a
-      class="button icon-only"
-      id="${id}"
-      href="${link({ at: frames[target]?.key })}"
-      aria-label="${label}"
-      title="${label}"
-      >${renderIcon(icon)}</a
-    >`;
+    renderIconLink(id, icon, label, link({ at: frames[target]?.key }));
   return html`<div class="replay ${frame === undefined ? '' : 'past'}" role="group" aria-label="Replay">
     <div class="button-group">
       ${step('replay-previous', 'chevron-left', 'Previous transition', Math.max(0, position - 1))}
