@@ -28,6 +28,7 @@ export const parts = {
       ['keystone/keystone'],
     ],
     sampled: [
+      ['day2/harden'],
       ['day2/other-releases'],
       ['day2/release-upgrade'],
       ['day2/slow-requests'],
