@@ -74,7 +74,7 @@ export function buildInspectCommand(node: NodeRequirements, hostIP: string, outp
   const request = {
     interfaces: [node.tunnelInterface ?? [], 'br-tun', node.uplinks.map((uplink) => uplink.interface)].flat(),
     modules: ['openvswitch', 'geneve', 'tun', 'vhost_net'],
-    paths: ['/var/lib/openvswitch', ...(node.virtType === undefined ? [] : ['/etc/libvirt/qemu', '/var/lib/nova'])],
+    paths: ['/var/lib/openvswitch', ...(node.virtType === undefined ? [] : ['/var/lib/libvirt', '/var/lib/nova'])],
     ports: listeners.flatMap(({ port }) => port ?? []),
     sockets: listeners.flatMap(({ socket }) => socket ?? []),
   };

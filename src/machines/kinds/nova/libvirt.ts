@@ -78,7 +78,7 @@ export function libvirtDaemonSet<Spec extends LibvirtSpec>(): ManagedResource<Sp
           nodeSelector: computeNodeSelector(scope),
           tolerations: scope.cr.spec.tolerations,
           hostNamespaces: 'all',
-          initContainers: [prepareNodeContainer(scope)],
+          initContainers: [prepareNodeContainer(scope), importDomainsContainer(scope)],
           containers: [libvirtContainer(scope), migrationServerContainer(scope)],
         }),
     }),
@@ -113,6 +113,9 @@ export function libvirtConfigSections(spec: StorageSpec): IniSections {
       live_migration_permit_auto_converge: true,
       ...rbdDiskOptions(spec),
     },
+    // Nova's own comparison can reject a host with an identical CPU, which would block every drain. libvirt still
+    // checks the CPU when the migration starts.
+    workarounds: { skip_cpu_compare_on_dest: true },
     privsep_entrypoint: {
       helper_command: 'sudo nova-rootwrap /etc/nova/rootwrap.conf privsep-helper --config-file /etc/nova/nova.conf',
     },
@@ -139,6 +142,7 @@ ServerAliveInterval 30
  */
 export const prepareNodeScript = asset(import.meta.url, 'scripts/prepare_node.sh');
 const waitForHypervisorScript = asset(import.meta.url, 'scripts/wait_for_hypervisor.sh');
+const importDomainsScript = asset(import.meta.url, 'scripts/import_domains.sh');
 const startLibvirtScript = asset(import.meta.url, 'scripts/start_libvirt.sh');
 const migrationCommandScript = asset(import.meta.url, 'scripts/migration_command.sh');
 const migrationCommandFile: KollaFile = {
@@ -168,6 +172,16 @@ function prepareNodeContainer(scope: RenderContext<LibvirtSpec>): KollaInitConta
   };
 }
 
+function importDomainsContainer(scope: RenderContext<LibvirtSpec>): KollaInitContainer {
+  return {
+    name: 'import-domains',
+    image: novaImage(scope, 'nova-libvirt'),
+    script: importDomainsScript,
+    // A host path cannot be optional, and a host with a read-only /etc cannot create /etc/libvirt/qemu.
+    mounts: [{ path: '/host-etc', source: '/etc', readOnly: true }, { path: '/var/lib/libvirt' }],
+  };
+}
+
 function novaImage(scope: RenderContext<LibvirtSpec>, name: string): string {
   return relatedServiceImage(scope, 'nova-api', name);
 }
@@ -186,8 +200,8 @@ function libvirtContainer(scope: RenderContext<LibvirtSpec>): KollaContainer {
     mounts: [
       ...hypervisorMounts,
       { path: '/sys/fs/cgroup' },
-      { path: '/etc/libvirt/qemu' },
-      { path: '/var/log/libvirt' },
+      { path: '/etc/libvirt/qemu', source: '/var/lib/libvirt/definitions' },
+      { path: '/var/log/libvirt', source: '/var/lib/libvirt/log' },
       { path: '/etc/ceph-keys', secret: managedResourceName(scope, libvirtSecretsId), isOptional: true },
     ],
     readiness: { exec: { command: ['virsh', 'version', '--daemon'] }, periodSeconds: 10, timeoutSeconds: 10 },
@@ -213,13 +227,16 @@ function migrationServerContainer(scope: RenderContext<LibvirtSpec>): KollaConta
 
 /**
  * The content of `libvirtd.conf`. Other compute nodes connect over TLS with a client certificate. The local
- * nova-compute connects through the Unix socket.
+ * nova-compute connects through the Unix socket. It uses one connection for ten concurrent builds and all other calls,
+ * and libvirt by default serves only five calls of a connection at a time.
  */
 const libvirtdConf = `listen_tls = 1
 listen_tcp = 0
 unix_sock_group = "nova"
 unix_sock_rw_perms = "0770"
 auth_unix_rw = "none"
+max_client_requests = 32
+max_workers = 64
 log_outputs = "3:stderr"
 `;
 

@@ -54,10 +54,12 @@ export interface KollaFile {
 /** The value of an environment variable: a literal, or a Pod field from the downward API. */
 export type KollaEnvValue = string | { readonly fieldPath: 'spec.nodeName' | 'status.hostIP' };
 
-/** A host directory that is mounted at the same path in the container, an `emptyDir` volume, or a Secret. */
+/** A host directory, an `emptyDir` volume or a Secret that is mounted at `path` in the container. */
 export type HostMount =
   | {
       readonly path: string;
+      /** The directory on the host. Defaults to `path`. Keep state under `/var/lib` or `/run` (ADR 73). */
+      readonly source?: string;
       readonly readOnly?: true;
       /** Enables bidirectional mount propagation. */ readonly shared?: true;
     }
@@ -277,5 +279,5 @@ function volumeFor(mount: HostMount): V1Volume {
     };
   // Create a missing host directory even for a read-only mount. For example, a host whose kernel has no modules lacks
   // /lib/modules.
-  return { name, hostPath: { path: mount.path, type: 'DirectoryOrCreate' } };
+  return { name, hostPath: { path: mount.source ?? mount.path, type: 'DirectoryOrCreate' } };
 }

@@ -8,7 +8,7 @@ marker=/var/lib/nova/.openstack-cloud
 previous=$(cat "$marker" 2>/dev/null || echo "$CLOUD")
 if [ "$previous" != "$CLOUD" ]; then
   if ls -d /var/lib/nova/instances/*-*-*-*-* >/dev/null 2>&1; then
-    echo "This node has instances that belong to another Nova ($previous). Delete those instances, and then remove /var/lib/nova, /var/lib/libvirt and /etc/libvirt/qemu from the node. Alternatively, remove the compute label from the node."
+    echo "This node has instances that belong to another Nova ($previous). Delete those instances, and then remove /var/lib/nova and /var/lib/libvirt from the node. Alternatively, remove the compute label from the node."
     exit 1
   fi
   rm -f /var/lib/nova/compute_id

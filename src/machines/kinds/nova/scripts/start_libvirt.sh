@@ -24,6 +24,33 @@ leave_pod_cgroups() {
     while read -r path; do [ ! -f "$path/cgroup.procs" ] || echo "$path"; done)
 }
 
+# Gives all instances together the CPU weight of all Pods together, which grows with the number of CPUs. libvirt would
+# create its cgroup with the default weight. The file is cpu.weight with cgroup v2, and cpu.shares with cgroup v1.
+set_cpu_weight() {
+  local file machine
+  for file in /sys/fs/cgroup/kubepods*/cpu.weight /sys/fs/cgroup/cpu/kubepods*/cpu.shares; do
+    [ -f "$file" ] || continue
+    machine=${file%/*/*}/machine
+    mkdir -p "$machine"
+    cat "$file" >"$machine/${file##*/}"
+    return
+  done
+  echo "The node has no cgroup named kubepods, so the instances keep the default CPU weight"
+}
+
+# Gives this shell, and so each new instance, the neutral OOM score instead of the score of the Pod's priority class.
+# Also corrects the running instances.
+reset_oom_scores() {
+  local file pid pids=("$BASHPID")
+  for file in "$run"/qemu/*.pid; do
+    pid=$(cat "$file" 2>/dev/null) || continue
+    if grep -qs ^qemu "/proc/$pid/comm"; then pids+=("$pid"); fi
+  done
+  for pid in "${pids[@]}"; do
+    echo 0 >"/proc/$pid/oom_score_adj" || echo "Cannot reset the OOM score of process $pid"
+  done
+}
+
 # is_running DAEMON: the PID file can be stale, so compare the process name.
 is_running() { [ "$(cat "/proc/$(cat "$run/$1.pid" 2>/dev/null)/comm" 2>/dev/null)" = "$1" ]; }
 
@@ -96,11 +123,13 @@ while is_running libvirtd; do
   kill -KILL "$(cat "$run/libvirtd.pid")" || true
   sleep 0.2
 done
+set_cpu_weight
 
 loaded=$(readlink -f "$pki")
 (
   leave_pod_cgroups
   is_running virtlogd || /usr/sbin/virtlogd --daemon --pid-file "$run/virtlogd.pid" </dev/null >/dev/null 2>&1
+  reset_oom_scores
   exec /usr/sbin/libvirtd --listen --pid-file "$run/libvirtd.pid"
 ) &
 libvirtd=$!
