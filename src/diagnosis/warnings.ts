@@ -6,15 +6,18 @@ import { ROTATION_PENDING } from '../machines/engine/password-rotation.ts';
 import { isPrivilegeMissing } from '../machines/engine/status/nodes.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 
+/** The condition reasons of warnings that follow from the spec alone, so that a plan can predict them. */
+export const specWarningReasons: ReadonlySet<string> = new Set(['InsecureOptions', 'SnapshotsSuspendInstances']);
+
 /**
  * Returns messages about problems that do not affect readiness: unavailable capabilities (such as starting instances),
- * a pending rotation, insecure options and invalid annotations.
+ * a pending rotation, risky settings and invalid annotations.
  */
 export function getResourceWarnings(kind: KindDefinition, cr: KubeObject): string[] {
   const warningConditions = (readStoredStatus(cr)?.conditions ?? []).filter(
     ({ type, reason }) =>
       type === ROTATION_PENDING ||
-      reason === 'InsecureOptions' ||
+      specWarningReasons.has(reason) ||
       (type.endsWith('Available') && type !== 'Available' && reason !== 'Available'),
   );
   // Only the control plane can determine whether its cloud needs the OVN node agents. If so, it repeats this condition.

@@ -1,4 +1,5 @@
 import type { KubeObject } from '../kube/object.ts';
+import { specWarningReasons } from '../diagnosis/warnings.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
@@ -65,7 +66,7 @@ export async function createPlan(
       holds: holds.map(({ resource, object, reason, message }) => ({ resource, object, reason, message })),
       ...effects,
       assumptions: [...simulation.assumptions.used],
-      warnings: [...warnings, ...simulation.warnings, ...listInsecureOptions(simulation)],
+      warnings: [...warnings, ...simulation.warnings, ...listSpecWarnings(simulation)],
     };
     for (const { object, action } of plan.changes)
       if (action === 'delete' && holds.some(({ owners }) => owners.includes(object)))
@@ -117,11 +118,11 @@ function listWarnings(simulation: Simulation, changes: readonly Change[], applie
   return ignored.length === 0 ? owned : [...owned, `The plan ignores ${ignored.join(', ')}.`];
 }
 
-function listInsecureOptions({ kinds, world }: Simulation): Set<string> {
+function listSpecWarnings({ kinds, world }: Simulation): Set<string> {
   const conditions = kinds
     .flatMap(({ type }) => world.api.store.list(type))
     .flatMap((cr) => readStoredStatus(cr)?.conditions ?? []);
-  return new Set(conditions.flatMap(({ reason, message }) => (reason === 'InsecureOptions' ? message : [])));
+  return new Set(conditions.flatMap(({ reason, message }) => (specWarningReasons.has(reason) ? message : [])));
 }
 
 function hasUnavailableApi({ kinds, world }: Simulation): boolean {

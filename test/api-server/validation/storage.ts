@@ -67,10 +67,10 @@ export const novaStorageCases: Readonly<Record<string, FieldValidationCases>> = 
   ceph: optionalCephCases,
   rbd: {
     invalid: [
-      ...objectCases('rbd', {}, [...poolCases, ...userCases]),
+      ...objectCases('rbd', {}, [...poolCases, ...userCases, ...strings('snapshotPool', 64, ['', 'a/b'])]),
       rejectedByRule({ virtType: 'fake', rbd: {} }, "self.virtType != 'fake' || !has(self.rbd)"),
     ],
-    valid: [{ description: 'disks in RBD', spec: { rbd: { ...user, pool: 'disks' } } }],
+    valid: [{ description: 'disks in RBD', spec: { rbd: { ...user, pool: 'disks', snapshotPool: 'images' } } }],
   },
 };
 

@@ -10,6 +10,13 @@ export const certificateNames = ['libvirt', 'qemu'];
 export const runInLibvirtPod = (pod: string, script: string) =>
   kubectl(['exec', '-n', namespace, pod, '-c', 'nova-ssh', '--', 'sh', '-ec', script]);
 
+/** Runs a shell script in the container of libvirtd on a node, and returns its trimmed output. */
+export async function runOnHypervisor(node: string, script: string): Promise<string> {
+  const pod = (await listLibvirtPods()).find(({ spec }) => (spec as { nodeName: string }).nodeName === node);
+  const container = ['-n', namespace, pod?.metadata.name ?? '', '-c', 'nova-libvirt'];
+  return (await kubectl(['exec', ...container, '--', 'sh', '-ec', script])).trim();
+}
+
 /** Returns the server certificate that a libvirt Pod currently uses. `name` is one of `certificateNames`. */
 export async function readMigrationCertificate(pod: string, name: string): Promise<X509Certificate> {
   return new X509Certificate(await runInLibvirtPod(pod, `cat /run/nova-migration/current/${name}/server-cert.pem`));

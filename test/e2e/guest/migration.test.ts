@@ -28,6 +28,7 @@ import {
   listLibvirtPods,
   readMigrationCertificate,
   runInLibvirtPod,
+  runOnHypervisor,
   waitForMigrationCertificates,
 } from './libvirt.ts';
 
@@ -306,6 +307,25 @@ describe('Instances on two compute nodes', () => {
       expect(await consoleLog(first.id)).toContain('after the restart');
       await liveMigrate(first);
     });
+  });
+
+  it('keep their domains, running or stopped, on a node with the host state of version 0.1.0', async () => {
+    const node = await hostOf(second);
+    if ((await hostOf(first)) !== node) await liveMigrate(first);
+    await runAction(second, { 'os-stop': null }, 'SHUTOFF');
+    const onNode = (script: string) => runOnHypervisor(node, script);
+    const oomScore = `/proc/$(cat /run/libvirt/qemu/$(virsh domname ${first.id}).pid)/oom_score_adj`;
+    await onNode(`mv /etc/libvirt/qemu/*.xml /proc/1/root/etc/libvirt/qemu/; rm /etc/libvirt/qemu/.imported
+      echo 500 >${oomScore}; echo 2 >/sys/fs/cgroup/cpu/machine/cpu.shares`);
+    const pods = ['pods', '-n', namespace, '-l', 'app.kubernetes.io/component=libvirt'];
+    await expectNoReboot([first], () => rollOut('libvirt', () => kubectl(['delete', ...pods])));
+    expect(await onNode('virsh list --persistent --uuid')).toContain(first.id);
+    expect(await onNode('virsh list --inactive --uuid')).toContain(second.id);
+    expect(await onNode(`cat ${oomScore}`)).toBe('0');
+    const readShares = (group: string) => onNode(`cat /sys/fs/cgroup/cpu/${group}/cpu.shares`);
+    expect(await readShares('machine')).toBe(await readShares('kubepods'));
+    await runAction(second, { 'os-start': null });
+    await expectFileOnDisk(second);
   });
 
   it('can migrate during and after a rotation of the migration CAs and SSH keys, which restarts no Pod', async () => {

@@ -1,18 +1,21 @@
 /** Instances in QEMU whose disks and volumes are in a real Ceph cluster. */
-import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { RealCeph } from '../../support/real-ceph.ts';
 import {
   api,
   cloudName,
   computeNodes,
   connectHostToExternalNetwork,
+  controlPlane,
   deleteInstance,
   namespace,
   openstack,
   tempestGuestFlags,
 } from '../guest/cloud.ts';
 import { dumpClusterState } from '../support/dump.ts';
-import { waitForMigrationCertificates } from '../guest/libvirt.ts';
+import { waitForReadyReason } from '../support/ceph.ts';
+import { listUnreadyResources } from '../support/readiness.ts';
+import { runOnHypervisor, waitForMigrationCertificates } from '../guest/libvirt.ts';
 import { kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
 import { runTempest } from '../support/tempest.ts';
 import {
@@ -81,6 +84,33 @@ function parentOf(rbdImage: string): string {
     parent?: { pool: string; image: string };
   };
   return `${parent?.pool}/${parent?.image}`;
+}
+
+/** Takes a snapshot as a project member, checks its contents and deletes it. */
+async function takeSnapshot(guest: Guest): Promise<{ wasSuspended: boolean }> {
+  const marker = await guest.run('tee /disk/marker </proc/sys/kernel/random/uuid; sync');
+  // To suspend an instance, libvirt ends its QEMU process. The resumed domain has a new ID.
+  const readDomainId = () => runOnHypervisor(computeNodes[0], `virsh domid ${guest.id}`);
+  const domainId = await readDomainId();
+  await openstack(
+    `password=Aa1-$(cat /proc/sys/kernel/random/uuid)
+     openstack user create --password $password user-${marker}; openstack role add --user user-${marker} --project admin member
+     OS_USERNAME=user-${marker} OS_PASSWORD=$password openstack server image create --name ${marker} ${guest.id}`,
+  );
+  const findImage = async () => {
+    type Images = { images: { id: string; checksum: string | null; os_glance_import_task?: string }[] };
+    const [image] = (await api<Images>('image', 'GET', `/images?name=${marker}`)).images;
+    expect(image, 'Nova deletes the image of a failed snapshot').toBeDefined();
+    const isIdle = (await getServer(guest.id))['OS-EXT-STS:task_state'] === null;
+    return isIdle && typeof image?.checksum === 'string' && image.os_glance_import_task === undefined && image;
+  };
+  const { id, checksum } = await waitFor('the snapshot to have a checksum', 240, findImage, 2000);
+  expect(ceph.checksumOf('images', id)).toContain(checksum);
+  expect(ceph.read('images', id, 2 ** 23).includes(marker)).toBe(true);
+  await api('image', 'DELETE', `/images/${id}`);
+  expect(ceph.listImages('images')).not.toContain(id);
+  expect(await guest.run('cat /disk/marker')).toBe(marker);
+  return { wasSuspended: (await readDomainId()) !== domainId };
 }
 
 describe('A compute node', () => {
@@ -212,6 +242,35 @@ describe('An instance on Ceph', () => {
     expect(await readVolume(guest, converted)).toBe(await readVolume(guest, clone));
     await deleteInstance(guest);
   });
+
+  it("is suspended by a member's snapshot only while the control plane warns about it", async () => {
+    const guest = await bootGuest('snapshots');
+    const warning = 'jsonpath={.status.conditions[?(@.type=="DirectSnapshotsConfigured")].reason}';
+    const readWarning = () => kubectl(['get', '-n', namespace, controlPlane, '-o', warning]);
+    const setPool = (snapshotPool: string | null) => {
+      const patch = JSON.stringify({ spec: { nova: { rbd: { snapshotPool } } } });
+      return kubectl(['patch', '-n', namespace, controlPlane, '--type=merge', '-p', patch]);
+    };
+    const grant = (profile: string) => ceph.setCapabilities('nova', `profile rbd pool=vms, profile ${profile} pool=images`);
+    const waitUntilSettled = () =>
+      waitFor('the cloud to settle', 240, async () => (await listUnreadyResources(namespace)).length === 0, 3000);
+
+    expect(await readWarning()).toBe('SnapshotsSuspendInstances');
+    expect(await takeSnapshot(guest)).toEqual({ wasSuspended: true });
+
+    onTestFinished(async () => {
+      await setPool(null);
+      await waitUntilSettled();
+      grant('rbd-read-only');
+    }, 600_000);
+    await setPool('images');
+    expect(await waitForReadyReason(namespace, `nova/${cloudName}-nova`, 'CephPermissionDenied')).toContain('pool=images');
+    grant('rbd');
+    await waitUntilSettled();
+    expect(await readWarning()).toBe('');
+    expect(await takeSnapshot(guest)).toEqual({ wasSuspended: false });
+    await deleteInstance(guest);
+  }, 1_200_000);
 
   // The first four tests complete the interoperability guideline, whose other tests pass with the fake driver.
   it('passes the Tempest tests of instance snapshots and of images that have clones', async () => {

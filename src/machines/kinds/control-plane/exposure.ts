@@ -82,7 +82,8 @@ export const gatewayExposureMethod: ExposureMethod = {
         matches: [{ path: { type: 'PathPrefix', value: '/' } }],
         ...(isConsoleProxy ? { filters: [removeForwardedProtoFilter] } : {}),
         backendRefs: backends.map(([port, weight]) => ({ group: '', kind: 'Service', name, port, weight })),
-        ...(hasLongRequests ? { timeouts: { request: '0s' } } : {}),
+        // Without a timeout, Envoy ends a request after 15 seconds, although the API continues to process it.
+        timeouts: { request: hasLongRequests ? '0s' : '10m' },
       },
     ],
   }),

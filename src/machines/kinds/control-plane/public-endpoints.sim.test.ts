@@ -78,6 +78,7 @@ describe('Public endpoints through a Gateway', () => {
         },
       ],
     });
+    expect(specOf(cloud.get(HTTPRoute, 'c-nova'))).toMatchObject({ rules: [{ timeouts: { request: '10m' } }] });
     const { publicEndpoint } = (cr()?.['status'] ?? {}) as { publicEndpoint?: string };
     expect(publicEndpoint).toBe('https://keystone.one.example.org/v3');
 

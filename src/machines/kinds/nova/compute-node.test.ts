@@ -1,6 +1,6 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import type { V1PodSpec } from '@kubernetes/client-node';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import {
   buildLiveObject,
   readyMariaDbWithStatus,
@@ -219,6 +219,39 @@ describe('the libvirt Pod', () => {
     expect(shell.run(script, { '/dev/kvm': 'kvm' }).status).toBe(0);
     expect(shell.calls().slice(-2)).toEqual(['groupadd --gid 993 host-kvm', 'usermod --append --groups 993 nova']);
     shell.dispose();
+  });
+});
+
+describe('host state', () => {
+  it.each(['libvirt', 'compute-node'])('of the %s Pod is under /var/lib and /run', (id) => {
+    const { containers, initContainers = [], volumes } = renderPodSpec({ virtType: 'kvm' }, id);
+    const writablePaths = [...containers, ...initContainers]
+      .flatMap(({ volumeMounts = [] }) => volumeMounts.filter(({ readOnly }) => readOnly !== true))
+      .flatMap((mount) => volumes?.find(({ name }) => name === mount.name)?.hostPath?.path ?? []);
+    expect(writablePaths).toContain('/var/lib/nova');
+    expect(writablePaths.filter((path) => !/^\/(var\/lib|run|dev|sys)(\/|$)/.test(path))).toEqual([]);
+  });
+
+  it('includes the domains of version 0.1.0, unless they have been deleted since', () => {
+    const shell = new ShellScriptRunner({});
+    onTestFinished(() => shell.dispose());
+    const container = renderPodSpec({}, 'libvirt').initContainers?.find(({ name }) => name === 'import-domains');
+    const startPod = () => {
+      const paths = { '/host-etc': 'etc', '/var/lib/libvirt': 'state' };
+      expect(shell.run(container?.command?.at(-1) ?? '', paths).status).toBe(0);
+      return readdirSync(shell.path('state/definitions')).filter((name) => name.endsWith('.xml'));
+    };
+    for (const path of ['etc/libvirt/qemu', 'state/qemu']) mkdirSync(shell.path(path), { recursive: true });
+    shell.write('etc/libvirt/qemu/instance.xml', 'xmlns:nova="http://openstack.org/xmlns/libvirt/nova/1.1"');
+    shell.write('etc/libvirt/qemu/desktop.xml', '<domain/>');
+    expect(startPod()).toEqual(['instance.xml']);
+    rmSync(shell.path('state/definitions/instance.xml'));
+    expect(startPod()).toEqual([]);
+    // After a downgrade, version 0.1.0 writes definitions that are newer than the last import.
+    utimesSync(shell.path('state/definitions/.imported'), 1, 1);
+    expect(startPod()).toEqual(['instance.xml']);
+    rmSync(shell.path('state'), { recursive: true });
+    expect([startPod(), startPod()]).toEqual([[], []]);
   });
 });
 

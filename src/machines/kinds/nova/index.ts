@@ -75,6 +75,7 @@ import { availabilityZonesJob } from './node-groups.ts';
 import { novaControlComponents } from './option-readers.ts';
 import { novaRestrictedOptions } from './restricted-options.ts';
 import { novaFields, novaStatusFields, novaValidationRules } from './spec.ts';
+import { directSnapshotsConditions } from './snapshots.ts';
 import { libvirtSecrets, novaCeph, novaUid } from './storage.ts';
 import {
   checkPreviousUpgradeFinished,
@@ -328,7 +329,7 @@ export const nova = defineServiceKind({
       ],
     },
   }),
-  conditions: (scope) => [computesAvailableCondition(scope)],
+  conditions: (scope) => [computesAvailableCondition(scope), ...directSnapshotsConditions(scope)],
   status: (scope) => ({
     ...computeStatus(scope),
     ...(scope.checkpoint.jobOutputs['cell-setup'] === undefined

@@ -32,6 +32,11 @@ export const storageFields = {
     .strictObject({
       pool: cephPoolField.default('vms').describe('Name of the Ceph pool for instance disks. Defaults to vms.'),
       ...cephUserFields('nova'),
+      snapshotPool: cephPoolField
+        .optional()
+        .describe(
+          "Name of Glance's Ceph pool, if Nova's Ceph user may write to it. With that permission, a snapshot does not suspend its instance, but a compromised compute node can change every image. The operator verifies the permission, and does not grant it. Requires release 2025.2 or later.",
+        ),
     })
     .optional()
     .describe(
@@ -53,7 +58,7 @@ export interface StorageSpec extends z.output<z.ZodObject<typeof storageFields>>
 }
 
 export const novaCeph = defineCephClient<StorageSpec>({
-  users: { rbd: ({ rbd }) => rbd && { ...rbd, pools: [rbd.pool] } },
+  users: { rbd: ({ rbd }) => rbd && { ...rbd, pools: [rbd.pool, rbd.snapshotPool ?? []].flat() } },
   image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-compute'),
   uid: novaUid,
   locations: {

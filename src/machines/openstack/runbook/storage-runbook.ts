@@ -51,6 +51,12 @@ export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: ['ceph health detail', previousLogsCommand],
     docsPage,
   },
+  SnapshotsSuspendInstances: {
+    description:
+      "Instance disks are in Ceph, but Nova is not configured to take snapshots inside Ceph. Nova then suspends an instance until it has copied the whole disk to the compute node. This warning does not affect readiness. Direct snapshots need write access to Glance's pool, which lets a compromised compute node change every image.",
+    commands: [editSpecCommand],
+    docsPage,
+  },
   StorageChangeUnconfirmed: {
     requiresUserAction: true,
     description:

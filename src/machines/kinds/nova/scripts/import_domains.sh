@@ -11,7 +11,8 @@ if [ -d "$state/qemu" ]; then
   for file in /host-etc/libvirt/qemu/*.xml; do
     # A domain without Nova's metadata belongs to the host.
     grep -qs openstack.org/xmlns/libvirt/nova "$file" || continue
-    if [ -e "$stamp" ] && [ -z "$(find "$file" -newer "$stamp")" ]; then continue; fi
+    # shellcheck disable=SC3013 # dash, Bash and BusyBox support -nt.
+    if [ -e "$stamp" ] && [ ! "$file" -nt "$stamp" ]; then continue; fi
     cp -v "$file" "$state/definitions/"
     sync "$state/definitions/${file##*/}" "$state/definitions"
   done
