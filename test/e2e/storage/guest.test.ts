@@ -251,7 +251,8 @@ describe('An instance on Ceph', () => {
       const patch = JSON.stringify({ spec: { nova: { rbd: { snapshotPool } } } });
       return kubectl(['patch', '-n', namespace, controlPlane, '--type=merge', '-p', patch]);
     };
-    const grant = (profile: string) => ceph.setCapabilities('nova', `profile rbd pool=vms, profile ${profile} pool=images`);
+    const grant = (profile: string) =>
+      ceph.setCapabilities('nova', `profile rbd pool=vms, profile ${profile} pool=images`);
     const waitUntilSettled = () =>
       waitFor('the cloud to settle', 240, async () => (await listUnreadyResources(namespace)).length === 0, 3000);
 
@@ -264,7 +265,9 @@ describe('An instance on Ceph', () => {
       grant('rbd-read-only');
     }, 600_000);
     await setPool('images');
-    expect(await waitForReadyReason(namespace, `nova/${cloudName}-nova`, 'CephPermissionDenied')).toContain('pool=images');
+    expect(await waitForReadyReason(namespace, `nova/${cloudName}-nova`, 'CephPermissionDenied')).toContain(
+      'pool=images',
+    );
     grant('rbd');
     await waitUntilSettled();
     expect(await readWarning()).toBe('');

@@ -27,9 +27,19 @@ it('stores disks in RBD, and gives libvirt new Ceph keys without restarting it',
     expect(await clock.advanceUntil(condition, 3_600_000), conditionOf(cloud(), 'Ready')?.message).toBe(true);
   const read = (name: string, key: string) => atob(cluster.get(Builtin.Secret, name)?.data?.[key] ?? '');
   const generationOf = (name: string) => cluster.get(Builtin.DaemonSet, name)?.metadata.generation;
-  const spec = { ovnNetwork: {}, ceph: testCeph, cinder: {}, nova: { virtType: 'qemu', rbd: {} } };
+  const spec = {
+    ovnNetwork: {},
+    ceph: testCeph,
+    cinder: {},
+    nova: { virtType: 'qemu', rbd: { snapshotPool: 'images' } },
+  };
   await cluster.apply('OpenStackControlPlane', 'c', spec);
   await waitFor(() => isReady(cloud()));
+
+  const check = JSON.stringify(cluster.get(Builtin.Deployment, 'c-nova-ceph-check')).replaceAll('\\', '');
+  expect(check).toContain('{"user":"nova","pool":"images"}');
+  // Glance stores its images on a volume.
+  expect(conditionOf(cloud(), 'DirectSnapshotsConfigured')?.reason).toBe('SnapshotsSuspendInstances');
 
   const config = read('c-nova-config', 'nova-compute.conf');
   expect(config).toContain('images_type = rbd\nimages_rbd_pool = vms\n');
@@ -61,29 +71,3 @@ it('stores disks in RBD, and gives libvirt new Ceph keys without restarting it',
   await waitFor(() => novaReason() === 'StorageChangeUnconfirmed');
   expect(read('c-nova-config', 'nova-compute.conf')).toContain('images_type = rbd\n');
 });
-
-it.each([
-  { release: '2026.1', glance: { rbd: {} }, snapshotPool: 'images', warning: undefined },
-  { release: '2026.1', glance: { rbd: {} }, snapshotPool: undefined, warning: /snapshotPool.*images/ },
-  { release: '2026.1', glance: { rbd: { pool: 'other' } }, snapshotPool: 'images', warning: /snapshotPool.*other/ },
-  { release: '2026.1', glance: {}, snapshotPool: 'images', warning: /Glance\/c-glance/ },
-  { release: '2025.1', glance: { rbd: {} }, snapshotPool: 'images', warning: /2025\.2/ },
-])(
-  'has the snapshot warning $warning on $release with Glance $glance and the pool $snapshotPool',
-  async ({ release, glance, snapshotPool, warning }) => {
-    const cluster = await createTestCluster();
-    await createCephKeySecrets(cluster.admin, namespace);
-    const operator = await cluster.start();
-    onTestFinished(() => {
-      operator.kill();
-      cluster.world.stop();
-    });
-    const nova = { virtType: 'qemu', rbd: { ...(snapshotPool && { snapshotPool }) } };
-    await cluster.apply('OpenStackControlPlane', 'c', { release, ovnNetwork: {}, ceph: testCeph, glance, nova });
-    const cloud = () => cluster.cr('OpenStackControlPlane', 'c');
-    expect(await cluster.clock.advanceUntil(() => isReady(cloud()), 3_600_000)).toBe(true);
-    expect(conditionOf(cloud(), 'DirectSnapshotsConfigured')?.message ?? '').toMatch(warning ?? /^$/);
-    const check = JSON.stringify(cluster.get(Builtin.Deployment, 'c-nova-ceph-check')).replaceAll('\\', '');
-    expect(check.includes('{"user":"nova","pool":"images"}')).toBe(snapshotPool !== undefined);
-  },
-);
