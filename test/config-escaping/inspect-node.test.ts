@@ -64,7 +64,11 @@ it.each<[setup: string, requirements: Partial<NodeRequirements>, problems: strin
   [`listen INET "('', 16514)"`, { virtType: undefined }, []],
   [[openVSwitch, kernelTunnel, bridge('ovs-system')].join('; '), { runningAgents: ['ovs'] }, []],
   ['mount --bind -o ro /etc /etc', {}, []],
-  ['mount -t tmpfs -o ro none /var/lib', {}, ['failed Host paths.*/var/lib/libvirt']],
+  [
+    'mount -t tmpfs none /var/lib; mount --mkdir -t tmpfs -o ro none /var/lib/libvirt',
+    {},
+    ['failed Host paths.*/var/lib/libvirt'],
+  ],
 ])('after `%s`, a node with %o has the problems %j', async (setup, requirements, problems) => {
   const node = { ...computeNode, ...requirements };
   const shell = ['sh', '-ec', [prepareNode, setup, runScript].join('\n'), 'sh'];
