@@ -27,9 +27,19 @@ it('stores disks in RBD, and gives libvirt new Ceph keys without restarting it',
     expect(await clock.advanceUntil(condition, 3_600_000), conditionOf(cloud(), 'Ready')?.message).toBe(true);
   const read = (name: string, key: string) => atob(cluster.get(Builtin.Secret, name)?.data?.[key] ?? '');
   const generationOf = (name: string) => cluster.get(Builtin.DaemonSet, name)?.metadata.generation;
-  const spec = { ovnNetwork: {}, ceph: testCeph, cinder: {}, nova: { virtType: 'qemu', rbd: {} } };
+  const spec = {
+    ovnNetwork: {},
+    ceph: testCeph,
+    cinder: {},
+    nova: { virtType: 'qemu', rbd: { snapshotPool: 'images' } },
+  };
   await cluster.apply('OpenStackControlPlane', 'c', spec);
   await waitFor(() => isReady(cloud()));
+
+  const check = JSON.stringify(cluster.get(Builtin.Deployment, 'c-nova-ceph-check')).replaceAll('\\', '');
+  expect(check).toContain('{"user":"nova","pool":"images"}');
+  // Glance stores its images on a volume.
+  expect(conditionOf(cloud(), 'DirectSnapshotsConfigured')?.reason).toBe('SnapshotsSuspendInstances');
 
   const config = read('c-nova-config', 'nova-compute.conf');
   expect(config).toContain('images_type = rbd\nimages_rbd_pool = vms\n');
