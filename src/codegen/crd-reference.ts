@@ -5,13 +5,26 @@ import { buildCrdSchema } from './crd.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 
 type Schema = Wire<V1JSONSchemaProps>;
+type Field = readonly [name: string, schema: Schema];
+type Part = 'spec' | 'status';
+/** Maps the `fingerprint` of each field that the page has described to a Markdown link to that description. */
+type Described = Map<string, string>;
 
-/** Renders the CRD reference: the fields, validation rules and reconciliation steps of each kind. */
+/** The number of kinds that must define a field identically for it to be listed as a common field. */
+const minKindsOfCommonField = 3;
+/** Rows with up to this many characters in total are repeated, because a link would not be much shorter. */
+const maxRepeatedLength = 150;
+
+/**
+ * Renders the CRD reference: the fields, validation rules and reconciliation steps of each kind. Identical fields are
+ * described once, and their other occurrences link to that description.
+ */
 export function renderCrdReference(kinds: readonly KindDefinition[]): string {
   const operator = getOperatorOf(kinds);
-  const statuses = kinds.map((kind) => schemaOf(kind, 'status').properties ?? {});
-  const shared = Object.entries(statuses[0] ?? {}).filter(([name]) => statuses.every((status) => name in status));
-  const sharedNames = new Set(shared.map(([name]) => name));
+  const schemas = new Map(kinds.map((kind) => [kind, buildCrdSchema(kind)]));
+  const described: Described = new Map();
+  const commonTable = (part: Part): string[] =>
+    fieldTable(findCommonFields([...schemas.values()], part), part, `Common ${part} fields`, described);
   return [
     '# CRD API reference',
     '',
@@ -23,28 +36,39 @@ export function renderCrdReference(kinds: readonly KindDefinition[]): string {
     'kubectl explain openstackcontrolplane.spec.nova',
     '```',
     '',
-    ...kinds.map(({ type }) => `- [${type.kind}](#${type.kind.toLowerCase()})`),
-    '- [Common status fields](#common-status-fields)',
-    ...kinds.flatMap((kind) => section(kind, sharedNames)),
+    `- ${linkTo('Common spec fields')}`,
+    `- ${linkTo('Common status fields')}`,
+    ...kinds.map(({ type }) => `- ${linkTo(type.kind)}`),
+    '',
+    '## Common spec fields',
+    '',
+    'Several kinds share these fields. The table of each kind lists the ones that it has, and describes those that differ.',
+    '',
+    ...commonTable('spec'),
     '',
     '## Common status fields',
     '',
-    'Every resource has the following status fields. To interpret them, see [Status and conditions](../concepts/status.md) and [Condition reasons](../troubleshooting/condition-reasons.md).',
+    'To interpret these fields, see [Status and conditions](../concepts/status.md) and [Condition reasons](../troubleshooting/condition-reasons.md).',
     '',
-    ...statusTable(shared),
+    ...commonTable('status'),
+    ...[...schemas].flatMap(([kind, schema]) => section(kind, schema, described)),
     '',
   ].join('\n');
 }
 
-function schemaOf(kind: KindDefinition, field: 'spec' | 'status'): Schema {
-  return buildCrdSchema(kind).properties?.[field] ?? {};
+/** Returns the fields that several kinds share. Of the variants with the same name, it selects the most frequent. */
+function findCommonFields(schemas: readonly Schema[], part: Part): Field[] {
+  const all = schemas.flatMap((schema) => childrenOf([part, schema.properties?.[part] ?? {}]));
+  return [...Map.groupBy(all, ([name]) => name).values()].flatMap((variants) => {
+    const [mostFrequent = []] = [...Map.groupBy(variants, fingerprint).values()].sort((a, b) => b.length - a.length);
+    return mostFrequent.length >= minKindsOfCommonField ? mostFrequent.slice(0, 1) : [];
+  });
 }
 
-function section(kind: KindDefinition, sharedStatus: ReadonlySet<string>): string[] {
+function section(kind: KindDefinition, schema: Schema, described: Described): string[] {
   const { kind: name, description, plural, rules = [], objectRules = [] } = kind.declaration;
-  const status = Object.entries(schemaOf(kind, 'status').properties ?? {}).filter(
-    ([field]) => !sharedStatus.has(field),
-  );
+  const table = (part: Part): string[] =>
+    fieldTable(childrenOf([part, schema.properties?.[part] ?? {}]), part, `${name} ${part}`, described);
   return [
     '',
     `## ${name}`,
@@ -53,11 +77,7 @@ function section(kind: KindDefinition, sharedStatus: ReadonlySet<string>): strin
     '',
     `### ${name} spec`,
     '',
-    '| Field | Type | Default | Description |',
-    '| --- | --- | --- | --- |',
-    ...fields(schemaOf(kind, 'spec'), '').map(([path, field]) =>
-      row(`\`${path}\``, `${typeOf(field)}${boundsOf(field)}`, defaultOf(field), field.description),
-    ),
+    ...table('spec'),
     '',
     'The API server also enforces the following rules:',
     '',
@@ -65,13 +85,7 @@ function section(kind: KindDefinition, sharedStatus: ReadonlySet<string>): strin
     '',
     `### ${name} status`,
     '',
-    ...(status.length === 0
-      ? ['The status contains only the [common status fields](#common-status-fields).']
-      : [
-          'The status contains the [common status fields](#common-status-fields) and the following fields.',
-          '',
-          ...statusTable(status),
-        ]),
+    ...table('status'),
     '',
     `### ${name} states`,
     '',
@@ -95,23 +109,53 @@ function stateRows({ plan }: KindDefinition): string[] {
   });
 }
 
-function statusTable(properties: readonly [string, Schema][]): string[] {
-  return [
-    '| Field | Type | Description |',
-    '| --- | --- | --- |',
-    ...fields({ properties: Object.fromEntries(properties) }, '')
-      // Omit the fields under `status.machine` from the reference, because they are internal to the operator.
-      .filter(([path]) => !path.startsWith('machine.'))
-      .map(([path, field]) => row(`\`${path}\``, typeOf(field), field.description)),
-  ];
+/** Renders the table under `heading`, depth first, and adds the fields that it describes to `described`. */
+function fieldTable(fields: readonly Field[], part: Part, heading: string, described: Described): string[] {
+  const columns = part === 'spec' ? ['Field', 'Type', 'Default', 'Description'] : ['Field', 'Type', 'Description'];
+
+  function renderRows(siblings: readonly Field[], parent: string): string[] {
+    const pathOf = ([name]: Field): string => (parent === '' ? name : `${parent}.${name}`);
+    const location = parent === '' ? linkTo(heading) : `\`${parent}\` in ${linkTo(heading)}`;
+    const links = [...Map.groupBy(siblings, (field) => described.get(fingerprint(field)))].filter(
+      ([link, group]) => link !== undefined && group.map(fingerprint).join().length > maxRepeatedLength,
+    );
+    const linked = new Set(links.flatMap(([, group]) => group));
+    const rows = links.map(([link, group]) =>
+      row(group.map((field) => `\`${pathOf(field)}\``).join(', '), ...columns.slice(2).fill(''), `See ${link}.`),
+    );
+    for (const field of siblings.filter((sibling) => !linked.has(sibling))) {
+      const [, schema] = field;
+      if (!described.has(fingerprint(field))) described.set(fingerprint(field), location);
+      rows.push(
+        row(`\`${pathOf(field)}\``, ...cellsOf(schema, part)),
+        ...renderRows(childrenOf(field), `${pathOf(field)}${schema.type === 'array' ? '[]' : ''}`),
+      );
+    }
+    return rows;
+  }
+
+  return [row(...columns), row(...columns.map(() => '---')), ...renderRows(fields, '')];
 }
 
-/** Returns every property below a schema with its path, depth first. */
-function fields(schema: Schema | undefined, prefix: string): [string, Schema][] {
-  return Object.entries(schema?.properties ?? {}).flatMap(([name, field]): [string, Schema][] => {
-    const path = `${prefix}${name}`;
-    return [[path, field], ...(field.type === 'array' ? fields(field.items, `${path}[].`) : fields(field, `${path}.`))];
-  });
+/** Returns the properties of an object or of an array's items. Omits those of `status.machine`, which are internal. */
+function childrenOf([name, schema]: Field): Field[] {
+  return name === 'machine' ? [] : Object.entries((schema.items ?? schema).properties ?? {});
+}
+
+/** Returns a string that is equal for two fields if the page would describe them and their children identically. */
+function fingerprint(field: Field): string {
+  const [name, schema] = field;
+  return `${row(name, ...cellsOf(schema, 'spec'))}{${childrenOf(field).map(fingerprint).join()}}`;
+}
+
+function cellsOf(field: Schema, part: Part): (string | undefined)[] {
+  return part === 'spec'
+    ? [`${typeOf(field)}${boundsOf(field)}`, defaultOf(field), field.description]
+    : [typeOf(field), field.description];
+}
+
+function linkTo(heading: string): string {
+  return `[${heading}](#${heading.toLowerCase().replaceAll(' ', '-')})`;
 }
 
 function row(...cells: readonly (string | undefined)[]): string {
