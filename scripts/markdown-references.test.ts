@@ -47,3 +47,12 @@ it('links an identifier only to the source file that exports it', () => {
   );
   expect(stale).toEqual([]);
 });
+
+it('shows only code in the README that the linked source files contain', () => {
+  const sources = links
+    .filter(({ page, path }) => page === 'README.md' && path.endsWith('.ts'))
+    .map(({ path }) => readFileSync(path, 'utf8'));
+  const excerpts = readFileSync('README.md', 'utf8').match(/(?<=```ts\n)[^`]+/g) ?? [];
+  expect(excerpts).not.toEqual([]);
+  expect(excerpts.filter((excerpt) => !sources.some((source) => source.includes(excerpt)))).toEqual([]);
+});
