@@ -99,7 +99,7 @@ const integration: ProjectOptions[] = [
   },
   {
     name: 'integration:kubectl',
-    ...testFiles('kubectl', { nightlyOnly: ['drain', 'housekeeping', 'how-to-configure'] }),
+    ...testFiles('kubectl', { nightlyOnly: ['drain', 'housekeeping', 'how-to-configure', 'quickstart'] }),
     maxConcurrency: 2,
     ...timeout(15),
   },

@@ -9,6 +9,7 @@ import { defaultOperatorConfig } from './machines/openstack/operator.ts';
 /** The parsed command-line flags of the operator. `operatorFlagGroups` describes each flag. */
 export interface OperatorFlags {
   readonly kubeconfig?: string;
+  readonly context?: string;
   readonly namespace?: string;
   readonly operatorNamespace?: string;
   readonly workers: number;
@@ -38,6 +39,7 @@ export const operatorFlagGroups: FlagGroups = {
       '--kubeconfig <file>',
       "Path of the kubeconfig file. Defaults to $KUBECONFIG, then the Pod's ServiceAccount, then ~/.kube/config.",
     ),
+    new Option('--context <name>', 'Name of the kubeconfig context. Defaults to the current context.'),
     new Option(
       '--namespace <name>',
       'Manage custom resources only in this namespace. Defaults to all namespaces.',
@@ -204,7 +206,7 @@ function parseBoolean(text: string): boolean {
   return text === 'true';
 }
 
-function parseNamespace(text: string): string {
+export function parseNamespace(text: string): string {
   if (/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(text)) return text;
   throw new InvalidArgumentError(
     'The value must be the name of one namespace. To manage several namespaces, omit the flag or run one operator for each.',

@@ -28,6 +28,7 @@ async function run(): Promise<number> {
     kinds,
     settings: operatorConfigFromFlags(flags),
     kubeconfig: flags.kubeconfig,
+    context: flags.context,
     namespace: flags.namespace,
     ownNamespace: flags.operatorNamespace,
     workers: flags.workers,

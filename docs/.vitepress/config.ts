@@ -53,6 +53,7 @@ export default defineConfig({
         collapsed: false,
         items: [
           page('Try the operator without a cluster', '/tutorials/sandbox'),
+          page('Run OpenStack with one command', '/tutorials/quickstart'),
           page('Deploy your first control plane', '/tutorials/first-control-plane'),
           page('Launch an instance', '/tutorials/launch-an-instance'),
           page('Diagnose a failure', '/tutorials/diagnose-a-failure'),

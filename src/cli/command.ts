@@ -97,7 +97,11 @@ export function toJson(value: unknown): string {
 }
 
 /** Prompts unless `--yes` is set. Throws `CommandError` if the user declines or the input is not a terminal. */
-export async function requireConfirmation(cli: CliEnvironment, isConfirmed: boolean, question: string): Promise<void> {
+export async function requireConfirmation(
+  cli: Pick<CliEnvironment, 'prompt'>,
+  isConfirmed: boolean,
+  question: string,
+): Promise<void> {
   if (isConfirmed || (await cli.prompt(question))) return;
   throw new CommandError(
     'The command made no changes, because you did not confirm it. To skip the confirmation prompt, use --yes.',

@@ -1,8 +1,18 @@
-/** Signals and the browser of the machine that runs the plugin. */
+/** The terminal, signals and browser of the machine that runs the plugin. */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline/promises';
+
+/** Implements `CliEnvironment.prompt`. */
+export async function prompt(question: string): Promise<boolean> {
+  if (!process.stdin.isTTY) return false;
+  const terminal = createInterface({ input: process.stdin, output: process.stdout });
+  const answer = await terminal.question(`${question} [y/N] `);
+  terminal.close();
+  return /^y(es)?$/i.test(answer.trim());
+}
 
 /** Implements `CliEnvironment.trapSignals`. */
 export function trapSignals(): AbortSignal {

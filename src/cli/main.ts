@@ -1,12 +1,11 @@
 import { execFile } from 'node:child_process';
-import { createInterface } from 'node:readline/promises';
 import { createLogReader } from '../runtime/client/pod-log.ts';
 import { kinds } from '../machines/index.ts';
 import { HttpKubeClient } from '../runtime/client/client.ts';
 import { loadKubeConfig } from '../runtime/client/kubeconfig.ts';
 import { disableWasmOptimizer, systemClock } from '../runtime/system.ts';
 import { ExitCode } from './command.ts';
-import { openBrowser, trapSignals } from './desktop.ts';
+import { openBrowser, prompt, trapSignals } from './desktop.ts';
 import { connectToPod, execAttached } from './pod-streams.ts';
 import { streamCommandOutput } from './download.ts';
 import { runCli } from './run.ts';
@@ -51,13 +50,7 @@ void runCli(process.argv.slice(2), {
         resolve(/[^\n]$/.test(stdout) ? `${stdout}\n${errors}` : stdout + errors);
       });
     }),
-  prompt: async (question) => {
-    if (!process.stdin.isTTY) return false;
-    const terminal = createInterface({ input: process.stdin, output: process.stdout });
-    const answer = await terminal.question(`${question} [y/N] `);
-    terminal.close();
-    return /^y(es)?$/i.test(answer.trim());
-  },
+  prompt,
   openBrowser,
   trapSignals,
   clock: systemClock,

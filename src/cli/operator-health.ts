@@ -1,14 +1,16 @@
 import type { KubeClient } from '../kube/client.ts';
-import { isApiError } from '../kube/errors.ts';
+import { ignoreApiError, isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject, type Lease } from '../kube/object.ts';
 import { sleep, type Clock } from '../kube/clock.ts';
 import type { SuggestedAction } from '../diagnosis/advice.ts';
-import { Annotation } from '../machines/openstack/operator.ts';
+import { Annotation, API_GROUP } from '../machines/openstack/operator.ts';
 
 /** The name of the operator's Deployment and its Lease. */
 export const operatorName = 'openstack-operator';
 export const operatorPodSelector = `app.kubernetes.io/name=${operatorName}`;
 export const defaultOperatorNamespace = 'openstack-operator';
+/** Marks the objects that `npm run quickstart` created. Its value is the namespace of the cloud. */
+export const quickstartLabel = `${API_GROUP}/quickstart`;
 
 /** Whether the operator is running, according to its leader Lease. */
 export type OperatorHealth =
@@ -99,6 +101,13 @@ export async function diagnoseOperatorDeployment(
         };
   } catch (error) {
     if (isApiError(error, 'NotFound')) {
+      const live = await ignoreApiError(client.get(Builtin.Namespace, { name: namespace }), 'NotFound', 'Forbidden');
+      if (live?.metadata.labels?.[quickstartLabel] !== undefined)
+        return {
+          description:
+            'The operator runs outside this cluster, and only while the quickstart runs. If it has stopped, start it again.',
+          commands: ['npm run quickstart'],
+        };
       const description = `Deployment/${operatorName} does not exist in namespace ${namespace}. Install the operator.`;
       return { description, commands: ['kubectl apply -k config/'] };
     }

@@ -33,6 +33,7 @@ export interface RunOperatorOptions {
   readonly settings: OperatorConfig;
   readonly identity: string;
   readonly kubeconfig?: string | undefined;
+  readonly context?: string | undefined;
   readonly namespace?: string | undefined;
   readonly ownNamespace?: string | undefined;
   readonly workers: number;
@@ -86,7 +87,7 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
   const { name } = definition;
   const clock = systemClock;
   const log = createLogger({ clock, level: options.logLevel, format: options.logFormat });
-  const access = await loadKubeConfig({ clock, kubeconfig: options.kubeconfig });
+  const access = await loadKubeConfig({ clock, kubeconfig: options.kubeconfig, context: options.context });
   const ownNamespace =
     options.ownNamespace ?? (process.env['KUBERNETES_SERVICE_HOST'] === undefined ? name : (access.namespace ?? name));
   const metrics = createMetrics({ operator: definition, clock });

@@ -33,6 +33,8 @@ export interface KubeConfigOptions {
 export interface KubeConnectionConfig {
   /** The URL of the API server, without a trailing slash. */
   readonly server: string;
+  /** The name of the kubeconfig context. Not set for the ServiceAccount of a Pod. */
+  readonly context?: string;
   /** The namespace of the kubeconfig context or of the operator's Pod. */
   readonly namespace: string | undefined;
   /** URL of an HTTP proxy. */
@@ -109,6 +111,7 @@ async function loadKubeConfigFiles(
   config.loadFromClusterAndUser({ ...cluster, skipTLSVerify }, user);
   return {
     server: cluster.server,
+    context: current,
     namespace: context.namespace,
     proxy: cluster.proxyUrl || undefined,
     credentials: new KubeCredentials(() => readCredentials(config, user.tokenFile), options.clock),

@@ -23,7 +23,7 @@ export const defaultClassPlaceholder: KubeObject = {
   provisioner: 'assumed',
 };
 
-const PersistentVolume: ResourceType<ApiObject<'PersistentVolume', V1PersistentVolume>> = {
+export const PersistentVolume: ResourceType<ApiObject<'PersistentVolume', V1PersistentVolume>> = {
   group: '',
   version: 'v1',
   kind: 'PersistentVolume',

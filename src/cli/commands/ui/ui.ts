@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { createConnection } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { InvalidArgumentError, Option } from 'commander';
 import { Builtin } from '../../../kube/object.ts';
@@ -12,6 +13,7 @@ interface Flags extends SignInFlags {
   readonly port: number;
   readonly browser: boolean;
   readonly operatorNamespace: string;
+  readonly operatorPort?: number;
 }
 
 /** The port of the web UI in the operator's Pods. */
@@ -30,15 +32,21 @@ export const uiCommand: CommandDefinition<Flags> = {
     new Option('--service-account <name>', 'Sign in as this ServiceAccount of the selected namespace'),
     // This namespace receives the user's token, so it must not come from an annotation that other users can write.
     new Option('--operator-namespace <name>', 'Namespace of the operator').default(defaultOperatorNamespace),
+    new Option('--operator-port <number>', 'Web UI port of an operator that runs on this computer instead of in a Pod')
+      .argParser(parsePort)
+      .conflicts('operatorNamespace'),
     yesOption,
   ],
   examples: { 'Open the web UI': 'ui -n openstack' },
   async run(context, flags) {
     const { cli, client } = context;
-    const problem = await diagnoseOperatorDeployment(client, flags.operatorNamespace);
+    const { operatorNamespace, operatorPort } = flags;
+    const problem =
+      operatorPort === undefined ? await diagnoseOperatorDeployment(client, operatorNamespace) : undefined;
     if (problem !== undefined) {
       const hints = [
         'If the operator runs in another namespace, use --operator-namespace.',
+        "With 'npm run quickstart', use the --operator-port value that it printed.",
         "If you are trying the operator locally with 'npm start', you do not need to forward a port. Open the web UI at the URL that 'npm start' printed.",
       ];
       throw new CommandError(
@@ -46,7 +54,9 @@ export const uiCommand: CommandDefinition<Flags> = {
       );
     }
     const { description, getToken } = await selectIdentity(context, flags);
-    const upstream = { getToken, connect: () => connectToOperator(context, flags.operatorNamespace) };
+    const connect = () =>
+      operatorPort === undefined ? connectToOperator(context, operatorNamespace) : connectToLocalOperator(operatorPort);
+    const upstream = { getToken, connect };
     await checkSignIn(upstream);
     const { signInUrl, close } = await startSignInProxy(upstream, flags.port);
     try {
@@ -69,6 +79,14 @@ async function connectToOperator({ cli, client }: CommandContext, namespace: str
   const pod = items.find(isPodReady);
   if (pod === undefined) throw new CommandError(`No operator Pod is ready in namespace ${namespace}.`);
   return cli.connectToPod({ namespace, pod: pod.metadata.name }, uiPort);
+}
+
+async function connectToLocalOperator(port: number): Promise<Duplex> {
+  const socket = createConnection(port, '127.0.0.1');
+  await once(socket, 'connect').catch(({ code }: NodeJS.ErrnoException) => {
+    throw new CommandError(`No operator listens on port ${port} (${code}). Start it, or correct --operator-port.`);
+  });
+  return socket;
 }
 
 async function checkSignIn(upstream: Upstream): Promise<void> {

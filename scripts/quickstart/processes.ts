@@ -1,0 +1,43 @@
+/** Runs the operator and the kubectl plugin of the checkout as child processes. */
+import { spawn, type SpawnOptions } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdir, open } from 'node:fs/promises';
+import { createServer, type AddressInfo } from 'node:net';
+import { dirname, resolve } from 'node:path';
+
+export const operatorLog = resolve('dist/quickstart.log');
+
+/** Resolves to true if the process succeeds. If `signal` aborts, it stops the process, waits for its exit and throws. */
+async function runProcess(command: string, args: readonly string[], signal: AbortSignal, options: SpawnOptions) {
+  signal.throwIfAborted();
+  const child = spawn(command, args, options);
+  const stop = (): void => void child.kill();
+  signal.addEventListener('abort', stop);
+  await once(child, 'exit').finally(() => signal.removeEventListener('abort', stop));
+  signal.throwIfAborted();
+  return child.exitCode === 0;
+}
+
+/** Resolves to true if the command of the plugin succeeds within `timeout` milliseconds. */
+export function runPlugin(args: readonly string[], signal: AbortSignal, timeout: number): Promise<boolean> {
+  return runProcess('bin/kubectl-openstack', args, signal, { stdio: ['ignore', 'inherit', 'inherit'], timeout });
+}
+
+/** Resolves when the operator exits. Its output is appended to `operatorLog`. */
+export async function runOperatorProcess(args: readonly string[], signal: AbortSignal): Promise<void> {
+  await mkdir(dirname(operatorLog), { recursive: true });
+  const log = await open(operatorLog, 'a');
+  try {
+    await runProcess(process.execPath, ['src/main.ts', ...args], signal, { stdio: ['ignore', log.fd, log.fd] });
+  } finally {
+    await log.close();
+  }
+}
+
+export async function findFreePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
+}

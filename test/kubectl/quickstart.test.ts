@@ -1,0 +1,136 @@
+/** Runs the quickstart against a real API server with simulated nodes. Each test continues from the previous one. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { dirname } from 'node:path';
+import { afterAll, beforeAll, expect, it, onTestFailed, onTestFinished, vi } from 'vitest';
+import { startBareCluster, type BareCluster } from '../support/real-cluster.ts';
+
+const polling = { timeout: 600_000, interval: 500 };
+let cluster: BareCluster;
+let initialObjects: string;
+
+const kubectl = (args: string): string => cluster.runKubectl(...args.split(' '));
+const listObjects = (): string => kubectl('get namespaces,crds,clusterroles,clusterrolebindings -o name');
+const readLeader = (): string =>
+  kubectl('get lease openstack-operator -n openstack-operator -o jsonpath={.spec.holderIdentity}');
+
+/** Starts a command in its own process group, as a terminal does. */
+function start(line: string) {
+  const PATH = `${process.cwd()}/bin:${dirname(cluster.kubectl)}:${process.env['PATH']}`;
+  const env = { ...process.env, PATH, KUBECONFIG: cluster.kubeconfig };
+  const child = spawn('sh', ['-c', `exec ${line}`], { env, detached: true });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
+  const result = once(child, 'close').then(() => ({ code: child.exitCode, output }));
+  const hasExited = (): boolean => child.exitCode !== null || child.signalCode !== null;
+  const pressCtrlC = () => {
+    if (!hasExited()) process.kill(-child.pid!, 'SIGINT');
+    return result;
+  };
+  onTestFailed(() => console.log(`$ ${line}\n${output}`));
+  onTestFinished(async () => void (await pressCtrlC()));
+  const waitFor = async (pattern: RegExp): Promise<string> => {
+    await vi.waitUntil(() => pattern.test(output) || hasExited(), polling);
+    expect(output).toMatch(pattern);
+    return pattern.exec(output)![0];
+  };
+  return { result, pressCtrlC, waitFor };
+}
+
+const deploy = (flags = '--yes') => start(`npm run quickstart -- ${flags}`);
+const remove = (flags = '--yes') => start(`npm run quickstart:remove -- ${flags}`);
+const failure = (text: string) => ({ code: 1, output: expect.stringContaining(text) });
+
+async function expectRefusal(run: () => ReturnType<typeof start>, text: string): Promise<void> {
+  const before = listObjects();
+  expect(await run().result).toEqual(failure(text));
+  expect(listObjects()).toBe(before);
+}
+
+beforeAll(() => {
+  cluster = startBareCluster('test-quickstart', { nodes: 1 });
+  kubectl('create namespace openstack');
+  initialObjects = listObjects();
+});
+afterAll(() => cluster?.stop());
+
+it('changes nothing without a confirmation', () => expectRefusal(() => deploy('-n trial'), '--yes'));
+
+it('refuses an existing namespace', () => expectRefusal(deploy, 'Namespace/openstack\n'));
+
+it('neither adopts nor removes an existing CRD', async () => {
+  kubectl('create -f crds/memcacheds.yaml');
+  await expectRefusal(() => deploy('--yes -n trial'), 'CRDs (1)');
+  expect(await remove().result).toMatchObject({ code: 0 });
+  kubectl('delete -f crds/memcacheds.yaml');
+});
+
+it('installs no CRDs if a preflight check fails', async () => {
+  kubectl('taint nodes --all test:NoSchedule');
+  expect(await deploy('--yes -n trial').result).toEqual(failure('✕ Capacity'));
+  expect(listObjects()).not.toContain('openstack.k8s.io');
+  kubectl('taint nodes --all test-');
+});
+
+it('stops the operator on Ctrl+C during the deployment', async () => {
+  const run = deploy();
+  await run.waitFor(/MariaDB\/cloud/);
+  expect(await run.pressCtrlC()).toEqual(failure('quickstart:remove'));
+  expect(readLeader()).toBe('');
+});
+
+it('continues to a Ready cloud, restarts the operator and serves the web UI', async () => {
+  kubectl('create -n openstack -f samples/memcached.yaml');
+  const run = deploy();
+  const uiCommand = await run.waitFor(/kubectl openstack ui .*/);
+  const operatorPid = Number(readLeader().split('_').at(-2));
+  // New child processes must still use the confirmed context.
+  kubectl('config unset current-context');
+  process.kill(operatorPid);
+  await run.waitFor(/is restarting/);
+  await run.waitFor(/Running Job\/openstack-verify/);
+  kubectl(`config use-context ${cluster.name}`);
+  kubectl('wait -n trial oscp/cloud --for=condition=Ready --timeout=0');
+  expect(kubectl('get memcacheds -n openstack -o jsonpath={..finalizers}')).toBe('');
+
+  const link = await start(`${uiCommand} --yes --no-browser --port 0`).waitFor(/http:\S+/);
+  const cookie = (await fetch(link)).headers.get('Set-Cookie')!.split(';')[0]!;
+  const resources = await fetch(new URL('/api/v1/resources', link), { headers: { cookie } });
+  expect(await resources.text()).toContain('cloud-keystone');
+  for (const command of [deploy, remove]) await expectRefusal(command, readLeader());
+});
+
+it('fails if the verification fails, because simulated nodes run no OpenStack', async () => {
+  expect(await deploy('--yes --once').result).toEqual(failure('The verification failed'));
+  expect(readLeader()).toBe('');
+  expect(await start('kubectl openstack status -n trial').result).toEqual(failure('npm run quickstart'));
+});
+
+it('refuses both commands if the operator is installed, even without replicas', async () => {
+  kubectl('create deployment operator -n openstack --image=operator --replicas=0');
+  kubectl('label deployment operator -n openstack app.kubernetes.io/name=openstack-operator');
+  for (const command of [deploy, remove]) await expectRefusal(command, 'installed in the namespace openstack');
+  kubectl('delete deployment operator -n openstack');
+});
+
+it('removes nothing without a confirmation', () => expectRefusal(() => remove(''), '--yes'));
+
+it('keeps the finalizers of other controllers, and refuses to deploy during the removal', async () => {
+  const patch = 'patch oscp/cloud -n trial --type=json -p';
+  kubectl(`${patch} [{"op":"add","path":"/metadata/finalizers/-","value":"example.org/hold"}]`);
+  expect(await remove('--yes --timeout 10s').result).toEqual(failure('describe Namespace/trial'));
+  expect(kubectl('get oscp/cloud -n trial -o jsonpath={.metadata.finalizers}')).toBe('["example.org/hold"]');
+  await expectRefusal(deploy, 'partly deleted');
+  kubectl(`${patch} [{"op":"remove","path":"/metadata/finalizers"}]`);
+});
+
+it('removes the cloud, but keeps the CRDs while another namespace uses them', async () => {
+  expect(await remove().result).toEqual(failure('Memcached/openstack/memcached'));
+  expect(listObjects()).not.toContain('namespace/trial');
+  kubectl('delete -n openstack -f samples/memcached.yaml');
+});
+
+it('leaves the objects that the cluster had before', async () => {
+  expect(await remove().result).toMatchObject({ code: 0 });
+  expect(listObjects()).toBe(initialObjects);
+});
