@@ -10,7 +10,6 @@ import {
   openStackOperator,
   ENABLED_LABEL,
 } from '../src/machines/openstack/operator.ts';
-import { quickstartLabel } from '../src/cli/operator-health.ts';
 
 interface Entry {
   /** Describes which objects carry the annotation or label. */
@@ -213,12 +212,6 @@ export function renderAnnotationReference(kinds: readonly KindDefinition[]): str
           'Makes the node a [compute node](../configure/nodes.md). A compute node also needs the network label.',
         ],
         [code(`${API_GROUP}/network`), 'Node', '`<namespace>.<OVNNetwork name>`', 'Runs the OVN agents on the node.'],
-        [
-          code(quickstartLabel),
-          'Namespace, CRD, ClusterRole',
-          'Namespace of the cloud',
-          'Set by the [quickstart](../tutorials/quickstart.md) on the objects that it creates and can remove.',
-        ],
         [
           code(ENABLED_LABEL),
           'Namespace',

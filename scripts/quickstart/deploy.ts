@@ -15,6 +15,7 @@ import { UsageError } from '../../src/usage-error.ts';
 import {
   formatObjects,
   isOwned,
+  nameOf,
   readInstallation,
   readMetadata,
   requireNoOperator,
@@ -125,19 +126,13 @@ function buildOperatorArgs({ context, operatorFlags = '' }: DeployFlags, namespa
 
 /** Creates the objects and the sample. An existing cloud keeps its spec, and needs no preflight checks. */
 async function install(session: Session, objects: readonly InstallationObject[]): Promise<void> {
-  const { client, namespace, signal, operatorFlags = '' } = session;
-  const write = async ({ type, desired, live }: InstallationObject): Promise<void> => {
-    signal.throwIfAborted();
-    // Both requests fail instead of labeling an object that another client has created since the check.
-    if (live?.uid === undefined) await client.create(type, desired);
-    else await client.apply(type, { ...desired, metadata: { ...desired.metadata, uid: live.uid } });
-  };
+  const { client, namespace, operatorFlags = '' } = session;
   const sample = readManifests([samplePath])[0]!;
   const cloud = { ...sample, metadata: { ...sample.metadata, namespace } };
   const cloudType = kinds.find(({ type }) => type.kind === cloud.kind)!.type;
   const isNew = (await readMetadata(client, cloudType, cloud)) === undefined;
 
-  for (const object of objects) if (object.type === Builtin.Namespace) await write(object);
+  for (const object of objects) if (object.type === Builtin.Namespace) await writeObject(session, object);
   if (isNew) {
     printStep('Running the preflight checks');
     // The checks submit Pods in a dry run, which needs the namespace and its ServiceAccount.
@@ -148,12 +143,29 @@ async function install(session: Session, objects: readonly InstallationObject[])
       throw new Error('The preflight checks did not pass. Follow their remedies, and run the command again.');
   }
   printStep('Installing the CRDs');
-  for (const object of objects) if (object.type !== Builtin.Namespace) await write(object);
+  for (const object of objects) if (object.type !== Builtin.Namespace) await writeObject(session, object);
   for (const { type } of kinds)
     await waitUntil(`the API server serves ${type.plural}`, session, () => isFound(client.list(type, { namespace })));
   if (!isNew) return;
   printStep(`Applying ${samplePath}`);
   await client.apply(cloudType, cloud);
+}
+
+/** Creates or updates an object. Retries after a timeout, because a busy API server validates large CRDs slowly. */
+function writeObject(session: Session, object: InstallationObject): Promise<void> {
+  const { client, signal } = session;
+  const { type, desired } = object;
+  signal.throwIfAborted();
+  return waitUntil(`the API server accepts ${nameOf(object)}`, session, async () => {
+    const live = await readMetadata(client, type, desired);
+    if (live !== undefined && !isOwned({ ...object, live }))
+      throw new Error(`Another client has created ${nameOf(object)}. Run 'npm run quickstart:remove'.`);
+    const request =
+      live?.uid === undefined
+        ? client.create(type, desired)
+        : client.apply(type, { ...desired, metadata: { ...desired.metadata, uid: live.uid } });
+    return (await ignoreApiError(request, 'Timeout', 'AlreadyExists')) !== undefined;
+  });
 }
 
 /**
