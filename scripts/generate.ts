@@ -16,7 +16,7 @@ import { buildCrd } from '../src/codegen/crd.ts';
 import { buildImageAdmissionPolicy } from '../src/codegen/image-policy.ts';
 import { leaderElectionRules, operatorNamespaceRules, buildRbacRules, type PolicyRule } from '../src/codegen/rbac.ts';
 import { renderPortReference } from '../src/codegen/port-reference.ts';
-import { updateApiImageList, updateApiImageTable } from './service-images.ts';
+import { updateApiImageTable } from './service-images.ts';
 import { renderCrdReference } from '../src/codegen/crd-reference.ts';
 import { renderConditionReasonsPage } from '../src/codegen/condition-reasons.ts';
 import { kinds } from '../src/machines/index.ts';
@@ -127,11 +127,8 @@ files.set(
 );
 files.set('docs/reference/cli.md', await renderCliReference());
 files.set('docs/reference/ports.md', renderPortReference(kinds));
-for (const [path, update] of [
-  ['docs/reference/image-requirements.md', updateApiImageTable],
-  ['docs/installation/air-gapped.md', updateApiImageList],
-] as const)
-  files.set(path, update(readFileSync(path, 'utf8'), kinds));
+const imagePage = 'docs/reference/image-requirements.md';
+files.set(imagePage, updateApiImageTable(readFileSync(imagePage, 'utf8'), kinds));
 files.set('docs/reference/operator-flags.md', renderFlagReference(sandboxFlagGroups));
 files.set('docs/reference/metrics.md', renderMetricsReference(openStackOperator, systemClock));
 files.set('docs/reference/annotations.md', renderAnnotationReference(kinds));

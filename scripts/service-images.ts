@@ -10,9 +10,3 @@ export function updateApiImageTable(page: string, kinds: readonly KindDefinition
   const header = '| Service | API image | UID and GID | Port | WSGI module |\n| --- | --- | --- | --- | --- |\n';
   return page.replace(/(<!-- prettier-ignore-start -->\n).*?(<!--)/s, `$1${header}${rows.join('')}$2`);
 }
-
-/** Returns the text of docs/installation/air-gapped.md with its list of OpenStack API images regenerated. */
-export function updateApiImageList(page: string, kinds: readonly KindDefinition[]): string {
-  const images = kinds.filter(isOpenStackService).map(({ service }) => service.image);
-  return page.replace(/api_images=\(.*\)/, `api_images=(${images.join(' ')})`);
-}

@@ -68,8 +68,9 @@ clouds:
   release: ''
   # Registry and path of the OpenStack images.
   imagePrefix: quay.io/openstack.kolla
-  # Base distribution of the OpenStack images. Image tags have the form `RELEASE-DISTRO`.
-  distro: ubuntu-noble
+  # Base distribution of the OpenStack images: `ubuntu`, `debian` or `rocky`. The version in the image tag follows from
+  # the OpenStack release. Append `-aarch64` for Arm images.
+  distro: ubuntu
   # Images or image prefixes that are allowed in addition to `clouds.imagePrefix`. Include the registry in each entry.
   allowedImages: []
   # Name of the Secret for pulling the OpenStack images. The Secret must exist in the namespace of each control plane.

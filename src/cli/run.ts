@@ -16,6 +16,7 @@ import { addCompletionCommands } from './commands/completion.ts';
 import { graphCommand } from './commands/graph.ts';
 import { historyCommand } from './commands/history.ts';
 import { pauseCommand } from './commands/pause.ts';
+import { imagesCommand } from './commands/images.ts';
 import { planCommand } from './commands/plan/plan.ts';
 import { preflightCommand } from './commands/preflight/preflight.ts';
 import { resumeCommand } from './commands/resume.ts';
@@ -46,7 +47,7 @@ const commandGroups: Readonly<Record<string, readonly CommandDefinition[]>> = {
     verifyCommand,
     supportBundleCommand,
   ],
-  'Check before you apply:': [preflightCommand, planCommand],
+  'Check before you apply:': [preflightCommand, planCommand, imagesCommand],
   'Operate:': [
     shellCommand,
     cloudsYamlCommand,

@@ -20,7 +20,7 @@ describe('the chart renders the same objects as kustomize', () => {
       if (object.kind !== 'Deployment') continue;
       const { spec } = (object['spec'] as { template: { spec: PodSpec } }).template;
       const [container] = spec.containers;
-      const defaultFlags = ['--distro=ubuntu-noble', '--image-prefix=quay.io/openstack.kolla'];
+      const defaultFlags = ['--distro=ubuntu', '--image-prefix=quay.io/openstack.kolla'];
       // Remove the `NAMESPACE` variable and the arguments that use it, to match the chart. The kustomize manifests read
       // the namespace at run time, but Helm renders it into the arguments.
       container.args = [...container.args.filter((arg) => !arg.includes('$(NAMESPACE)')), ...args, ...defaultFlags];

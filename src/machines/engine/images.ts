@@ -23,6 +23,7 @@ export function observeWithImagePolicy(
   if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;
   const image = podTemplateImages(action.object).find(
     (each) =>
+      kind.operator.explainRejectedImage?.(each) !== undefined ||
       !isImageAllowed(each, scope.settings) && (managed.isPrivileged === true || !wasImageDeployed(kind, scope, each)),
   );
   if (image === undefined) return observation;
@@ -31,14 +32,14 @@ export function observeWithImagePolicy(
   const objectName = `${managed.type.kind}/${name}`;
   const createdOrUpdated = live === undefined ? 'created' : 'updated';
   const imageField = describeImageField(kind, scope, image);
-  const message =
-    `${objectName} cannot be ${createdOrUpdated}: its image ${image} is not in the operator's list of allowed images (--allowed-images: ${listAllowedImages(scope.settings)}). ` +
+  const cause = kind.operator.explainRejectedImage?.(image) ??
+    `its image ${image} is not in the operator's list of allowed images (--allowed-images: ${listAllowedImages(scope.settings)}). ` +
     `Set ${imageField} to an allowed image, or add the image to the operator's --allowed-images flag`;
   const involvedObject = { kind: managed.type.kind, name };
   return withhold(observation, {
     health: 'blocked',
     reason: 'ImageNotAllowed',
-    message,
+    message: `${objectName} cannot be ${createdOrUpdated}: ${cause}`,
     involvedObject,
     stalled: true,
   });

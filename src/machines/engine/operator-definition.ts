@@ -10,7 +10,7 @@ export interface OperatorConfig {
   readonly imagePrefix: string;
   /** Additional image prefixes that are allowed to run. Each includes its registry. */
   readonly allowedImages: readonly string[];
-  /** The Linux distribution of the default images, such as `ubuntu-noble`. Kinds can use it in image tags. */
+  /** The Linux distribution of the default images, such as `ubuntu`. Kinds can use it in image tags. */
   readonly distro: string;
   /** The release of the application for new custom resources. If undefined, the kind selects a release. */
   readonly release: string | undefined;
@@ -63,6 +63,8 @@ export interface OperatorDeclaration<Annotations> {
   readonly impacts?: Readonly<Record<string, Impact>>;
   /** Returns the release that an image contains, or undefined if it is unknown. The web UI shows it. */
   readonly releaseOfImage?: (image: string) => string | undefined;
+  /** Explains why no Pod may use an image, whatever the allow list contains. Returns undefined for all other images. */
+  readonly explainRejectedImage?: (image: string) => string | undefined;
   /** Explains why a custom resource is paused. Returns undefined if a user paused it. */
   readonly explainPause?: (scope: PauseContext) => PauseCause | undefined;
 }

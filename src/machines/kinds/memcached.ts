@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { imagePinsField } from '../openstack/pods/image-tags.ts';
 import { Builtin } from '../../kube/object.ts';
 import { Label } from '../engine/annotations.ts';
 import { shortKeyID } from '../engine/certificates.ts';
@@ -35,6 +36,7 @@ const spec = z.strictObject({
       'Number of Memcached Pods. Must be 0 or 1, because Memcached servers do not share their data. Defaults to 1.',
     ),
   image: imageField,
+  imagePins: imagePinsField,
   release: releaseField,
   ...schedulingFields,
   ...serviceMetadataFields,

@@ -4,6 +4,7 @@ import { certificateSecrets } from '../tls/certificate-secrets.ts';
 import { secretEncodings } from './config/secret-encodings.ts';
 import { describeRestore } from './database/restore-state.ts';
 import { jobOutputPatterns } from './job-outputs.ts';
+import { explainMissingPin } from './pods/image-tags.ts';
 import { runbook } from './runbook/runbook.ts';
 import { releaseInImageTag } from './upgrade/releases.ts';
 
@@ -54,7 +55,7 @@ export const openStackOperator = defineOperator({
   application: 'OpenStack',
   group: API_GROUP,
   version: API_VERSION,
-  settings: { imagePrefix: 'quay.io/openstack.kolla', distro: 'ubuntu-noble' },
+  settings: { imagePrefix: 'quay.io/openstack.kolla', distro: 'ubuntu' },
   annotations,
   annotationFormats: [
     [
@@ -102,6 +103,7 @@ export const openStackOperator = defineOperator({
     },
   },
   releaseOfImage: releaseInImageTag,
+  explainRejectedImage: explainMissingPin,
   explainPause: (scope) => {
     const { metadata, spec }: StoredResource<{ mariadbRef: string }> = scope.cr;
     const name = metadata.annotations?.[annotations.restore];

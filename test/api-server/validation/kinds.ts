@@ -26,6 +26,7 @@ import {
 import { cloudMetadataCases } from './scheduling.ts';
 import {
   certificateOptionCases,
+  imagePinCases,
   issuerRefCases,
   withImmutabilityCases,
   networkPolicyCases,
@@ -302,6 +303,12 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
     minimal: { ovnNetwork: {} },
     fields: {
       release: releaseFieldCases,
+      imagePins: withInvalidCases(imagePinCases, {
+        description: 'a release without an image pin',
+        spec: { release: '2026.2', imagePins: [{ release: '2026.1', tag: '2026.1-a' }] },
+        field: 'spec',
+        expectedError: celRuleMatching('self.imagePins'),
+      }),
       ...cloudMetadataCases,
       backupBeforeUpgrade: objectFieldCases('backupBeforeUpgrade', {
         maxAgeMinutes: integerFieldCases('backupBeforeUpgrade.maxAgeMinutes', 10_080, 1),

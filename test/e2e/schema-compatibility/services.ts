@@ -196,7 +196,7 @@ const neutron: SchemaTestService = {
       `[ml2]\ntype_drivers = geneve\ntenant_network_types = geneve\nmechanism_drivers = openvswitch\nextension_drivers = port_security,qos\n` +
       `[ml2_type_geneve]\nvni_ranges = 1:1000\nmax_header_size = 38\n`,
   }),
-  sync: [[`${bin}/neutron-db-manage`, ...neutronConf, 'upgrade', 'heads']],
+  sync: [[`${bin}/neutron-db-manage`, '--subproject', 'neutron', ...neutronConf, 'upgrade', 'heads']],
   write: async (request, name) => {
     const create = async (resource: string, fields: object): Promise<string> => {
       const [plural, singular] = [`${resource}s`, resource.replaceAll('-', '_')];

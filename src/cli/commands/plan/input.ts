@@ -22,7 +22,12 @@ export function filesOption(flags: string, description: string): Option {
 export const operatorFlagsOption = new Option(
   '--operator-flags <flags>',
   "Flags of the operator, such as '--allow-privileged --allowed-images=example.org/kolla'. Defaults to the flags of the running operator.",
-).argParser((text) => operatorConfigFromFlags(parseOperatorFlags(text.split(/\s+/).filter(Boolean))));
+).argParser(parseOperatorConfig);
+
+/** Parses the value of `--operator-flags`. */
+export function parseOperatorConfig(text: string): OperatorConfig {
+  return operatorConfigFromFlags(parseOperatorFlags(text.split(/\s+/).filter(Boolean)));
+}
 
 /** Reads the objects in the files. The name `-` is standard input. */
 export function readManifests(files: readonly string[]): KubeObject[] {

@@ -166,7 +166,7 @@ export const commonRunbook = (group: string): Runbook => ({
   ImageNotAllowed: {
     requiresUserAction: true,
     description:
-      "The image is not in the operator's list of allowed images. Use an allowed image, or ask the operator's administrator to add this image to `--allowed-images`.",
+      "The image is not in the operator's list of allowed images. Use an allowed image, or ask the operator's administrator to add this image to `--allowed-images`. If the message reports a missing pin, add that pin instead.",
     commands: [editSpecCommand],
     docsPage: 'secure/restrict-images.md',
   },

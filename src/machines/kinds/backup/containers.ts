@@ -3,8 +3,7 @@
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { archiveCommand, baseContainer, workDirectory } from '../../openstack/backup/archive.ts';
-import { kollaImage } from '../../openstack/pods/images.ts';
-import { releaseForNewResources, specRelease } from '../../openstack/upgrade/releases.ts';
+import { backupImages } from '../../openstack/backup/images.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerMount, ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { userSecret } from '../../resources/data/secret.ts';
@@ -45,26 +44,23 @@ export function jobWithTimeout<Spec extends CommonSpec>(
   return { ...job, observe };
 }
 
-function releaseOf(scope: Scope, kind: string): string | undefined {
-  return specRelease(scope.getCustomResource(kind, componentName(scope, kind.toLowerCase())));
+function imagesOf(scope: Scope) {
+  const glance = scope.getCustomResource('Glance', componentName(scope, 'glance'));
+  return backupImages(scope.settings, getMariaDB(scope), glance);
 }
 
-/**
- * Returns a container that runs one command of `archive.py`. It uses Kolla's Glance image, which includes the S3 client
- * boto3. It ignores a custom image in the Glance spec, because that image would get access to the data of all services.
- */
+/** Returns a container that runs one command of `archive.py`. */
 export function archiveContainer(
   scope: Scope,
   command: 'upload' | 'verify' | 'prune' | 'check' | 'download',
   backup: object,
   keySecretName?: string,
 ): ContainerOptions {
-  const release = releaseOf(scope, 'Glance') ?? releaseOf(scope, 'MariaDB') ?? releaseForNewResources(scope);
   const request = { controlPlane: scope.cr.spec.controlPlaneRef, ...backup };
   return {
     ...baseContainer(getMariaDB(scope), scope.cr.spec),
     ...archiveCommand(command, request, getStorage(scope), keySecretName),
-    image: kollaImage(scope, 'glance-api', release),
+    image: imagesOf(scope).archive,
   };
 }
 
@@ -81,12 +77,11 @@ export function databaseContainer(
     mounts = [],
   }: { readonly env?: Record<string, string>; readonly mounts?: readonly ContainerMount[] } = {},
 ): ContainerOptions {
-  const release = releaseOf(scope, 'MariaDB') ?? releaseForNewResources(scope);
   const secret = componentName(scope, 'mariadb', 'config');
   return {
     ...baseContainer(getMariaDB(scope), scope.cr.spec),
     name,
-    image: getMariaDB(scope)?.spec?.image ?? kollaImage(scope, 'mariadb-server', release),
+    image: imagesOf(scope).database,
     command: ['bash', '-c', script, name, '--defaults-file=/etc/database/admin.cnf', '--ssl-ca=/etc/database/ca.crt'],
     servers: [serviceAddress(scope, componentName(scope, 'mariadb'), 3306)],
     env: { WORK: workDirectory, ...env },

@@ -152,11 +152,12 @@ export function defineComponents(
         const ownSettings = getSection(scope.cr.spec);
         if (ownSettings === undefined) return undefined;
         const configured = withCloudPodSettings(scope.cr.spec, ownSettings);
-        const { deletionPolicy, ceph, housekeeping } = scope.cr.spec;
+        const { deletionPolicy, ceph, housekeeping, imagePins } = scope.cr.spec;
         return omitUndefined({
           // An optional service defaults to `Retain`, because removing its section from the spec deletes the service.
           // The control plane's policy applies to it only when the whole control plane is deleted.
           deletionPolicy: isOptionalService ? 'Retain' : deletionPolicy,
+          imagePins,
           ...securityFields(scope, shape),
           ...(configured.rbd && ceph && { ceph }),
           ...referenceFields(scope, referenced),

@@ -3,6 +3,7 @@ import type { KindDefinition } from '../../engine/kind.ts';
 import { clusterEnabledFields } from '../../openstack/service/availability.ts';
 import { cephClusterField } from '../../openstack/ceph/spec.ts';
 import { leastPrivilegeDescription, leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
+import { imagePinsField } from '../../openstack/pods/image-tags.ts';
 import { housekeepingField, type HousekeepingSpec } from '../../openstack/service/housekeeping.ts';
 import type { MessagingSpec } from '../../openstack/service/messaging.ts';
 import { defaultRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
@@ -68,6 +69,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
   release: releaseField.describe(
     `OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (${defaultRelease} unless the operator runs with the --release flag).`,
   ),
+  imagePins: imagePinsField,
   backupBeforeUpgrade: z
     .strictObject({
       maxAgeMinutes: z
@@ -136,6 +138,7 @@ const inheritedFields = [
   'tls',
   'nodeGroups',
   'ceph',
+  'imagePins',
 ];
 
 /**

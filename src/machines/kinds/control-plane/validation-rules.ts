@@ -54,6 +54,11 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
     message:
       'ovnNetwork and neutron.ovnRef must not both be set, because Neutron uses only one OVN deployment. Remove one of them',
   },
+  {
+    rule: '!has(self.release) || !has(self.imagePins) || self.imagePins.size() == 0 || self.imagePins.exists(pin, pin.release == self.release)',
+    message:
+      'imagePins must have an entry for spec.release. Add one, and keep the entries of the releases that are still in use',
+  },
   ...nodeGroupValidationRules,
 ];
 

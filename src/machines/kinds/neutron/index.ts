@@ -153,6 +153,10 @@ export const neutron = defineOpenStackService({
       expand: ['neutron-db-manage', 'upgrade', '--expand'],
       contract: ['neutron-db-manage', 'upgrade', '--contract'],
     },
+    // Without `--subproject`, the command also migrates every plugin that is installed in the image.
+    container: ({ cr }, { command }) =>
+      hasExternalPlugin(cr.spec) ? {} : { command: command.toSpliced(1, 0, '--subproject', 'neutron') },
+    otherInputs: (spec) => (hasExternalPlugin(spec) ? { subprojects: 'all' } : {}),
     rollback: 'supported',
   },
   secrets: [
@@ -214,6 +218,20 @@ export const neutron = defineOpenStackService({
     },
   },
 });
+
+/** The service plugins whose tables belong to Neutron's own schema. Source: its entry points `neutron.service_plugins`. */
+const builtInPlugins = new Set(
+  `auto_allocate conntrack_helper evpn flavors local_ip log metering ndp_proxy network_ip_availability
+  network_segment_range ovn-bgp ovn-router placement port_forwarding pvlan qos revisions router segments tag timestamp
+  trunk`.split(/\s+/),
+);
+
+/** Returns true if `extraConfig` may enable a service plugin of another project, such as VPNaaS. */
+function hasExternalPlugin({ extraConfig = [] }: Spec): boolean {
+  return extraConfig
+    .filter(({ key }) => key === 'service_plugins')
+    .some(({ value }) => value === undefined || value.match(/[\w.-]+/g)?.some((name) => !builtInPlugins.has(name)));
+}
 
 function checkOvnAddresses(scope: RenderContext<Spec>): UndeterminedState | undefined {
   const { northboundDBAddresses, southboundDBAddresses } = getOvnConnectionInfo(scope);

@@ -35,6 +35,23 @@ describe('Neutron', () => {
     expect(periodSeconds * failureThreshold).toBeGreaterThan(120);
   });
 
+  it('migrates the schemas of other projects only after one of their plugins is enabled', async () => {
+    const { cloud, waitForReady, createdJobs } = await startNeutron();
+    const command = () => cloud.get(Builtin.Job, 'neutron-db-sync')?.spec?.template.spec?.containers[0]?.command;
+    const enable = async (value: string) => {
+      const extraConfig = [{ file: 'neutron.conf', section: 'DEFAULT', key: 'service_plugins', value }];
+      await cloud.apply('Neutron', 'neutron', { extraConfig });
+      expect(await waitForReady()).toBe(true);
+    };
+    expect(command()?.join(' ')).toContain('neutron-db-manage --subproject neutron ');
+    createdJobs.length = 0;
+    await enable('ovn-router, log');
+    expect(createdJobs).not.toContain('neutron-db-sync');
+    await enable('ovn-router,ovn-vpnaas');
+    expect(createdJobs).toContain('neutron-db-sync');
+    expect(command()).not.toContain('--subproject');
+  });
+
   it('resynchronizes its networks to OVN only after OVN has lost its volume', async () => {
     const { cloud, waitForReady, createdJobs } = await startNeutron();
     await cloud.clock.advance(60_000);

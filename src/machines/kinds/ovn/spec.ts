@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { imagePinsField } from '../../openstack/pods/image-tags.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { nodePriorityClassField, nodeRolloutField } from '../../openstack/nodes/node-rollout.ts';
 import {
@@ -31,6 +32,7 @@ const databaseReplicasField = (databaseName: string) =>
 /** The spec of an OVNNetwork. */
 export const ovnNetworkSpecSchema = z.strictObject({
   image: imageField,
+  imagePins: imagePinsField,
   release: releaseField,
   ...schedulingFields,
   ...serviceMetadataFields,

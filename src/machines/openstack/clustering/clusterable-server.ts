@@ -1,5 +1,6 @@
 /** The parts that MariaDB, RabbitMQ and the OVN databases share. Each runs as a single server or as a cluster. */
 import * as z from 'zod';
+import { imagePinsField } from '../pods/image-tags.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { podAntiAffinityFor, restrictedPodSpec, withAffinity } from '../../resources/pods/pod-spec.ts';
@@ -16,6 +17,7 @@ import { schedulingFields, serviceMetadataFields, storageField, storageRules } f
 export const clusterableServerFields = {
   replicas: replicasField(5),
   image: imageField,
+  imagePins: imagePinsField,
   release: releaseField,
   ...schedulingFields,
   ...serviceMetadataFields,

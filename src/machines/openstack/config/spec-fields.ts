@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { imagePinsField } from '../pods/image-tags.ts';
 import { leastPrivilegeField } from '../credentials/least-privilege.ts';
 import { apiWorkersField } from '../service/api-workers.ts';
 import { availabilityField } from '../service/availability.ts';
@@ -348,6 +349,7 @@ export const commonServiceFields = {
   replicas: replicasField(),
   apiWorkers: apiWorkersField,
   image: imageField,
+  imagePins: imagePinsField,
   release: releaseField,
   ...schedulingFields,
   ...serviceMetadataFields,

@@ -56,6 +56,8 @@ export interface SchemaMigrationOptions<Spec> {
    */
   readonly container: (scope: RenderContext<Spec>, phase?: MigrationPhase) => Omit<ContainerOptions, 'name' | 'image'>;
   readonly rollback: RollbackSupport;
+  /** Returns the inputs of the db-sync Job other than the image and the database. A change reruns the Job. */
+  readonly otherInputs?: ((spec: Spec) => JobInputs) | undefined;
   /** The databases of the service. Defaults to one database that is named after it. */
   readonly baseNames?: readonly string[] | undefined;
   /** Returns the service's `*-status` command, whose `upgrade check` runs before an upgrade. */
@@ -95,7 +97,7 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
     isMigration: true,
     inputs: (scope) => {
       const inputs = migrationJobInputs(scope, id, options.image(scope));
-      return isBlocked(inputs) ? inputs : (findBlocker(scope, options) ?? inputs);
+      return isBlocked(inputs) ? inputs : (findBlocker(scope, options) ?? { ...inputs, ...options.otherInputs?.(scope.cr.spec) });
     },
     container: (scope) => {
       const isSameRelease = !isUpgrade(scope);

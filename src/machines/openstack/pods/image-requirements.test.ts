@@ -179,15 +179,6 @@ describe('every Pod of every kind', () => {
     expect(actual.toSorted()).toEqual(expected.toSorted());
   });
 
-  it('uses an image that the air-gapped installation guide lists', async () => {
-    const guide = await readFile('docs/installation/air-gapped.md', 'utf8');
-    const list = /api_images=\((.*)\)\s+for name in \S+([^;]+);/.exec(guide)?.slice(1).join(' ') ?? '';
-    const rows = (await readFile('docs/reference/image-requirements.md', 'utf8')).matchAll(/^\| `([a-z-]+)` +\|/gm);
-    expect(new Set(list.match(/[a-z-]+/g))).toEqual(
-      new Set([...Array.from(rows, ([, image]) => image), ...services.map(({ image }) => image)]),
-    );
-  });
-
   // detects-mutation: db-sync-without-config
   it('references only files under /etc that are mounted or part of the image', async () => {
     const requirementsDoc = await readFile('docs/reference/image-requirements.md', 'utf8');

@@ -1,8 +1,9 @@
 import type { CelValidationRule } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { desiredRelease, dependencyRelease, versionInImageTag, type ImageSpec } from '../upgrade/releases.ts';
+import { resolveImage } from './image-tags.ts';
 
-/** Returns `spec.image` if it is set, and otherwise the Kolla image `<prefix>/<name>:<release>-<distro>`. */
+/** Returns `spec.image` if it is set, and otherwise the Kolla image of the desired release. */
 export function imageFor<Spec extends ImageSpec>(scope: RenderContext<Spec>, name: string): string {
   return scope.cr.spec.image ?? kollaImage(scope, name, desiredRelease(scope));
 }
@@ -13,12 +14,12 @@ export function imageFor<Spec extends ImageSpec>(scope: RenderContext<Spec>, nam
  */
 export function dependencyImage<Spec>(scope: RenderContext<Spec>, dependency: string, name: string): string {
   const { object } = scope.dependency(dependency);
-  return object?.spec?.image ?? kollaImage(scope, name, dependencyRelease(scope, dependency));
+  return object?.spec?.image ?? resolveImage(scope.settings, object?.spec, name, dependencyRelease(scope, dependency));
 }
 
-/** Returns the Kolla image `<prefix>/<name>:<release>-<distro>`. */
-export function kollaImage<Spec>({ settings }: RenderContext<Spec>, name: string, release: string): string {
-  return `${settings.imagePrefix}/${name}:${release}-${settings.distro}`;
+/** Returns the Kolla image of a release, with the pins of the custom resource. */
+export function kollaImage<Spec extends ImageSpec>({ settings, cr }: RenderContext<Spec>, name: string, release: string): string {
+  return resolveImage(settings, cr.spec, name, release);
 }
 
 /**
@@ -56,7 +57,7 @@ export function imageTagRequiredRules(base: string): readonly CelValidationRule[
   return [
     {
       rule: `!has(self.image) || !self.image.matches('(^|/)${base}(:[^/@]*)?@')`,
-      message: `image must use a tag instead of a digest, because the operator reuses the tag of the ${base} image to pull the other images of this service`,
+      message: `image must use a tag instead of a digest, because the operator reuses the tag of the ${base} image to pull the other images of this service. To use digests, set spec.imagePins instead`,
     },
   ];
 }

@@ -98,7 +98,7 @@ interface ApiOptions<Spec> extends ApiEndpoint, WorkloadContainerOptions<Spec>, 
   };
 }
 
-interface DatabaseOptions<Spec> {
+interface DatabaseOptions<Spec> extends Pick<SchemaMigrationOptions<Spec>, 'otherInputs'> {
   /** The configuration section with the `connection` option. Defaults to `database`. */
   readonly section?: string;
   /** The command that creates or upgrades the schema. */
@@ -312,10 +312,11 @@ function serviceContainer(
 }
 
 function schemaMigration(options: Options): SchemaMigrationOptions<BaseServiceSpec> {
-  const { sync, phases, statusCommand, rollback, container } = options.database;
+  const { sync, phases, statusCommand, rollback, container, otherInputs } = options.database;
   return {
     image: (scope) => imageFor(scope, options.image),
     rollback,
+    otherInputs,
     statusCommand: (scope) => [
       ...(statusCommand?.(scope) ?? [kollaVenvBinary(`${options.kind.toLowerCase()}-status`)]),
       ...configArguments(options),

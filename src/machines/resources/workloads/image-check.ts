@@ -8,6 +8,7 @@ import { Builtin, type Workload } from '../../../kube/object.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { withHold } from '../../engine/holds.ts';
+import { podTemplateImages } from '../../engine/images.ts';
 import type { ReconcilePlan } from '../../engine/kind.ts';
 import { expandInstances, unneeded, type Hold, type ManagedResource } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
@@ -23,7 +24,7 @@ const pullFailures = new Set(['ErrImagePull', 'ImagePullBackOff', 'InvalidImageN
 const cordonToleration = { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' } as const;
 const nobodyUid = 65_534;
 
-type CheckedSpec = PodScheduling & { readonly image?: string | undefined };
+type CheckedSpec = PodScheduling & { readonly image?: string | undefined; readonly imagePins?: unknown };
 
 /** A Job that cannot be undone, and so waits for the check. It runs before the workloads and proves its own image. */
 interface Migration<Spec> {
@@ -88,8 +89,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
   };
   const listWaiting = cachedPerContext((scope: RenderContext<Spec>) =>
     listCandidates(scope).filter(({ resource, live, image, isHealthy }) => {
-      // Returning to the image of the last rollout is a revert or a repair of drift.
-      if (isSameImage(image, workloadImage(live)) || scope.checkpoint.completed[resource.id] === image) return false;
+      if (!needsNewImage(scope, resource, live, image)) return false;
       if (!isProvisioned(scope.checkpoint, scope.cr) || isCheckSkipped(scope, 'image')) return false;
       const { health, changeHold, isUnneeded } = resource.observe(scope);
       if (isUnneeded === true || changeHold?.stalled === true) return false;
@@ -105,7 +105,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
     if (action.type !== managed.type || !isWaiting) return undefined;
     const { completed, message, involvedObject } = job.observe(scope);
     if (completed) return undefined;
-    const field = scope.cr.spec.image === undefined ? 'release' : 'image';
+    const field = (['image', 'imagePins'] as const).find((name) => scope.cr.spec[name] !== undefined) ?? 'release';
     if (hasFailed(scope)) return { ...reportHeldChange(scope, 'image', field, message), involvedObject };
     const waiting = `${managed.type.kind}/${managed.name(scope)} is waiting for Job/${job.name(scope)} to pull the new images`;
     return { health: 'progressing', reason: 'Waiting', message: waiting, requeueAt: scope.now + 15_000 };
@@ -118,6 +118,18 @@ function defineImageCheck<Spec extends CheckedSpec>(
     return { ...observation, checkpointPatch: { ...observation.checkpointPatch, jobOutputs: { [id]: failure } } };
   };
   return { hold, job: { ...optional, observe } };
+}
+
+/** `image` is the desired image of the workload's first container. */
+function needsNewImage<Spec>(scope: RenderContext<Spec>, resource: ManagedResource<Spec>, live: Workload, image: string): boolean {
+  const [current, completed] = [workloadImage(live), scope.checkpoint.completed[resource.id]];
+  // Unlike a tag, the digest of another container can change alone.
+  if (image === current)
+    return image.includes('@') && resource.podImages?.(scope)?.some((each) => !podTemplateImages(live).includes(each)) === true;
+  // Returning to the image of the last rollout is a revert or a repair of drift.
+  if (image === completed) return false;
+  // Removing a digest that the operator has rolled out is a change, because the registry may lack the tag.
+  return current === completed || !isSameImage(image, current);
 }
 
 /** A DaemonSet counts as healthy if any Pod is ready, because a large cloud always has a broken node. */

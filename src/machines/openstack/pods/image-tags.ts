@@ -1,0 +1,95 @@
+/** Selects the tag and the digest of a Kolla image, from `spec.imagePins` or from `--distro` (ADR 76). */
+
+import * as z from 'zod';
+import type { OperatorConfig } from '../../engine/operator-definition.ts';
+import { celValidations, patternStringField } from '../../resources/field-validation.ts';
+import { supportedReleases } from '../upgrade/releases.ts';
+
+const imageNamePattern = /^[a-z][-a-z0-9]{0,62}$/;
+
+const imagePin = z.strictObject({
+  release: patternStringField(6, /^[0-9]{4}[.][0-9]$/, 'release must be an OpenStack release, such as "2026.1"').describe('OpenStack release that this entry applies to.'),
+  tag: patternStringField(
+    64,
+    /^[0-9]{4}[.][0-9]([-_.][-A-Za-z0-9_.]+)?$/,
+    'tag must be an image tag that starts with the OpenStack release, such as 2026.1-ubuntu-noble-20261201',
+  ).describe(
+    'Tag of all images of the release. Must start with the release, such as 2026.1-ubuntu-noble-20261201.',
+  ),
+  digests: z
+    .record(
+      z.string().max(63).regex(imageNamePattern),
+      patternStringField(71, /^sha256:[0-9a-f]{64}$/, 'a digest must be sha256: followed by 64 hexadecimal digits'),
+    )
+    .optional()
+    .meta({
+      description:
+        'Digests by image name, such as nova-api. If set, it must include every image of this release that is in use.',
+      maxProperties: 64,
+      ...celValidations({
+        rule: `self.all(key, key.matches(r'${imageNamePattern.source}'))`,
+        message: 'each key must be an image name without a registry or a tag, such as nova-api',
+      }),
+    }),
+}).meta(celValidations({
+  rule: "(':' + self.tag).contains(':' + self.release)",
+  message: 'tag must start with the release of its entry, because the operator reads the release of a Pod from its image tag',
+}));
+
+export const imagePinsField = z
+  .array(imagePin)
+  .max(8)
+  .optional()
+  .meta({
+    description:
+      "Builds of the images under the operator's --image-prefix, with one entry for each OpenStack release in use. If the list is not empty, the operator holds any change that needs an image without a pin. The field image takes precedence. Defaults to the tags that Kolla publishes.",
+    'x-kubernetes-list-type': 'map',
+    'x-kubernetes-list-map-keys': ['release'],
+  });
+
+export interface ImagePinsSpec {
+  readonly imagePins?: z.output<typeof imagePinsField>;
+}
+
+/**
+ * Returns the reference of a Kolla image, as `<prefix>/<name>:<tag>[@<digest>]`. If `spec` has pins, but none for this
+ * image, the result is a placeholder that `explainMissingPin` keeps out of every Pod template.
+ */
+export function resolveImage(
+  { imagePrefix, distro }: OperatorConfig,
+  spec: object | undefined,
+  name: string,
+  release: string,
+): string {
+  const { imagePins = [] }: ImagePinsSpec = spec ?? {};
+  const repository = `${imagePrefix}/${name}`;
+  if (imagePins.length === 0) return `${repository}:${release}-${resolveDistro(distro, release)}`;
+  const pin = imagePins.find((each) => each.release === release);
+  if (pin !== undefined && pin.digests === undefined) return `${repository}:${pin.tag}`;
+  const digest = pin?.digests?.[name];
+  return pin && digest ? `${repository}:${pin.tag}@${digest}` : `${repository}:${release}-pin-missing`;
+}
+
+/** Returns the cause and the remedy if `image` is the placeholder of `resolveImage`. */
+export function explainMissingPin(image: string): string | undefined {
+  const [, name, release] = /\/([^/:]+):([0-9.]+)-pin-missing$/.exec(image) ?? [];
+  return (
+    name &&
+    `spec.imagePins has no pin for the image ${name} of release ${release}. Add an entry for that release, or add ${name} to the digests of that entry`
+  );
+}
+
+/**
+ * Returns the part of Kolla's tag that follows the release. A base that Kolla has used, such as `debian-bookworm`,
+ * stands for its family. Any other value is the suffix of a custom build, and is returned unchanged.
+ */
+function resolveDistro(distro: string, release: string): string {
+  const base = distro.replace(/-aarch64$/, '');
+  const [family] = base.split('-');
+  const bases = Object.entries(supportedReleases).flatMap(([since, { baseDistros = [] }]) =>
+    baseDistros.filter((name) => name.startsWith(`${family}-`)).map((name) => ({ since, name })),
+  );
+  if (base !== family && !bases.some(({ name }) => name === base)) return distro;
+  const current = bases.findLast(({ since }) => since <= release) ?? bases[0];
+  return distro.replace(base, current?.name ?? base);
+}
