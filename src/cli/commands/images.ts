@@ -27,9 +27,18 @@ export const imagesCommand: CommandDefinition<Flags> = {
     "Deploy the manifests in a simulated cluster, and print one image per line. The list includes the images of Jobs, node agents, backups and the Pods of this plugin. It does not include the operator's own image.\n\n" +
     'The command needs no cluster and no registry.',
   options: [
-    filesOption('-f, --filename <file>', 'Manifests of the cloud, or - for standard input. Can be repeated.').makeOptionMandatory(),
-    filesOption('--from <file>', 'Manifests before an upgrade. Adds their images, and the images that run only during the upgrade.'),
-    new Option('--operator-flags <flags>', "Flags of the operator, such as '--distro=debian --image-prefix=example.org/kolla'").argParser(parseOperatorConfig),
+    filesOption(
+      '-f, --filename <file>',
+      'Manifests of the cloud, or - for standard input. Can be repeated.',
+    ).makeOptionMandatory(),
+    filesOption(
+      '--from <file>',
+      'Manifests before an upgrade. Adds their images, and the images that run only during the upgrade.',
+    ),
+    new Option(
+      '--operator-flags <flags>',
+      "Flags of the operator, such as '--distro=debian --image-prefix=example.org/kolla'",
+    ).argParser(parseOperatorConfig),
   ],
   examples: {
     'List the images of a new cloud': 'images -f cloud.yaml',
@@ -104,6 +113,12 @@ function listBackupImages(simulation: Simulation): string[] {
   return [...objects.values()]
     .filter(({ kind }) => kind === 'OpenStackControlPlane')
     .flatMap(({ metadata: { name } }) =>
-      Object.values(backupImages(simulation.copy.settings, objects.get(`MariaDB/${name}-mariadb`), objects.get(`Glance/${name}-glance`))),
+      Object.values(
+        backupImages(
+          simulation.copy.settings,
+          objects.get(`MariaDB/${name}-mariadb`),
+          objects.get(`Glance/${name}-glance`),
+        ),
+      ),
     );
 }

@@ -24,7 +24,8 @@ export function observeWithImagePolicy(
   const image = podTemplateImages(action.object).find(
     (each) =>
       kind.operator.explainRejectedImage?.(each) !== undefined ||
-      !isImageAllowed(each, scope.settings) && (managed.isPrivileged === true || !wasImageDeployed(kind, scope, each)),
+      (!isImageAllowed(each, scope.settings) &&
+        (managed.isPrivileged === true || !wasImageDeployed(kind, scope, each))),
   );
   if (image === undefined) return observation;
   const name = managed.name(scope);
@@ -32,9 +33,10 @@ export function observeWithImagePolicy(
   const objectName = `${managed.type.kind}/${name}`;
   const createdOrUpdated = live === undefined ? 'created' : 'updated';
   const imageField = describeImageField(kind, scope, image);
-  const cause = kind.operator.explainRejectedImage?.(image) ??
+  const cause =
+    kind.operator.explainRejectedImage?.(image) ??
     `its image ${image} is not in the operator's list of allowed images (--allowed-images: ${listAllowedImages(scope.settings)}). ` +
-    `Set ${imageField} to an allowed image, or add the image to the operator's --allowed-images flag`;
+      `Set ${imageField} to an allowed image, or add the image to the operator's --allowed-images flag`;
   const involvedObject = { kind: managed.type.kind, name };
   return withhold(observation, {
     health: 'blocked',

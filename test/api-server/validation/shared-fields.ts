@@ -286,7 +286,10 @@ export function multiImageFieldCases(base: string): FieldValidationCases {
 
 const pin = { path: 'imagePins[0]', toSpec: (value: unknown) => ({ imagePins: [value] }) };
 const pinOf = (release: string) => ({ release, tag: release });
-const pinField = (name: string) => ({ path: `${pin.path}.${name}`, toSpec: (value: unknown) => pin.toSpec({ ...pinOf('2026.1'), [name]: value }) });
+const pinField = (name: string) => ({
+  path: `${pin.path}.${name}`,
+  toSpec: (value: unknown) => pin.toSpec({ ...pinOf('2026.1'), [name]: value }),
+});
 const [pinRelease, pinTag, pinDigests] = [pinField('release'), pinField('tag'), pinField('digests')];
 const pinDigest = { path: `${pinDigests.path}.httpd`, toSpec: (httpd: unknown) => pinDigests.toSpec({ httpd }) };
 const numberedDigests = (length: number) => Object.fromEntries(Array.from({ length }, (_, i) => [`a${i}`, digest]));
@@ -294,11 +297,17 @@ const numberedDigests = (length: number) => Object.fromEntries(Array.from({ leng
 export const imagePinCases: FieldValidationCases = {
   invalid: [
     invalidValueCase('imagePins', {}, 'must be of type array: "object"'),
-    invalidValueCase('imagePins', Array.from({ length: 9 }, (_, i) => pinOf(`202${i}.1`)), 'at most 8 items'),
-    invalidValueCase('imagePins', [pinOf('2026.1'), pinOf('2026.1')], 'Duplicate value', { field: 'spec.imagePins[1]' }),
-invalidValueCase(pin, { release: '2026.1', tag: '2025.1-2026.1' }, celRuleMatching('self.release')),
-invalidValueCase(pin, { tag: '2026.1' }, 'Required value', { field: `spec.${pinRelease.path}` }),
-...stringFieldCases(pinRelease, 6, ['2026'], {}).invalid,
+    invalidValueCase(
+      'imagePins',
+      Array.from({ length: 9 }, (_, i) => pinOf(`202${i}.1`)),
+      'at most 8 items',
+    ),
+    invalidValueCase('imagePins', [pinOf('2026.1'), pinOf('2026.1')], 'Duplicate value', {
+      field: 'spec.imagePins[1]',
+    }),
+    invalidValueCase(pin, { release: '2026.1', tag: '2025.1-2026.1' }, celRuleMatching('self.release')),
+    invalidValueCase(pin, { tag: '2026.1' }, 'Required value', { field: `spec.${pinRelease.path}` }),
+    ...stringFieldCases(pinRelease, 6, ['2026'], {}).invalid,
     invalidValueCase(pin, '2026.1', 'must be of type object: "string"'),
     invalidValueCase(pin, { release: '2026.1' }, 'Required value', { field: `spec.${pinTag.path}` }),
     unknownFieldCase(pin),
@@ -309,7 +318,10 @@ invalidValueCase(pin, { tag: '2026.1' }, 'Required value', { field: `spec.${pinR
     invalidValueCase(pinDigest, 'sha256:12', celRuleMatching('sha256'), { field: `spec.${pinDigests.path}[httpd]` }),
     ...stringFieldCases(pinDigest, 71, [], {}).invalid,
   ],
-  valid: [[], [pinOf('2025.1'), { release: '2026.1', tag: '2026.1-'.padEnd(64, 'a'), digests: numberedDigests(64) }]].map((imagePins) => ({
+  valid: [
+    [],
+    [pinOf('2025.1'), { release: '2026.1', tag: '2026.1-'.padEnd(64, 'a'), digests: numberedDigests(64) }],
+  ].map((imagePins) => ({
     description: `${imagePins.length} image pins`,
     spec: { release: '2026.1', imagePins },
   })),

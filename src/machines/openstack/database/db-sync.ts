@@ -97,7 +97,9 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
     isMigration: true,
     inputs: (scope) => {
       const inputs = migrationJobInputs(scope, id, options.image(scope));
-      return isBlocked(inputs) ? inputs : (findBlocker(scope, options) ?? { ...inputs, ...options.otherInputs?.(scope.cr.spec) });
+      return isBlocked(inputs)
+        ? inputs
+        : (findBlocker(scope, options) ?? { ...inputs, ...options.otherInputs?.(scope.cr.spec) });
     },
     container: (scope) => {
       const isSameRelease = !isUpgrade(scope);

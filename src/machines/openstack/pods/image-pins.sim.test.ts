@@ -18,11 +18,17 @@ async function startCloud() {
   onTestFinished(cloud.stop);
   const { world, controlPlane, waitFor, change } = cloud;
   // The registry serves no tags, and lacks the digest of zeros.
-  world.overridePodBehavior((pod) => /"image":"[^@"]*("|@sha256:0)/.test(JSON.stringify(pod['spec'])), { imageMissing: true });
-  const workloads = () => world.api.store.listNamespace(namespace).map(({ object }) => object).filter(({ kind }) => ['Deployment', 'StatefulSet', 'DaemonSet'].includes(kind));
+  world.overridePodBehavior((pod) => /"image":"[^@"]*("|@sha256:0)/.test(JSON.stringify(pod['spec'])), {
+    imageMissing: true,
+  });
+  const workloads = () =>
+    world.api.store
+      .listNamespace(namespace)
+      .map(({ object }) => object)
+      .filter(({ kind }) => ['Deployment', 'StatefulSet', 'DaemonSet'].includes(kind));
   return {
     ...cloud,
-    images: () => workloads().flatMap(podTemplateImages),
+    images: () => workloads().flatMap(podTemplateImages).toSorted(),
     rollOut: async (spec: object) => {
       const { generation } = (await change(spec)).metadata;
       await waitFor(() => isReady(controlPlane()) && controlPlane()?.status?.observedGeneration === generation);
@@ -32,9 +38,21 @@ async function startCloud() {
 
 it.each([
   ['an upgrade drops the pins of the infrastructure', { release: '2026.2', imagePins: [next] }, /imagePins.*2026\.1/],
-  ['a digest is omitted', { imagePins: [{ ...current, digests: Object.fromEntries(Object.entries(current.digests).slice(0, -1)) }] }, /imagePins.*nova-ssh/],
-  ['the digest of a second container does not exist', { imagePins: [{ ...current, digests: { ...current.digests, 'openvswitch-vswitchd': digestOf('0') } }] }, /imagePins.*skip-checks/],
-  ['the digests are removed, and the tag does not exist', { imagePins: [{ release: current.release, tag: current.tag }] }, /imagePins.*skip-checks/],
+  [
+    'a digest is omitted',
+    { imagePins: [{ ...current, digests: Object.fromEntries(Object.entries(current.digests).slice(0, -1)) }] },
+    /imagePins.*nova-ssh/,
+  ],
+  [
+    'the digest of a second container does not exist',
+    { imagePins: [{ ...current, digests: { ...current.digests, 'openvswitch-vswitchd': digestOf('0') } }] },
+    /imagePins.*skip-checks/,
+  ],
+  [
+    'the digests are removed, and the tag does not exist',
+    { imagePins: [{ release: current.release, tag: current.tag }] },
+    /imagePins.*skip-checks/,
+  ],
 ])('keeps all images if %s', async (_, spec, message) => {
   const { change, waitFor, controlPlane, clock, images, rollOut } = await startCloud();
   const before = images();

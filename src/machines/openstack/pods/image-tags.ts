@@ -7,34 +7,41 @@ import { supportedReleases } from '../upgrade/releases.ts';
 
 const imageNamePattern = /^[a-z][-a-z0-9]{0,62}$/;
 
-const imagePin = z.strictObject({
-  release: patternStringField(6, /^[0-9]{4}[.][0-9]$/, 'release must be an OpenStack release, such as "2026.1"').describe('OpenStack release that this entry applies to.'),
-  tag: patternStringField(
-    64,
-    /^[0-9]{4}[.][0-9]([-_.][-A-Za-z0-9_.]+)?$/,
-    'tag must be an image tag that starts with the OpenStack release, such as 2026.1-ubuntu-noble-20261201',
-  ).describe(
-    'Tag of all images of the release. Must start with the release, such as 2026.1-ubuntu-noble-20261201.',
-  ),
-  digests: z
-    .record(
-      z.string().max(63).regex(imageNamePattern),
-      patternStringField(71, /^sha256:[0-9a-f]{64}$/, 'a digest must be sha256: followed by 64 hexadecimal digits'),
-    )
-    .optional()
-    .meta({
-      description:
-        'Digests by image name, such as nova-api. If set, it must include every image of this release that is in use.',
-      maxProperties: 64,
-      ...celValidations({
-        rule: `self.all(key, key.matches(r'${imageNamePattern.source}'))`,
-        message: 'each key must be an image name without a registry or a tag, such as nova-api',
+const imagePin = z
+  .strictObject({
+    release: patternStringField(
+      6,
+      /^[0-9]{4}[.][0-9]$/,
+      'release must be an OpenStack release, such as "2026.1"',
+    ).describe('OpenStack release that this entry applies to.'),
+    tag: patternStringField(
+      64,
+      /^[0-9]{4}[.][0-9]([-_.][-A-Za-z0-9_.]+)?$/,
+      'tag must be an image tag that starts with the OpenStack release, such as 2026.1-ubuntu-noble-20261201',
+    ).describe('Tag of all images of the release. Must start with the release, such as 2026.1-ubuntu-noble-20261201.'),
+    digests: z
+      .record(
+        z.string().max(63).regex(imageNamePattern),
+        patternStringField(71, /^sha256:[0-9a-f]{64}$/, 'a digest must be sha256: followed by 64 hexadecimal digits'),
+      )
+      .optional()
+      .meta({
+        description:
+          'Digests by image name, such as nova-api. If set, it must include every image of this release that is in use.',
+        maxProperties: 64,
+        ...celValidations({
+          rule: `self.all(key, key.matches(r'${imageNamePattern.source}'))`,
+          message: 'each key must be an image name without a registry or a tag, such as nova-api',
+        }),
       }),
+  })
+  .meta(
+    celValidations({
+      rule: "(':' + self.tag).contains(':' + self.release)",
+      message:
+        'tag must start with the release of its entry, because the operator reads the release of a Pod from its image tag',
     }),
-}).meta(celValidations({
-  rule: "(':' + self.tag).contains(':' + self.release)",
-  message: 'tag must start with the release of its entry, because the operator reads the release of a Pod from its image tag',
-}));
+  );
 
 export const imagePinsField = z
   .array(imagePin)

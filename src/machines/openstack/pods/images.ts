@@ -18,7 +18,11 @@ export function dependencyImage<Spec>(scope: RenderContext<Spec>, dependency: st
 }
 
 /** Returns the Kolla image of a release, with the pins of the custom resource. */
-export function kollaImage<Spec extends ImageSpec>({ settings, cr }: RenderContext<Spec>, name: string, release: string): string {
+export function kollaImage<Spec extends ImageSpec>(
+  { settings, cr }: RenderContext<Spec>,
+  name: string,
+  release: string,
+): string {
   return resolveImage(settings, cr.spec, name, release);
 }
 

@@ -3,7 +3,6 @@
  * of its replacement (ADR 61). The Job exists only while a change of an image is pending.
  */
 
-import { isSameImage } from '../../../kube/difference.ts';
 import { Builtin, type Workload } from '../../../kube/object.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
@@ -17,7 +16,7 @@ import { jobResource } from '../jobs/job.ts';
 import { optionalResource } from '../optional-resource.ts';
 import { minimalResourceRequests, type PodScheduling } from '../pods/pod-spec.ts';
 import { isCheckSkipped, reportHeldChange } from './change-checks.ts';
-import { specReplicas, workloadImage } from './rollout.ts';
+import { hasImage, specReplicas, workloadImage } from './rollout.ts';
 
 const id = 'image-check';
 const pullFailures = new Set(['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName']);
@@ -105,8 +104,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
     if (action.type !== managed.type || !isWaiting) return undefined;
     const { completed, message, involvedObject } = job.observe(scope);
     if (completed) return undefined;
-    const field = (['image', 'imagePins'] as const).find((name) => scope.cr.spec[name] !== undefined) ?? 'release';
-    if (hasFailed(scope)) return { ...reportHeldChange(scope, 'image', field, message), involvedObject };
+    if (hasFailed(scope)) return { ...reportFailedPull(scope, message), involvedObject };
     const waiting = `${managed.type.kind}/${managed.name(scope)} is waiting for Job/${job.name(scope)} to pull the new images`;
     return { health: 'progressing', reason: 'Waiting', message: waiting, requeueAt: scope.now + 15_000 };
   };
@@ -115,21 +113,38 @@ function defineImageCheck<Spec extends CheckedSpec>(
   const observe = (scope: RenderContext<Spec>) => {
     const observation = optional.observe(scope);
     const failure = !observation.completed && hasFailed(scope) ? unkeyedHash(observation.jobInputs ?? '') : undefined;
-    return { ...observation, checkpointPatch: { ...observation.checkpointPatch, jobOutputs: { [id]: failure } } };
+    // The Job also reports the hold, because the waiting workload can be in a later step.
+    const held = pullFailures.has(observation.reason) && reportFailedPull(scope, observation.message);
+    return {
+      ...observation,
+      ...held,
+      checkpointPatch: { ...observation.checkpointPatch, jobOutputs: { [id]: failure } },
+    };
   };
   return { hold, job: { ...optional, observe } };
 }
 
+function reportFailedPull(scope: RenderContext<CheckedSpec>, cause: string) {
+  const field = (['image', 'imagePins'] as const).find((name) => scope.cr.spec[name] !== undefined) ?? 'release';
+  return reportHeldChange(scope, 'image', field, cause);
+}
+
 /** `image` is the desired image of the workload's first container. */
-function needsNewImage<Spec>(scope: RenderContext<Spec>, resource: ManagedResource<Spec>, live: Workload, image: string): boolean {
+function needsNewImage<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  live: Workload,
+  image: string,
+): boolean {
   const [current, completed] = [workloadImage(live), scope.checkpoint.completed[resource.id]];
   // Unlike a tag, the digest of another container can change alone.
   if (image === current)
-    return image.includes('@') && resource.podImages?.(scope)?.some((each) => !podTemplateImages(live).includes(each)) === true;
+    return (
+      image.includes('@') &&
+      resource.podImages?.(scope)?.some((each) => !podTemplateImages(live).includes(each)) === true
+    );
   // Returning to the image of the last rollout is a revert or a repair of drift.
-  if (image === completed) return false;
-  // Removing a digest that the operator has rolled out is a change, because the registry may lack the tag.
-  return current === completed || !isSameImage(image, current);
+  return image !== completed && !hasImage(live, image, completed);
 }
 
 /** A DaemonSet counts as healthy if any Pod is ready, because a large cloud always has a broken node. */

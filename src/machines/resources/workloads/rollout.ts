@@ -1,3 +1,4 @@
+import { isSameImage } from '../../../kube/difference.ts';
 import type { V1DeploymentCondition, V1DeploymentStatus } from '@kubernetes/client-node';
 import type { CachedPod } from '../../engine/render-context.ts';
 import type { WithPodTemplate, Deployment, DaemonSet, StatefulSet, Wire } from '../../../kube/object.ts';
@@ -27,6 +28,15 @@ export interface RolloutStatus {
 /** Returns the image of the first container in the Pod template of a workload. */
 export function workloadImage(live: WithPodTemplate): string | undefined {
   return live.spec?.template?.spec?.containers?.[0]?.image;
+}
+
+/**
+ * Returns true if the first container has the `desired` image. A digest that an admission policy has appended is ignored,
+ * but the digest of the image that the operator last rolled out (`completed`) is not.
+ */
+export function hasImage(live: WithPodTemplate, desired: string, completed: string | undefined): boolean {
+  const current = workloadImage(live);
+  return current === completed ? current === desired : isSameImage(desired, current);
 }
 
 export function deploymentRolloutStatus(live: Deployment): RolloutStatus {

@@ -38,6 +38,7 @@ import {
 import { checkWorkloadChange } from './change-checks.ts';
 import {
   deploymentRolloutStatus,
+  hasImage,
   workloadImage,
   admissionDenialGraceMs,
   type RolloutStatus,
@@ -259,8 +260,8 @@ function assessWorkloadHealth<Spec, T extends Workload>(
 ): HealthResult {
   const image = options.image(scope);
   const workloadRef = `${live.kind}/${live.metadata.name}`;
-  const hasDesiredImage = isSameImage(image, workloadImage(live));
   const completedImage = scope.checkpoint.completed[options.id];
+  const hasDesiredImage = hasImage(live, image, isDesiredUnchanged ? undefined : completedImage);
   const allPods = listWorkloadPods(scope, options.id);
   const rollout = getRolloutStatus(live, allPods, scope);
   const pods = rollout.pods ?? allPods;
