@@ -227,7 +227,7 @@ const builtInPlugins = new Set(
 );
 
 /** Returns true if `extraConfig` may enable a service plugin of another project, such as VPNaaS. */
-function hasExternalPlugin({ extraConfig = [] }: Spec): boolean {
+function hasExternalPlugin({ extraConfig }: Spec): boolean {
   return extraConfig
     .filter(({ key }) => key === 'service_plugins')
     .some(({ value }) => value === undefined || value.match(/[\w.-]+/g)?.some((name) => !builtInPlugins.has(name)));

@@ -2,6 +2,7 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import { isSameImage } from '../../../kube/difference.ts';
 import {
   Builtin,
+  omitUndefined,
   type KubeObject,
   type ResourceType,
   type WithPodTemplate,
@@ -276,7 +277,7 @@ function assessWorkloadHealth<Spec, T extends Workload>(
       message: `${workloadRef}: ${message}`,
       involvedObject,
       ...escalatePodFailure(recentCrash, scope.now),
-      ...(until === undefined ? {} : { requeueAt: until }),
+      ...omitUndefined({ requeueAt: until }),
     };
   }
   if (rollout.complete && hasDesiredImage) {
