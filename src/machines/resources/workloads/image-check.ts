@@ -3,11 +3,11 @@
  * of its replacement (ADR 61). The Job exists only while a change of an image is pending.
  */
 
-import { isSameImage } from '../../../kube/difference.ts';
 import { Builtin, type Workload } from '../../../kube/object.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { withHold } from '../../engine/holds.ts';
+import { podTemplateImages } from '../../engine/images.ts';
 import type { ReconcilePlan } from '../../engine/kind.ts';
 import { expandInstances, unneeded, type Hold, type ManagedResource } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
@@ -16,14 +16,14 @@ import { jobResource } from '../jobs/job.ts';
 import { optionalResource } from '../optional-resource.ts';
 import { minimalResourceRequests, type PodScheduling } from '../pods/pod-spec.ts';
 import { isCheckSkipped, reportHeldChange } from './change-checks.ts';
-import { specReplicas, workloadImage } from './rollout.ts';
+import { hasImage, specReplicas, workloadImage } from './rollout.ts';
 
 const id = 'image-check';
 const pullFailures = new Set(['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName']);
 const cordonToleration = { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' } as const;
 const nobodyUid = 65_534;
 
-type CheckedSpec = PodScheduling & { readonly image?: string | undefined };
+type CheckedSpec = PodScheduling & { readonly image?: string | undefined; readonly imagePins?: unknown };
 
 /** A Job that cannot be undone, and so waits for the check. It runs before the workloads and proves its own image. */
 interface Migration<Spec> {
@@ -88,8 +88,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
   };
   const listWaiting = cachedPerContext((scope: RenderContext<Spec>) =>
     listCandidates(scope).filter(({ resource, live, image, isHealthy }) => {
-      // Returning to the image of the last rollout is a revert or a repair of drift.
-      if (isSameImage(image, workloadImage(live)) || scope.checkpoint.completed[resource.id] === image) return false;
+      if (!needsNewImage(scope, resource, live, image)) return false;
       if (!isProvisioned(scope.checkpoint, scope.cr) || isCheckSkipped(scope, 'image')) return false;
       const { health, changeHold, isUnneeded } = resource.observe(scope);
       if (isUnneeded === true || changeHold?.stalled === true) return false;
@@ -105,8 +104,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
     if (action.type !== managed.type || !isWaiting) return undefined;
     const { completed, message, involvedObject } = job.observe(scope);
     if (completed) return undefined;
-    const field = scope.cr.spec.image === undefined ? 'release' : 'image';
-    if (hasFailed(scope)) return { ...reportHeldChange(scope, 'image', field, message), involvedObject };
+    if (hasFailed(scope)) return { ...reportFailedPull(scope, message), involvedObject };
     const waiting = `${managed.type.kind}/${managed.name(scope)} is waiting for Job/${job.name(scope)} to pull the new images`;
     return { health: 'progressing', reason: 'Waiting', message: waiting, requeueAt: scope.now + 15_000 };
   };
@@ -115,9 +113,38 @@ function defineImageCheck<Spec extends CheckedSpec>(
   const observe = (scope: RenderContext<Spec>) => {
     const observation = optional.observe(scope);
     const failure = !observation.completed && hasFailed(scope) ? unkeyedHash(observation.jobInputs ?? '') : undefined;
-    return { ...observation, checkpointPatch: { ...observation.checkpointPatch, jobOutputs: { [id]: failure } } };
+    // The Job also reports the hold, because the waiting workload can be in a later step.
+    const held = pullFailures.has(observation.reason) && reportFailedPull(scope, observation.message);
+    return {
+      ...observation,
+      ...held,
+      checkpointPatch: { ...observation.checkpointPatch, jobOutputs: { [id]: failure } },
+    };
   };
   return { hold, job: { ...optional, observe } };
+}
+
+function reportFailedPull(scope: RenderContext<CheckedSpec>, cause: string) {
+  const field = (['image', 'imagePins'] as const).find((name) => scope.cr.spec[name] !== undefined) ?? 'release';
+  return reportHeldChange(scope, 'image', field, cause);
+}
+
+/** `image` is the desired image of the workload's first container. */
+function needsNewImage<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  live: Workload,
+  image: string,
+): boolean {
+  const [current, completed] = [workloadImage(live), scope.checkpoint.completed[resource.id]];
+  // Unlike a tag, the digest of another container can change alone.
+  if (image === current)
+    return (
+      image.includes('@') &&
+      resource.podImages?.(scope)?.some((each) => !podTemplateImages(live).includes(each)) === true
+    );
+  // Returning to the image of the last rollout is a revert or a repair of drift.
+  return image !== completed && !hasImage(live, image, completed);
 }
 
 /** A DaemonSet counts as healthy if any Pod is ready, because a large cloud always has a broken node. */

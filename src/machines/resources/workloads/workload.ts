@@ -2,6 +2,7 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import { isSameImage } from '../../../kube/difference.ts';
 import {
   Builtin,
+  omitUndefined,
   type KubeObject,
   type ResourceType,
   type WithPodTemplate,
@@ -38,6 +39,7 @@ import {
 import { checkWorkloadChange } from './change-checks.ts';
 import {
   deploymentRolloutStatus,
+  hasImage,
   workloadImage,
   admissionDenialGraceMs,
   type RolloutStatus,
@@ -259,8 +261,8 @@ function assessWorkloadHealth<Spec, T extends Workload>(
 ): HealthResult {
   const image = options.image(scope);
   const workloadRef = `${live.kind}/${live.metadata.name}`;
-  const hasDesiredImage = isSameImage(image, workloadImage(live));
   const completedImage = scope.checkpoint.completed[options.id];
+  const hasDesiredImage = hasImage(live, image, isDesiredUnchanged ? undefined : completedImage);
   const allPods = listWorkloadPods(scope, options.id);
   const rollout = getRolloutStatus(live, allPods, scope);
   const pods = rollout.pods ?? allPods;
@@ -275,7 +277,7 @@ function assessWorkloadHealth<Spec, T extends Workload>(
       message: `${workloadRef}: ${message}`,
       involvedObject,
       ...escalatePodFailure(recentCrash, scope.now),
-      ...(until === undefined ? {} : { requeueAt: until }),
+      ...omitUndefined({ requeueAt: until }),
     };
   }
   if (rollout.complete && hasDesiredImage) {
