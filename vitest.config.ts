@@ -88,6 +88,7 @@ const integration: ProjectOptions[] = [
         'identity',
         'migrated-port',
         'options',
+        'patched-services',
         'policy',
         'releases',
         'service-clients',

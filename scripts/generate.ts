@@ -10,6 +10,7 @@ import { renderCliReference } from '../src/cli/run.ts';
 import { renderFlagReference } from '../src/flags.ts';
 import { sandboxFlagGroups } from '../src/sandbox-flags.ts';
 import { renderAnnotationReference } from './annotation-reference.ts';
+import { renderPatchReference } from './patch-reference.ts';
 import { updateAccountPolicy } from '../src/codegen/account-policy.ts';
 import { buildSecretAdmissionPolicy } from '../src/codegen/secret-policy.ts';
 import { buildCrd } from '../src/codegen/crd.ts';
@@ -126,6 +127,7 @@ files.set(
   renderHelmValues(readFileSync('charts/openstack-operator/values.yaml', 'utf8')),
 );
 files.set('docs/reference/cli.md', await renderCliReference());
+files.set('docs/reference/runtime-patches.md', renderPatchReference());
 files.set('docs/reference/ports.md', renderPortReference(kinds));
 for (const [path, update] of [
   ['docs/reference/image-requirements.md', updateApiImageTable],

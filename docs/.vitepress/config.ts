@@ -178,6 +178,7 @@ export default defineConfig({
           page('HTTP API', '/reference/http-api'),
           page('Library', '/reference/library'),
           page('Image requirements', '/reference/image-requirements'),
+          page('Runtime patches', '/reference/runtime-patches'),
           page('Sandbox (simulated cluster)', '/reference/sandbox'),
           page('Fault injection', '/reference/faults'),
           page('Glossary', '/reference/glossary'),

@@ -6,12 +6,13 @@ import { listComponentSections } from '../../src/machines/kinds/control-plane/co
 import { isOpenStackService } from '../../src/machines/openstack/service/service-descriptor.ts';
 import { withCephIfUsed } from '../support/ceph.ts';
 import { type CelRule, findCelRule, celMessagePattern } from '../support/cel-rules.ts';
-import {
+import { enumFieldCases,
   type FieldValidationCases,
   mergeFieldCases,
   type InvalidSpecCase,
   type InvalidUpdateCase,
 } from './validation/field-cases.ts';
+import { itemOf, listCases } from './validation/node-groups.ts';
 import { validationCasesByKind } from './validation/kinds.ts';
 import { matchesSchemaPath, listFieldConstraints, getCrdSchema } from './validation/schema-constraints.ts';
 import { extraConfigCases, withComponentCases } from './validation/extra-config.ts';
@@ -109,6 +110,7 @@ function fieldCasesOf(kind: string): Record<string, FieldValidationCases> {
   const overrides = validationCasesByKind[kind]?.fields ?? {};
   const casesFor = (name: string): FieldValidationCases => {
     if (name === 'extraConfig' && overrides[name] === undefined) return extraConfigCasesOf(kind);
+    if (name === 'disabledPatches') return disabledPatchesCasesOf(kind);
     const sectionKind = kind === controlPlaneKind ? controlPlaneSectionKinds[name] : undefined;
     return (
       overrides[name] ??
@@ -125,6 +127,16 @@ function extraConfigCasesOf(kind: string): FieldValidationCases {
   if (first === undefined) throw new Error(`extraConfig of ${kind} accepts no file`);
   const components = found?.items?.properties?.['components']?.items?.enum ?? [];
   return withComponentCases(extraConfigCases(first, ...others), first, components);
+}
+
+function disabledPatchesCasesOf(kind: string): FieldValidationCases {
+  const field = 'disabledPatches';
+  const names = getCrdSchema(getCrdForKind(kind)).properties?.['spec']?.properties?.[field]?.items?.enum ?? [];
+  return {
+    invalid: [...listCases(field, 16, () => names[0]), ...enumFieldCases(itemOf(field), names).invalid],
+    typical: names.slice(0, 1),
+    boundary: names,
+  };
 }
 
 /** Returns the property names of the object at `path` in the schema of a kind. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { reloadHashRingScript } from '../../src/machines/kinds/neutron/index.ts';
+import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
@@ -26,6 +26,6 @@ print(before, find_process_after_replacement())
 `;
 
 it.each(Object.keys(supportedReleases))('Neutron %s assigns no OVN event to a stopped API process', async (release) => {
-  const result = await runSubprocess([pythonPathForRelease(release), '-c', replaceProcess, reloadHashRingScript]);
+  const result = await runSubprocess([pythonPathForRelease(release), '-c', replaceProcess, patchScript(['neutron-hash-ring'])]);
   expect(result).toMatchObject({ stdout: 'old new\n' });
 });

@@ -269,6 +269,10 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
     );
   });
 
+  it('logs no warning about the mode of its key repository', () => {
+    expect(server.readLog()).not.toContain('world readable');
+  });
+
   it('logs audit events without passwords or tokens', async () => {
     const id = await createPerson('audited');
     for (const password of [strongPassword, 'Wrong-horse-3']) await logIn('audited', password);

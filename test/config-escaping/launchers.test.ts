@@ -2,8 +2,12 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { computeLauncher } from '../../src/machines/kinds/nova/compute-launcher.ts';
+import { runtimePatches, type PatchName } from '../../src/machines/openstack/patches/registry.ts';
 import { runSubprocess } from './subprocess.ts';
+
+/** Returns the launcher of nova-compute with one patch. It omits the target check, which the fake Nova would fail. */
+const launcherWith = (name: PatchName): string =>
+  runtimePatches[name].source + readFileSync('src/machines/kinds/nova/scripts/run_compute.py', 'utf8');
 
 /** Runs the launcher `program` with `state` as JSON in `$STATE`. Returns its output and its heartbeat files. */
 async function runLauncher(program: string, service: string, state: object) {
@@ -30,9 +34,8 @@ sys.modules["nova.cmd.compute"] = Object(main=lambda: Driver()._report_state(ser
 class Service:
     def start(self):
         pass
-sys.modules["nova"] = Object(service=Object(Service=Service), utils=Object(), objects=Object(), exception=Object(InstanceNotFound=KeyError))
+sys.modules["nova"] = Object(service=Object(Service=Service), objects=Object(), exception=Object(InstanceNotFound=KeyError))
 sys.modules["nova.compute"] = Object(power_state=Object(NOSTATE=0, RUNNING=1, PAUSED=3))
-sys.modules["nova.servicegroup"] = Object(api=Object())
 sys.modules["nova.servicegroup.drivers"] = Object(db=Object(DbDriver=Driver), mc=Object(MemcachedDriver=Driver))
 `;
 
@@ -43,7 +46,7 @@ it.each([
 ])(
   'nova-compute reports ready=$isReady with a stored heartbeat=$isHeartbeatStored and the nodes $nodes',
   async (row) => {
-    const program = fakeNova + Object.values(computeLauncher.files).flat().join('');
+    const program = fakeNova + launcherWith('nova-heartbeat');
     const heartbeats = row.isReady ? ['heartbeat'] : [];
     expect(await runLauncher(program, 'nova-compute', row)).toMatchObject({ code: 0, stderr: '', heartbeats });
   },
@@ -77,7 +80,7 @@ it.each([
   { build: 'canceled', atStart: 'scheduling', later: 'deleted', output: 'started\n' },
   { build: 'interrupted', atStart: null, later: null, output: 'ERROR\nstarted\n' },
 ])('nova-compute sets ERROR after a restart only if the build cannot continue: $build build', async (row) => {
-  const program = fakeNova + unclaimedInstance + Object.values(computeLauncher.files).flat().join('');
+  const program = fakeNova + unclaimedInstance + launcherWith('nova-queued-builds');
   const result = await runLauncher(program, 'nova-compute', { ...row, nodes: {} });
   expect(result).toMatchObject({ code: 0, stderr: '', stdout: row.output });
 });
@@ -134,7 +137,7 @@ it.each([
 ])(
   'nova-compute acts on a restored instance only if its domain matches: $record $task, power state $domain',
   async (row) => {
-    const program = fakeNova + restoredInstance + Object.values(computeLauncher.files).flat().join('');
+    const program = fakeNova + restoredInstance + launcherWith('nova-restored-instances');
     const result = await runLauncher(program, 'nova-compute', { ...row, nodes: {} });
     expect(result).toMatchObject({ code: 0, stderr: '', stdout: row.output });
   },
@@ -157,8 +160,7 @@ def main():
     for _ in range(2):
         Service().report_state()
     print_readiness("end:")
-sys.modules["cinder.cmd." + state["service"]] = Object(main=main)
-sys.modules["cinder"] = Object(service=Object(Service=Service), utils=Object(), context=Object(get_admin_context=dict))
+sys.modules["cinder"] = Object(service=Object(Service=Service), context=Object(get_admin_context=dict))
 `;
 
 it.each([
@@ -166,7 +168,7 @@ it.each([
   { service: 'volume', isWorking: false, output: 'end: unready\n' },
   { service: 'scheduler', isWorking: true, output: 'end: ready\n' },
 ])('cinder-$service (working=$isWorking) becomes ready only after any capability report', async (row) => {
-  const program = fakeCinder + readFileSync('src/machines/kinds/cinder/scripts/run_service.py', 'utf8');
+  const program = `${fakeCinder}${runtimePatches['cinder-heartbeat'].source}main()`;
   const result = await runLauncher(program, `cinder-${row.service}`, row);
   expect(result).toMatchObject({ code: 0, stdout: row.output, stderr: '' });
 });

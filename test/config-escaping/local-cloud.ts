@@ -110,19 +110,26 @@ export async function createLocalCloud(
       throw new Error(`${prefix} exited with code ${result.code}: ${result.stderr.slice(-2000)}\nServers: ${log}`);
     return result.stdout;
   };
-  /** Starts the containers of a Pod, and waits until their ports are open. */
-  const start = async (prefix: string): Promise<void> => {
+  /** Starts the containers of a Pod, and waits until their ports are open. The result tracks the first container. */
+  const start = async (prefix: string, extraEnv: object = {}) => {
+    const states: { log: string; hasExited: boolean }[] = [];
     for (const { wrapper, command, env, ports } of containersOf(prefix)) {
-      const child = spawn('env', [...wrapper, ...command], { env, stdio: ['ignore', 'ignore', 'pipe'] });
+      const child = spawn('env', [...wrapper, ...command], { env: { ...env, ...extraEnv }, stdio: ['ignore', 'ignore', 'pipe'] });
       child.stderr.on('data', (chunk: Buffer) => (log = (log + chunk.toString()).slice(-4000)));
+      const state = { log: '', hasExited: false };
+      states.push(state);
+      child.stderr.on('data', (chunk: Buffer) => (state.log += chunk.toString()));
+      child.on('close', () => (state.hasExited = true));
       const probe = ports.map(({ containerPort }) => `: <>/dev/tcp/127.0.0.1/${containerPort}`).join(' && ');
       while ((await runSubprocess([...enter, 'bash', '-c', probe])).code !== 0) {
         if (child.exitCode !== null) throw new Error(`${prefix} exited: ${log}`);
         await sleep(200);
       }
     }
+    return states[0]!;
   };
   return {
+    folder,
     secret,
     run,
     start,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { activateMigratedPortScript } from '../../src/machines/kinds/neutron/index.ts';
+import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
@@ -34,7 +34,7 @@ print(json.dumps([before, match_all()]))
 it.each(Object.keys(supportedReleases))(
   'Neutron %s sets a port to ACTIVE when its live migration completes, and handles other updates as before',
   async (release) => {
-    const command = [pythonPathForRelease(release), '-c', matchUpdates, activateMigratedPortScript];
+    const command = [pythonPathForRelease(release), '-c', matchUpdates, patchScript(['neutron-migrated-port'])];
     const [before, after] = JSON.parse((await runSubprocess(command)).stdout) as object[];
     expect(before).toMatchObject({ completed: release < '2026.1', evacuated: true });
     expect(after).toEqual({ ...before, completed: true });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { opensslErrorWorkaroundScript } from '../../src/machines/openstack/pods/openssl-workaround.ts';
+import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { runSubprocess } from './subprocess.ts';
 
 /**
@@ -21,7 +21,7 @@ for call in (unused.read, lambda: unused.write(b"")):
 `;
 
 it.each([
-  { prelude: opensslErrorWorkaroundScript, queue: 'empty' },
+  { prelude: patchScript(['openssl-error-queue']), queue: 'empty' },
   { prelude: '', queue: 'left' },
 ])('the OpenSSL error queue after using an eventlet socket: $queue', async ({ prelude, queue }) => {
   const { stdout, stderr } = await runSubprocess([process.env['TEST_PYTHON'] ?? '', '-'], prelude + program);

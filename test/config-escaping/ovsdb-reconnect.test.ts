@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { reconnectQuicklyScript } from '../../src/machines/kinds/neutron/index.ts';
+import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
@@ -24,7 +24,7 @@ it.each(Object.keys(supportedReleases))(
   'the OVSDB client of Neutron %s retries every second and keeps its connection timeout',
   async (release) => {
     const run = (patch: string) => runSubprocess([pythonPathForRelease(release), '-c', patch + failConnections]);
-    expect(await run(reconnectQuicklyScript)).toMatchObject({ stdout: '1000 8000\n' });
+    expect(await run(patchScript(['neutron-ovsdb-reconnect']))).toMatchObject({ stdout: '1000 8000\n' });
     expect(await run('')).toMatchObject({ stdout: '8000 8000\n' });
   },
 );

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
-import { rpcPatchesScript } from '../../src/machines/openstack/service/service-container.ts';
+import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 
@@ -31,7 +31,7 @@ it.each(oldestAndNewestRelease)(
     const run = async (patch: string) =>
       (await runSubprocess([pythonPathForRelease(release), '-c', patch + deliverRequests])).stdout;
     const handled = 'acknowledged before-stop\nhandled before-stop\n';
-    expect(await run(rpcPatchesScript)).toBe(handled);
+    expect(await run(patchScript(['rpc-requeue', 'rpc-reply-polling']))).toBe(handled);
     // Remove the patch when no supported release needs it.
     expect(await run('')).toBe(`${handled}acknowledged after-stop\n`);
   },
@@ -65,6 +65,6 @@ it.each([
 ])('an RPC client of $release sleeps $patched s before it reads a reply', async ({ release, patched, unpatched }) => {
   const run = async (patch: string) =>
     (await runSubprocess([pythonPathForRelease(release), '-c', patch + waitForReplies])).stdout;
-  expect(await run(rpcPatchesScript)).toBe(`reply ${patched}\ntimeout\n`);
+  expect(await run(patchScript(['rpc-requeue', 'rpc-reply-polling']))).toBe(`reply ${patched}\ntimeout\n`);
   expect(await run('')).toBe(`reply ${unpatched}\ntimeout\n`);
 });

@@ -12,9 +12,7 @@ import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import { allowNodeRequests } from '../../openstack/credentials/node-user.ts';
 import {
   configFileMounts,
-  kollaVenvBinary,
-  relaxedGcScript,
-  rpcPatchesScript,
+  withRelaxedPythonGc,
 } from '../../openstack/service/service-container.ts';
 import { infrequentReadiness, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { cinderApiPort } from './client.ts';
@@ -22,12 +20,12 @@ import { backendSection, cinderConfigPath, cinderSections } from './config.ts';
 import { cleanUpJob, volumeTypesJob } from './jobs.ts';
 import { cinderRestrictedOptions } from './restricted-options.ts';
 import { cinderFields, cinderValidationRules, type CinderSpec } from './spec.ts';
+import { patchScript } from '../../openstack/patches/load.ts';
 
 const uid = 42407;
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
-const useInternalKeystoneScript = asset(import.meta.url, 'scripts/use_internal_keystone.py');
-const runServiceScript = asset(import.meta.url, 'scripts/run_service.py');
+const workerPatches = patchScript(['cinder-heartbeat', 'cinder-root-helper']);
 const hasHeartbeatsScript = asset(import.meta.url, 'scripts/has_heartbeats.sh');
 const auditScript = asset(import.meta.url, 'scripts/audit_volumes.py');
 
@@ -66,7 +64,7 @@ const ceph = defineCephClient<CinderSpec>({
 function workerContainer({ command }: ContainerOptions, serviceCount = 1): Partial<ContainerOptions> {
   const probe = { exec: { command: shellCommand(hasHeartbeatsScript, serviceCount) }, timeoutSeconds: 5 };
   return {
-    command: [kollaVenvBinary('python3'), '-c', rpcPatchesScript + relaxedGcScript + runServiceScript, ...command],
+    command: withRelaxedPythonGc(command, workerPatches),
     env: { HEARTBEAT_DIRECTORY: '/tmp/heartbeats' },
     startup: { ...probe, periodSeconds: 3, failureThreshold: 100 },
     readiness: { ...probe, ...infrequentReadiness },
@@ -115,7 +113,7 @@ export const cinder = defineOpenStackService({
     port: cinderApiPort,
     wsgi: 'cinder.wsgi.api:application',
     healthPath: '/healthcheck',
-    preload: [loadPolicyScript, nodeRequestsScript, useInternalKeystoneScript].join('\n'),
+    preload: [loadPolicyScript, nodeRequestsScript, patchScript(['cinder-internal-keystone'])].join('\n'),
   },
   workers: {
     scheduler: {

@@ -37,6 +37,7 @@ import { keyDirectory, renderSettings, staticDirectory } from './settings.ts';
 import { horizonSpec, type HorizonSpec } from './spec.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
 import { egressNetworkPolicy } from '../../resources/network/egress-policy.ts';
+import { withDisabledPatches } from '../../openstack/patches/load.ts';
 
 type Scope = RenderContext<HorizonSpec>;
 
@@ -103,7 +104,7 @@ function buildPodSpec(scope: Scope): V1PodSpec {
   const settingsFiles = ['__init__.py', 'local_settings.py', 'preload.py', 'settings.json'];
   const shared = {
     image: imageFor(scope, service.image),
-    env: { PYTHONPATH: configDirectory, HOME: '/tmp' },
+    env: { PYTHONPATH: configDirectory, HOME: '/tmp', ...withDisabledPatches(scope) },
     mounts: [
       ...configFileMounts(
         scope,

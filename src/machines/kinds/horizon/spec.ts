@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { commonServiceFields, dependencyRefField, patternStringField } from '../../openstack/config/spec-fields.ts';
+import { disabledPatchesField } from '../../openstack/patches/load.ts';
 
 const { mariadbRef: _, memcachedRef: __, database: ___, leastPrivilege: ____, ...sharedFields } = commonServiceFields;
 
@@ -8,6 +9,7 @@ const optionalRefField = (kind: string) => dependencyRefField(kind, kind.toLower
 /** The spec of Horizon. It has no database and no Keystone user, because it acts with the token of each user. */
 export const horizonSpec = z.strictObject({
   ...sharedFields,
+  disabledPatches: disabledPatchesField('Horizon'),
   cinderRef: optionalRefField('Cinder').describe(
     'Name of a Cinder resource in the same namespace. Horizon shows the panel for volume backups if that resource sets spec.backup.',
   ),

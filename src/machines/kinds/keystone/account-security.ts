@@ -2,9 +2,9 @@
 
 import * as z from 'zod';
 import { omitUndefined } from '../../../kube/object.ts';
-import { asset } from '../../engine/asset.ts';
 import type { ExtraConfigEntry } from '../../openstack/config/oslo-config.ts';
 import type { IniSections } from '../../openstack/config/secret-encodings.ts';
+import { patchScript } from '../../openstack/patches/load.ts';
 
 const integerField = (max: number) => z.int().min(1).max(max);
 
@@ -55,8 +55,8 @@ export type AccountSecuritySpec = z.output<z.ZodObject<typeof accountSecurityFie
   readonly extraConfig: readonly ExtraConfigEntry[];
 };
 
-const exemptPasswordsScript = asset(import.meta.url, 'scripts/exempt_passwords.py');
-const enableTotpScript = asset(import.meta.url, 'scripts/enable_totp.py');
+const exemptPasswordsScript = patchScript(['keystone-password-exemption']);
+const enableTotpScript = patchScript(['keystone-totp']);
 
 /** Returns true if a field or `extraConfig` sets a policy from which the operator's accounts must be exempt. */
 export function hasAccountPolicy({ passwordPolicy, lockoutPolicy, extraConfig }: AccountSecuritySpec): boolean {

@@ -30,6 +30,7 @@ import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.t
 import { secretDigest } from '../../resources/data/secret.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
+import { ldapProbeModule } from '../../openstack/patches/registry.ts';
 
 /** Maps the tens digit of an exit code of `check_identity.py` to the cause of the failure. */
 const causes = { 1: 'unreachable', 2: 'rejected', 3: 'misconfigured', 4: 'mappingFailed', 5: 'degraded' } as const;
@@ -58,11 +59,8 @@ export interface IdentityCheck<Spec> {
 
 type CheckSpec = BaseServiceSpec & KeystoneSpec;
 
-const ldapProbeModule = asset(import.meta.url, 'scripts/ldap_probe.py');
-/** Prepends `ldap_probe.py` to a script that imports it. */
-export const withLdapProbe = (script: string): string => withPythonModules({ ldap_probe: ldapProbeModule }, script);
 
-export const checkScript = withKeystoneClient(withLdapProbe(asset(import.meta.url, 'scripts/check_identity.py')));
+export const checkScript = withKeystoneClient(withPythonModules(ldapProbeModule, asset(import.meta.url, 'scripts/check_identity.py')));
 const settingsPath = '/etc/keystone/check.json';
 
 /** Returns the JSON text of `settings` with the additional field `secret`. `settings` must not be empty. */

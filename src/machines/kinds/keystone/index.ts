@@ -60,6 +60,8 @@ import {
   withOidcProxy,
 } from './oidc.ts';
 import { keystoneRestrictedOptions } from './restricted-options.ts';
+import { withLogLevels } from './log-levels.ts';
+import { patchScript } from '../../openstack/patches/load.ts';
 
 /**
  * Defaults for the `[token]` section: how long a token is valid, and how long services can still fetch it after it
@@ -107,8 +109,7 @@ const checks = identityChecks<Spec>([ldapCheck, oidcCheck]);
 
 const bootstrapScript = withKeystoneClient(asset(import.meta.url, 'scripts/bootstrap.py'));
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
-const filterLogScript = asset(import.meta.url, 'scripts/filter_log.py');
-const escapeAlembicUrlScript = asset(import.meta.url, 'scripts/escape_alembic_url.py');
+const escapeAlembicUrlScript = patchScript(['keystone-database-url']);
 
 /**
  * The Keystone kind. Keystone is the OpenStack Identity service, which authenticates the callers of all other services
@@ -150,7 +151,7 @@ export const keystone = defineOpenStackService({
     // Keystone is not thread-safe, and must never run with more than one thread per process.
     isSingleThreaded: true,
     workers: { minimum: 4, memoryMiB: 96 },
-    preload: (spec) => loadPolicyScript + filterLogScript + accountSecurityPreload(spec) + ldapPreload(spec),
+    preload: (spec) => loadPolicyScript + accountSecurityPreload(spec) + ldapPreload(spec),
     mountedFiles: ({ cr }) => ({
       ...keyRotationMountedFiles,
       ...ldapMountedFiles(cr.spec),
@@ -215,7 +216,7 @@ export const keystone = defineOpenStackService({
       cache: cacheConfigSection(scope),
       ...ldapConfigSections(scope.cr.spec),
       ...oidcConfigSections(scope.cr.spec),
-      ...accountSecuritySections(scope.cr.spec),
+      ...withLogLevels(accountSecuritySections(scope.cr.spec)),
     }),
   },
   files: (scope) => ({

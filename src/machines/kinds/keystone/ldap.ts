@@ -1,13 +1,13 @@
 /** The configuration, the Secrets and the checks of Keystone's LDAP domains. */
 
-import { asset } from '../../engine/asset.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { userSecret } from '../../resources/data/secret.ts';
-import { jsonWithSecret, withLdapProbe, type IdentityCheck } from './identity-check.ts';
+import { jsonWithSecret, type IdentityCheck } from './identity-check.ts';
 import type { LdapDomain } from './ldap-spec.ts';
 import { iniTemplate, type IniSections } from '../../openstack/config/secret-encodings.ts';
+import { patchScript } from '../../openstack/patches/load.ts';
 
 export interface LdapSpec {
   readonly ldap?: readonly LdapDomain[] | undefined;
@@ -21,7 +21,7 @@ const caFile = { key: 'ldap-ca.pem', path: '/etc/keystone/ldap-ca.pem' };
  */
 const timeoutSeconds = { connect: 5, request: 10 };
 
-const failoverScript = withLdapProbe(asset(import.meta.url, 'scripts/ldap_failover.py'));
+const failoverScript = patchScript(['keystone-ldap-failover']);
 
 const listDomains = ({ ldap = [] }: LdapSpec) => ldap;
 const configFileName = ({ domain }: LdapDomain): string => `keystone.${domain}.conf`;

@@ -32,17 +32,9 @@ import { ovnDatabaseSyncJob, ovnSyncConditions, resyncOvnOnDataAccepted } from '
 import { neutronRestrictedOptions } from './restricted-options.ts';
 import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 import { nodesStatusField } from '../../openstack/nodes/nodes-status-field.ts';
+import { patchScript } from '../../openstack/patches/load.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
-/** Python source that makes the API find a new OVN leader sooner. */
-export const reconnectQuicklyScript = asset(import.meta.url, 'scripts/reconnect_quickly.py');
-/** Python source that keeps a port from staying DOWN after a live migration. */
-export const activateMigratedPortScript = asset(import.meta.url, 'scripts/activate_migrated_port.py');
-/**
- * Python source that disables the cache of Neutron's hash ring, which assigns each OVN event to one API process. With
- * the cache, Neutron assigns events to a stopped process for up to 60 s, and those events are lost.
- */
-export const reloadHashRingScript = asset(import.meta.url, 'scripts/reload_hash_ring.py');
 
 /** The requests that nova-compute sends without the token of a user. Source: `nova/network/neutron.py`. */
 const nodeRequestsScript = allowNodeRequests(
@@ -122,9 +114,7 @@ export const neutron = defineOpenStackService({
     preload: [
       loadPolicyScript,
       nodeRequestsScript,
-      reconnectQuicklyScript,
-      activateMigratedPortScript,
-      reloadHashRingScript,
+      patchScript(['neutron-ovsdb-reconnect', 'neutron-migrated-port', 'neutron-hash-ring']),
     ].join('\n'),
     container: (scope, { liveness }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], liveness),
@@ -235,7 +225,7 @@ function neutronSections(scope: RenderContext<Spec>): IniSections {
       ...networkDefaults(scope.cr.spec),
       state_path: '/tmp',
       // Under uWSGI, `api_workers` starts no processes. On 2026.1 and older, a value above the real number of processes
-      // disables the same cache as `reloadHashRingScript`. Newer releases ignore `api_workers`.
+      // disables the same cache as the patch `neutron-hash-ring`. Newer releases ignore `api_workers`.
       api_workers: sizeApiWorkers(scope.cr.spec, apiWorkerProfile).count + 1,
       // Disable the RPC workers, because no Neutron agent uses RPC with the OVN driver.
       rpc_workers: 0,

@@ -3,7 +3,7 @@ import type { FileTemplates, ManagedResource } from '../../engine/managed-resour
 import type { RenderContext } from '../../engine/render-context.ts';
 import { configSourceDigest } from '../../openstack/config/config-secret.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
-import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../../openstack/pods/openssl-workaround.ts';
+import { sitePatches, sitePatchFiles } from '../../openstack/patches/load.ts';
 import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '../../openstack/pods/kolla-pod.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import {
@@ -66,7 +66,7 @@ export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: 
       oslo_concurrency: { lock_path: '/tmp/locks' },
     }),
     ...ovnClientCertificateFiles(getOvnConnectionInfo(scope), 'chassis'),
-    ...opensslErrorWorkaroundFiles,
+    ...sitePatchFiles,
   };
 }
 
@@ -110,16 +110,16 @@ function agentContainer<Spec extends MetadataAgentSpec>(scope: RenderContext<Spe
     ...ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
     ...caFilesByMountPath(scope, 'apis'),
   };
-  const sslWorkaround = opensslErrorWorkaround(scope, 'neutron');
+  const patches = sitePatches(scope, 'neutron');
   return {
     name: 'neutron-ovn-metadata-agent',
     image: agentImage(scope),
     command: ['neutron-ovn-metadata-agent', '--config-file', agentConfigPath],
     files: [
       ...Object.entries(keysByPath).map(([dest, key]) => ({ key, dest, owner: 'neutron' })),
-      ...sslWorkaround.files,
+      ...patches.files,
     ],
-    env: sslWorkaround.env,
+    env: patches.env,
     directoryOwners: { '/var/lib/neutron': 'neutron:neutron' },
     // The agent creates network namespaces and starts processes in them.
     privileged: true,

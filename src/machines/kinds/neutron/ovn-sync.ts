@@ -7,7 +7,7 @@ import {
   databaseJobMutex,
   verifyDatabaseDataID,
 } from '../../openstack/database/database.ts';
-import { kollaVenvBinary, relaxedGcScript } from '../../openstack/service/service-container.ts';
+import { withRelaxedPythonGc } from '../../openstack/service/service-container.ts';
 import { getLiveJob, jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { listComponentPods, terminationMessage } from '../../resources/pods/pods.ts';
@@ -15,13 +15,14 @@ import type { ConditionInput } from '../../engine/kind.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { auditConditionType } from '../../openstack/service/audit.ts';
+import { patchScript } from '../../openstack/patches/load.ts';
 
 const syncJobId = 'ovn-sync';
 /** The key in `checkpoint.jobOutputs` that is set from a restore until the northbound database has been rebuilt. */
 const rebuildKey = 'ovn-rebuild';
 
 const repeatScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
-const syncScript = asset(import.meta.url, 'scripts/sync_ovn.py');
+const syncPatch = patchScript(['neutron-ovn-sync']);
 
 /**
  * Returns the Job `-ovn-sync`, which repairs the OVN northbound database from Neutron's database. The Job runs when
@@ -40,7 +41,7 @@ export function ovnDatabaseSyncJob<Spec>(
     },
     container: (scope) => {
       const base = buildContainer(scope);
-      const command = [kollaVenvBinary('python3'), '-c', relaxedGcScript + syncScript, ...base.command];
+      const command = withRelaxedPythonGc(base.command, syncPatch);
       return {
         ...base,
         command: ['bash', '-ec', repeatScript, 'bash', ...command],

@@ -4,15 +4,16 @@
  * database and has sent a service heartbeat.
  */
 
-import { asset, withPythonModules } from '../../engine/asset.ts';
+import { asset } from '../../engine/asset.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
-import { restoreLockModule } from '../../openstack/backup/restore-lock.ts';
-import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from '../../openstack/service/service-container.ts';
+import { kollaVenvBinary, relaxedGcScript } from '../../openstack/service/service-container.ts';
+import { patchScript } from '../../openstack/patches/load.ts';
 
 const key = 'run_compute.py';
 const path = `/etc/nova/${key}`;
 const heartbeatFile = '/tmp/heartbeat';
 
+const patches = patchScript(['nova-scp-protocol', 'nova-queued-builds', 'nova-restored-instances', 'nova-long-tasks', 'nova-heartbeat']);
 const script = asset(import.meta.url, 'scripts/run_compute.py');
 
 export const computeLauncher = {
@@ -21,7 +22,7 @@ export const computeLauncher = {
   /** The path of `run_compute.py` in the container. */
   path,
   files: {
-    [key]: [rpcPatchesScript, relaxedGcScript, withPythonModules(restoreLockModule, script)],
+    [key]: [patches, relaxedGcScript, script],
   } satisfies FileTemplates,
   /** The command that runs the wrapper. Append the nova-compute command line to it. */
   command: [kollaVenvBinary('python3'), path],

@@ -9,7 +9,7 @@ import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 import { privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import { getNodeGroup, defaultGroupName, nodeGroupDaemonSets } from '../../openstack/nodes/node-groups.ts';
-import { opensslErrorWorkaround } from '../../openstack/pods/openssl-workaround.ts';
+import { sitePatches } from '../../openstack/patches/load.ts';
 import { policyMounts, withPolicyDigest, type PolicySpec } from '../../openstack/service/policy.ts';
 import { computeLauncher } from './compute-launcher.ts';
 import { computeGracePeriodSeconds, shutdownEnv } from './shutdown.ts';
@@ -92,7 +92,7 @@ function novaComputeContainer(
   group: string,
 ): KollaContainer {
   const keysByPath = { ...caFilesByMountPath(scope, 'messaging', 'apis'), ...novaCeph.mountedFiles(scope.cr.spec) };
-  const sslWorkaround = opensslErrorWorkaround(scope, 'nova');
+  const patches = sitePatches(scope, 'nova');
   return {
     name: 'nova-compute',
     image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
@@ -101,7 +101,7 @@ function novaComputeContainer(
       { key: 'nova-compute.conf', substituteKey: computeConfigKey(group), dest: '/etc/nova/nova.conf', owner: 'nova' },
       ...Object.entries(keysByPath).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
       { key: computeLauncher.key, dest: computeLauncher.path, owner: 'nova' },
-      ...sslWorkaround.files,
+      ...patches.files,
       sshClientConfig.file,
       ...qemuVncCertificate(scope).kollaFileMappings,
     ],
@@ -114,7 +114,7 @@ function novaComputeContainer(
       USE_SCP_PROTOCOL: 'true',
       // Migrations and resizes that involve this host can finish during the sleep.
       ...shutdownEnv(scope, 30),
-      ...sslWorkaround.env,
+      ...patches.env,
     },
     scheduling: getNodeGroup(scope.cr.spec, group),
     privileged: true,

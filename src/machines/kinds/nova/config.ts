@@ -28,7 +28,7 @@ import {
 import { relaxedGcScript } from '../../openstack/service/service-container.ts';
 import { apiCallTimeoutOptions } from '../../openstack/config/timeouts.ts';
 import { uwsgiConfigFiles } from '../../openstack/service/uwsgi.ts';
-import { opensslErrorWorkaroundFiles } from '../../openstack/pods/openssl-workaround.ts';
+import { sitePatchFiles } from '../../openstack/patches/load.ts';
 import { nodeAuthOptions } from '../../openstack/credentials/node-user.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { metadataProxySecret, neutronApiUrl } from '../neutron/client.ts';
@@ -189,7 +189,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
     ),
     ...cacheClientFiles(scope),
     ...jobScripts,
-    ...opensslErrorWorkaroundFiles,
+    ...sitePatchFiles,
   };
 }
 
@@ -217,7 +217,7 @@ export function renderNovaNodeFiles<Spec extends NovaConfigSpec>(scope: RenderCo
       ? fakeChassisCertificateFiles(scope)
       : { ...computeNodeConfigFiles(scope), ...libvirtConfigFiles(scope) }),
     ...computeLauncher.files,
-    ...opensslErrorWorkaroundFiles,
+    ...sitePatchFiles,
   };
 }
 

@@ -1,4 +1,3 @@
-import { asset } from '../../engine/asset.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
@@ -6,8 +5,7 @@ import { secretDigest } from '../../resources/data/secret.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
 import type { KollaFile } from '../../openstack/pods/kolla-pod.ts';
 import { httpProbes, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { opensslErrorWorkaroundScript } from '../../openstack/pods/openssl-workaround.ts';
-import { kollaVenvBinary, rpcPatchesScript, withRelaxedPythonGc } from '../../openstack/service/service-container.ts';
+import { kollaVenvBinary, withRelaxedPythonGc } from '../../openstack/service/service-container.ts';
 import { serviceResource } from '../../resources/network/service.ts';
 import { publicEndpointField, type TlsSpec } from '../../openstack/config/spec-fields.ts';
 import { isPlainHttpServed, apiCertificateDirectory } from '../../tls/api-tls.ts';
@@ -16,6 +14,7 @@ import { dayMs } from '../../tls/lifetime.ts';
 import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
 import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
+import { patchScript, serverPatches } from '../../openstack/patches/load.ts';
 
 /**
  * VNC consoles for instances. QEMU listens on the host network, where NetworkPolicies do not apply, so it accepts only
@@ -75,7 +74,7 @@ export const consoleProxyService: ManagedResource<VncConsoleSpec> = serviceResou
   targetPort: noVncProxyPort,
 });
 
-const maskConsoleTokensScript = asset(import.meta.url, 'scripts/mask_console_tokens.py');
+const proxyPatches = patchScript([...serverPatches, 'nova-console-tokens']);
 const clientCertificateDirectory = '/etc/nova-transport';
 
 /**
@@ -100,7 +99,7 @@ export function consoleProxyContainer(
         ...tlsArguments,
         ...(isPlainHttpServed(spec) ? [] : ['--ssl_only']),
       ],
-      opensslErrorWorkaroundScript + rpcPatchesScript + maskConsoleTokensScript,
+      proxyPatches,
     ),
     ports: { vnc: noVncProxyPort },
     ...httpProbes(noVncProxyPort, '/vnc_lite.html', undefined, isPlainHttpServed(spec) ? 'HTTP' : 'HTTPS'),

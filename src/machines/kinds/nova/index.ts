@@ -18,12 +18,11 @@ import { desiredRelease } from '../../openstack/upgrade/releases.ts';
 import {
   configFileMounts,
   kollaVenvBinary,
-  rpcPatchesScript,
   tcpConnectedProbes,
   withRelaxedPythonGc,
 } from '../../openstack/service/service-container.ts';
 import { uwsgiContainerOptions } from '../../openstack/service/uwsgi.ts';
-import { opensslErrorWorkaround } from '../../openstack/pods/openssl-workaround.ts';
+import { sitePatches } from '../../openstack/patches/load.ts';
 import { drainTimeoutSeconds } from '../../resources/pods/connection-draining.ts';
 import { wrapWithInstances } from '../../resources/for-each.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
@@ -485,7 +484,7 @@ function controlServiceDeployment(
         user: novaUid,
         scheduling: scope.cr.spec,
         ...container,
-        command: withRelaxedPythonGc(container.command, rpcPatchesScript),
+        command: withRelaxedPythonGc(container.command),
         env: { ...container.env, ...rpcPinEnv(scope) },
       });
     },
@@ -502,12 +501,12 @@ function rpcServerContainer(
   serviceVolumeMounts: readonly ContainerMount[],
   extraEnv: ContainerOptions['env'] = {},
 ) {
-  const sslWorkaround = opensslErrorWorkaround(scope, 'nova');
+  const patches = sitePatches(scope, 'nova');
   return {
     command: [kollaVenvBinary(`nova-${id}`), '--config-file', novaConfigPath],
-    env: { ...extraEnv, ...sslWorkaround.env },
+    env: { ...extraEnv, ...patches.env },
     ...tcpConnectedProbes(...messagingProbePorts(scope)),
-    mounts: [...serviceVolumeMounts, ...sslWorkaround.mounts],
+    mounts: [...serviceVolumeMounts, ...patches.mounts],
   };
 }
 

@@ -8,6 +8,7 @@ import { keystoneAuthOptions, keystonePasswordOptions } from '../service/identit
 import { withKeystoneClient } from '../service/keystone-client-script.ts';
 import { keystoneCredential } from './application-credential.ts';
 import { credentialTimestamp } from './credential.ts';
+import { patchScript } from '../patches/load.ts';
 
 const id = 'node-user';
 
@@ -32,7 +33,6 @@ export function nodeAuthOptions<Spec>(scope: RenderContext<Spec>): IniSections[s
   return keystonePasswordOptions(scope, userName(scope), managedResourceName(scope, id));
 }
 
-const nodeRequestsScript = asset(import.meta.url, 'scripts/node_requests.py');
 
 /**
  * Returns Python source for the `preload` of an API. It lets the compute nodes send these requests for every project.
@@ -42,5 +42,5 @@ const nodeRequestsScript = asset(import.meta.url, 'scripts/node_requests.py');
  */
 export function allowNodeRequests(...requests: readonly string[]): string {
   const pattern = requests.join('|').replaceAll('ID', '[0-9a-f-]{36}');
-  return `${nodeRequestsScript}\nallow_node_requests("${role}", ${JSON.stringify(pattern)})\n`;
+  return patchScript(['node-requests'], `allow_node_requests("${role}", ${JSON.stringify(pattern)})\n`);
 }

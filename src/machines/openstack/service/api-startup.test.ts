@@ -3,8 +3,8 @@ import { launchedCommand } from '../../../../test/support/launched-command.ts';
 import { cephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
 import { createReadyCluster } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { opensslErrorWorkaroundScript } from '../pods/openssl-workaround.ts';
-import { kollaVenvPath, rpcPatchesScript } from './service-container.ts';
+import { patchScript, serverPatches } from '../patches/load.ts';
+import { kollaVenvPath } from './service-container.ts';
 
 async function createCloudWithAllApis() {
   const spec = {
@@ -32,22 +32,9 @@ it.each(['keystone', 'neutron', 'nova', 'barbican'])(
   },
 );
 
-it('every process that uses RPC loads the patches for oslo.messaging', async () => {
+it('every Python server loads the patches for OpenSSL and oslo.messaging', async () => {
   const { cluster, readSecretKey } = await createCloudWithAllApis();
-  const commandOf = (name: string) =>
-    cluster.get(Builtin.Deployment, `cloud-${name}`)?.spec?.template.spec?.containers[0]?.command?.join(' ');
-  const programs = [
-    ...['nova-conductor', 'nova-scheduler', 'heat-engine'].map(commandOf),
-    ...['cinder-scheduler', 'cinder-volume', 'cinder-backup'].map(commandOf),
-    readSecretKey('cloud-nova-config', 'run_compute.py'),
-    ...['nova', 'cinder', 'heat'].map((service) => readSecretKey(`cloud-${service}-config`, 'startup.py')),
-  ];
-  for (const program of programs) expect(program).toContain(rpcPatchesScript);
-});
-
-it('every Python server clears the OpenSSL error queue, so that a broken connection cannot fail another one', async () => {
-  const { cluster, readSecretKey } = await createCloudWithAllApis();
-  const { items } = await cluster.admin.list(Builtin.Deployment);
+  const items = [...(await cluster.admin.list(Builtin.Deployment)).items, ...(await cluster.admin.list(Builtin.StatefulSet)).items];
   const servers = items.flatMap(({ metadata, spec }) => {
     const container = spec?.template.spec?.containers[0];
     const { env = [], volumeMounts = [] } = container ?? {};
@@ -60,10 +47,10 @@ it('every Python server clears the OpenSSL error queue, so that a broken connect
       : `${pythonPath}/sitecustomize.py`;
     const key = volumeMounts.find(({ mountPath }) => mountPath === startupPath)?.subPath;
     const source = key && readSecretKey(`cloud-${metadata.name.split('-')[1]}-config`, key);
-    return [{ name: metadata.name, isPatched: source?.includes(opensslErrorWorkaroundScript) === true }];
+    return [{ name: metadata.name, isPatched: source?.includes(patchScript(serverPatches)) === true }];
   });
   expect(servers.map(({ name }) => name)).toEqual(
-    expect.arrayContaining(['cloud-keystone-api', 'cloud-neutron-periodic-workers', 'cloud-nova-conductor']),
+    expect.arrayContaining(['cloud-keystone-api', 'cloud-neutron-periodic-workers', 'cloud-nova-conductor', 'cloud-nova-compute', 'cloud-cinder-volume', 'cloud-heat-engine']),
   );
   expect(servers.filter(({ isPatched }) => !isPatched)).toEqual([]);
 });

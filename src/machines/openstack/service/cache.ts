@@ -9,6 +9,7 @@ import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
 import { isHardened } from '../../resources/security-profile.ts';
 import { getCachedSecret } from '../../tls/candidate-certificate.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
+import { patchScript } from '../patches/load.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -22,11 +23,11 @@ export const cacheServers = {
 } as const;
 
 const moduleFile = 'memcache.py';
-const moduleScript = asset(import.meta.url, 'scripts/memcache_tls.py');
+const moduleScript = asset(import.meta.url, 'scripts/load_memcache.py') + patchScript(['memcached-tls']);
 
 const serverFor = ({ kind }: Scope) => cacheServers[kind === 'Keystone' ? 'keystone' : 'services'];
 
-/** The same directory as in `opensslErrorWorkaround`, because both set `PYTHONPATH`. */
+/** The same directory as in `sitePatches`, because both set `PYTHONPATH`. */
 const moduleDirectory = ({ kind }: Scope): string => `/etc/${kind.toLowerCase()}`;
 
 function certificateRef(scope: Scope, key: string): SecretValueRef {

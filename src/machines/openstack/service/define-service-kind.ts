@@ -65,6 +65,7 @@ import { omitUndefined } from '../../../kube/object.ts';
 import { dependencyServers } from '../pods/server-addresses.ts';
 import { openStackOperator } from '../operator.ts';
 import { insecureOptionConditions } from '../config/insecure-options.ts';
+import { disabledPatchesField, withDisabledPatches } from '../patches/load.ts';
 
 /** The parsed spec of a service whose own fields are `Fields`. */
 export type ServiceSpec<Fields extends z.ZodRawShape> = BaseServiceSpec & {
@@ -250,6 +251,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     ...definition.fields,
     extraConfig: extraConfigField(options.configFileNames, restrictedOptions, crd.extraConfigRules, options.components),
     policyOverrides: policyOverridesField,
+    disabledPatches: disabledPatchesField(kind),
     ...(options.housekeeping && { housekeeping: housekeepingField }),
   });
   const serviceKind = defineKind(
@@ -268,7 +270,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
       version: 1,
       podDefaults: (scope) => ({
         ...servicePodDefaults(scope, options.database?.section),
-        env: cacheClientEnv(scope),
+        env: withDisabledPatches(scope, cacheClientEnv(scope)),
         servers: dependencyServers(scope, ...Object.keys(dependencies)),
       }),
       scaleTarget: workload,

@@ -34,11 +34,10 @@ import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } fr
 import { commonOsloSections, databaseConfigSection } from '../config/oslo-config.ts';
 import { policyMounts, withPolicyDigest } from './policy.ts';
 import type { RollbackSupport } from '../upgrade/releases.ts';
-import { opensslErrorWorkaround, opensslErrorWorkaroundFiles } from '../pods/openssl-workaround.ts';
+import { sitePatches, sitePatchFiles } from '../patches/load.ts';
 import {
   configFileMounts,
   kollaVenvBinary,
-  rpcPatchesScript,
   tcpConnectedProbes,
   withRelaxedPythonGc,
 } from './service-container.ts';
@@ -231,7 +230,7 @@ function renderConfigFiles(scope: Scope, options: Options): FileTemplates {
   return {
     ...Object.fromEntries(osloFiles),
     ...cacheClientFiles(scope),
-    ...(options.workers && opensslErrorWorkaroundFiles),
+    ...(options.workers && sitePatchFiles),
     ...uwsgiConfigFiles(scope, {
       module: api.wsgi,
       port: api.port,
@@ -402,12 +401,12 @@ function workerResources(options: Options, files: (scope: Scope) => FileTemplate
         const probes = connectsTo && tcpConnectedProbes(...connectsTo);
         const defaults = { ...base, image: image(scope), requests: { memory: '256Mi' }, ...probes };
         const container = { ...defaults, ...worker.container?.(scope, defaults) };
-        const sslWorkaround = opensslErrorWorkaround(scope, options.kind.toLowerCase());
+        const patches = sitePatches(scope, options.kind.toLowerCase());
         return buildPodSpec(scope, {
           ...container,
-          command: withRelaxedPythonGc(container.command, rpcPatchesScript),
-          env: { ...container.env, ...sslWorkaround.env },
-          mounts: [...container.mounts, ...sslWorkaround.mounts],
+          command: withRelaxedPythonGc(container.command),
+          env: { ...container.env, ...patches.env },
+          mounts: [...container.mounts, ...patches.mounts],
         });
       },
     });

@@ -26,11 +26,9 @@ const runProgramScript = asset(import.meta.url, 'scripts/run_program.py');
 export function withRelaxedPythonGc(command: readonly string[], prelude = ''): readonly string[] {
   const [executable = ''] = command;
   if (!/-[a-z]+$/.test(executable)) return command;
-  return [kollaVenvBinary('python3'), '-c', prelude + relaxedGcScript + runProgramScript, ...command];
+  return [kollaVenvBinary('python3'), '-c', relaxedGcScript + prelude + runProgramScript, ...command];
 }
 
-/** Python source that speeds up RPC calls, and keeps an RPC server from losing requests while it shuts down. */
-export const rpcPatchesScript = `${asset(import.meta.url, 'scripts/rpc_patches.py')}\n`;
 
 /**
  * Returns mounts for the configuration files, the trusted CA certificates and a writable /tmp. Each file gets its own

@@ -15,16 +15,16 @@ import {
   readinessPath,
   type ReadinessOptions,
 } from '../database/database-readiness.ts';
-import { opensslErrorWorkaroundScript } from '../pods/openssl-workaround.ts';
-import { kollaVenvBinary, relaxedGcScript, rpcPatchesScript } from './service-container.ts';
+import { kollaVenvBinary, relaxedGcScript } from './service-container.ts';
 import { iniTemplate, type IniSections } from '../config/secret-encodings.ts';
+import { patchScript, serverPatches } from '../patches/load.ts';
 
 const startupModule = 'startup.py';
 const shutdownScript = asset(import.meta.url, 'scripts/uwsgi_shutdown.py');
 
 /** The Python module that uWSGI imports before the application, as a file for the `-config` Secret. */
 export const uwsgiStartupFiles: FileTemplates = {
-  [startupModule]: [opensslErrorWorkaroundScript, rpcPatchesScript, relaxedGcScript, shutdownScript],
+  [startupModule]: [patchScript([...serverPatches, 'uwsgi-signals']), relaxedGcScript, shutdownScript],
 };
 
 interface UwsgiServerOptions extends ReadinessOptions {

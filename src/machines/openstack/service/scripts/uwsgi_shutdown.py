@@ -3,27 +3,17 @@
 import contextlib
 import faulthandler
 import os
-import signal
 import socket
 import threading
 import time
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import uwsgi
 
 CLEANUP_TIMEOUT_SECONDS = 10
-set_signal_handler = signal.signal
 # The inodes of the sockets on which a request has arrived. A connection carries at most one request.
 used_sockets: set[int] = set()
-
-
-def keep_shutdown_handlers(number: int, handler: Any) -> Any:
-    """Replaces `signal.signal`, so that the application cannot take over the signals that stop a worker."""
-    if number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
-        return signal.SIG_DFL
-    return set_signal_handler(number, handler)
 
 
 def mark_connection_used() -> bytes:
@@ -66,7 +56,6 @@ def close_unused_connections(timeout: int) -> None:
             unused = list_client_sockets() - used_sockets
 
 
-signal.signal = keep_shutdown_handlers  # type: ignore[assignment]
 if uwsgi.opt.get("route-run") == b"rpcret:mark_connection_used":
     # A server for large transfers. Its cleanup has no timeout, because it waits for background tasks such as imports.
     uwsgi.register_rpc("mark_connection_used", mark_connection_used)

@@ -1,15 +1,13 @@
-"""Runs `neutron-ovn-db-sync-util` with the arguments, and creates the objects that this tool omits.
+"""Makes `neutron-ovn-db-sync-util` create the objects that it omits.
 
 The tool creates and deletes objects, but does not revert the attributes of an existing one. OVN would also ignore
-updates while it has a higher revision number than Neutron. If $REBUILD is set, the script therefore first deletes
+updates while it has a higher revision number than Neutron. If $REBUILD is set, the patch therefore first deletes
 Neutron's objects from the northbound database. It does so after Neutron has loaded, to shorten the interruption.
 """
 
 import os
-import sys
 from typing import Any
 
-from neutron.cmd.ovn import neutron_ovn_db_sync_util
 from neutron.plugins.ml2.drivers.ovn.mech_driver.ovsdb.ovn_db_sync import OvnNbSynchronizer
 from neutron_lib import context
 
@@ -47,5 +45,3 @@ def sync_completely(synchronizer: Any) -> None:
 
 
 OvnNbSynchronizer.do_sync = sync_completely
-del sys.argv[0]
-neutron_ovn_db_sync_util.main()

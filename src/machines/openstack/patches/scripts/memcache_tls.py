@@ -1,25 +1,14 @@
-"""Makes python-memcached connect with mutual TLS (ADR 68).
+"""Makes python-memcached connect with mutual TLS (ADR 68). The certificate files are next to `memcache.py`."""
 
-Pods mount this file as memcache.py on PYTHONPATH, next to the certificate files. It replaces itself with the installed
-module. It therefore runs only when OpenStack imports that module, which is after eventlet has patched the sockets.
-"""
-
-import importlib.machinery
-import importlib.util
 import logging
 import socket
 import ssl
-import sys
 from pathlib import Path
 from typing import Any
 
-directory = Path(__file__).parent
-spec = importlib.machinery.PathFinder.find_spec("memcache", [path for path in sys.path if Path(path) != directory])
-if spec is None or spec.loader is None:
-    raise ImportError("The image must contain the Python package python-memcached")
-memcache = sys.modules["memcache"] = importlib.util.module_from_spec(spec)
-spec.loader.exec_module(memcache)
+import memcache
 
+directory = Path(memcache.__file__).parent
 context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 context.load_verify_locations(directory / "memcached-ca.crt")
 context.load_cert_chain(directory / "memcached-tls.crt", directory / "memcached-tls.key")
@@ -47,6 +36,4 @@ def get_tls_socket(host: Any) -> Any:
     return host.socket
 
 
-if not hasattr(memcache._Host, "_get_socket"):
-    raise ImportError("This version of python-memcached is not supported. Install version 1.62 in the image")
 memcache._Host._get_socket = get_tls_socket

@@ -1,20 +1,14 @@
-"""Runs the cinder-scheduler, cinder-volume or cinder-backup command in the arguments, without sudo.
+"""Records the heartbeats of cinder-scheduler, cinder-volume and cinder-backup for the probes.
 
 Each service touches a file in $HEARTBEAT_DIRECTORY after it has stored a heartbeat in the database. A service whose
 driver has failed keeps running without heartbeats, and Cinder still lists it as up for a minute after each start.
 """
 
-import importlib
 import os
 import shutil
-import sys
 from pathlib import Path
 
-del sys.argv[0]
-# This import applies eventlet's patches, so it must precede the other Cinder imports.
-command = importlib.import_module("cinder.cmd." + Path(sys.argv[0]).name.removeprefix("cinder-"))
-
-from cinder import context, service, utils  # noqa: E402
+from cinder import context, service
 
 heartbeats = Path(os.environ["HEARTBEAT_DIRECTORY"])
 send_heartbeat = service.Service.report_state
@@ -36,6 +30,3 @@ def report_state(self: service.Service) -> None:
 shutil.rmtree(heartbeats, ignore_errors=True)
 heartbeats.mkdir()
 service.Service.report_state = report_state
-# Cinder runs qemu-img through sudo, and has no option to change that. The image files belong to the service user.
-utils.get_root_helper = lambda: "env"
-sys.exit(command.main())

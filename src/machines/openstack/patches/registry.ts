@@ -1,0 +1,278 @@
+/**
+ * Every change that the operator makes to the Python code of an image (ADR 77). This file is also the source of
+ * docs/reference/runtime-patches.md. Add a patch only if no configuration option has the same effect.
+ */
+
+import { asset, withPythonModules } from '../../engine/asset.ts';
+import { restoreLockModule } from '../backup/restore-lock.ts';
+
+interface RuntimePatch {
+  /** The kinds that load the patch. Defaults to all services. */
+  readonly kinds?: readonly string[];
+  /** The first and last OpenStack release that need the patch. In others, it must be harmless or have `neededIf`. */
+  readonly releases: readonly [first: string, last: string];
+  /** The behavior without the patch, in Markdown. Name the upstream bug if there is one. */
+  readonly reason: string;
+  /**
+   * The code that the patch replaces or relies on, as `module:attribute`. Append `(a, b)` to require that number of
+   * positional parameters. Append ` uses x y` to require that the function refers to these names or strings. The check
+   * imports the modules in order, so list a module that sets up eventlet first.
+   */
+  readonly targets: readonly string[];
+  /** The action if a target does not match. Use `exit` if security, data or a probe depends on the patch. */
+  readonly onFailure: 'exit' | 'skip';
+  /** Set if disabling the patch would weaken security. `spec.disabledPatches` then rejects it. Name the alternative. */
+  readonly offSwitch?: string;
+  /** Delays the patch until the service imports this module, and thus until eventlet has patched the process. */
+  readonly onImport?: string;
+  /** A Python expression that is false where the patch must not be applied. It can call `has_target`. */
+  readonly neededIf?: string;
+  readonly source: string;
+}
+
+/** The Python module `ldap_probe`, for `withPythonModules`. */
+export const ldapProbeModule = { ldap_probe: asset(import.meta.url, '../service/scripts/ldap_probe.py') };
+
+/** The newest release for which the patches were reviewed. A test fails until it is the newest supported release. */
+const reviewed = '2026.2';
+
+const amqp = 'oslo_messaging._drivers.amqpdriver';
+const ovsdb = 'neutron.plugins.ml2.drivers.ovn.mech_driver.ovsdb';
+/** This module reads options when it is imported, so a patch must not import it before Nova does. */
+const compute = 'nova.compute.manager';
+
+const patches = {
+  'openssl-error-queue': {
+    releases: ['2025.1', reviewed],
+    reason: 'The error of a broken TLS connection fails the next read on a healthy one ([CPython issue 148594](https://github.com/python/cpython/issues/148594)).',
+    targets: ['read', 'write', 'send', 'do_handshake'].map((method) => `ssl:SSLSocket.${method}`),
+    onFailure: 'skip',
+    source: asset(import.meta.url, 'scripts/clear_openssl_errors.py'),
+  },
+  'rpc-requeue': {
+    releases: ['2025.1', reviewed],
+    reason: 'An RPC server that is shutting down acknowledges requests without handling them. Their callers time out.',
+    targets: [`${amqp}:RpcAMQPListener.__call__(self, message)`, `${amqp}:RpcAMQPListener.stop uses _shutoff`],
+    onFailure: 'skip',
+    onImport: amqp,
+    source: asset(import.meta.url, 'scripts/requeue_after_stop.py'),
+  },
+  'rpc-reply-polling': {
+    releases: ['2025.1', '2026.1'],
+    reason: 'Each RPC call takes at least 500 ms, because oslo.messaging polls for the reply at that interval to avoid [bug 2035113](https://bugs.launchpad.net/bugs/2035113).',
+    targets: [`${amqp}:ReplyWaiters.get(self, msg_id, timeout) uses _queues`],
+    onFailure: 'skip',
+    onImport: amqp,
+    neededIf: `has_target("${amqp}:ReplyWaiters.get uses sleep")`,
+    source: asset(import.meta.url, 'scripts/poll_replies_often.py'),
+  },
+  'uwsgi-signals': {
+    releases: ['2025.1', reviewed],
+    reason: 'An API can replace the signal handlers of its uWSGI worker, which delays the termination of the Pod.',
+    targets: ['signal:signal'],
+    onFailure: 'skip',
+    source: asset(import.meta.url, 'scripts/keep_shutdown_handlers.py'),
+  },
+  'memcached-tls': {
+    releases: ['2025.1', reviewed],
+    reason: "python-memcached connects without TLS. OpenStack's [TLS options](../adr/0068-memcached-requires-client-certificates.md) either do not work or lose the timeouts.",
+    targets: [
+      'memcache:_Host._get_socket(self) uses _check_dead family address socket_timeout buffer flush_on_next_connect mark_dead',
+      'memcache:_Host.connect uses _get_socket',
+    ],
+    onFailure: 'exit',
+    offSwitch: 'The patch is loaded only if Memcached has the Hardened profile.',
+    source: asset(import.meta.url, 'scripts/memcache_tls.py'),
+  },
+  'node-requests': {
+    kinds: ['Cinder', 'Neutron'],
+    releases: ['2025.1', reviewed],
+    reason: 'With the Hardened profile, the API denies the background requests of nova-compute, whose user has no `admin` role. Policy rules do not affect the project filter of database queries.',
+    targets: ['oslo_context.context:RequestContext.from_environ(cls, environ) uses roles HTTP_X_ROLES'],
+    onFailure: 'exit',
+    source: asset(import.meta.url, 'scripts/node_requests.py'),
+  },
+  'cinder-heartbeat': {
+    kinds: ['Cinder'],
+    releases: ['2025.1', reviewed],
+    reason: 'The Pod of a worker is ready even if its driver has failed. A new scheduler can reject all volumes for two minutes.',
+    targets: ['cinder.service:Service.report_state(self) uses is_working model_disconnected'],
+    onFailure: 'exit',
+    onImport: 'cinder.service',
+    source: asset(import.meta.url, 'scripts/cinder_heartbeat.py'),
+  },
+  'cinder-root-helper': {
+    kinds: ['Cinder'],
+    releases: ['2025.1', reviewed],
+    reason: 'Cinder runs `qemu-img` through `sudo`, which fails in an unprivileged Pod. No option changes that.',
+    targets: ['cinder.utils:get_root_helper()'],
+    onFailure: 'exit',
+    onImport: 'cinder.utils',
+    source: asset(import.meta.url, 'scripts/run_without_sudo.py'),
+  },
+  'cinder-internal-keystone': {
+    kinds: ['Cinder'],
+    releases: ['2025.1', reviewed],
+    reason: "Cinder looks up projects through Keystone's public endpoint, which Pods may be unable to reach. No option changes that.",
+    targets: ['keystoneclient.client:Client', 'cinder.api.api_utils:_keystone_client uses client Client'],
+    onFailure: 'skip',
+    source: asset(import.meta.url, 'scripts/use_internal_keystone.py'),
+  },
+  'keystone-database-url': {
+    kinds: ['Keystone'],
+    releases: ['2025.1', '2026.1'],
+    reason: 'The schema migration fails if the database password needs percent-encoding, and logs the password.',
+    targets: ['alembic.config:Config.set_main_option(self, name, value)'],
+    onFailure: 'exit',
+    offSwitch: 'The patch has no effect unless Alembic rejects the database URL.',
+    source: asset(import.meta.url, 'scripts/escape_alembic_url.py'),
+  },
+  'keystone-ldap-failover': {
+    kinds: ['Keystone'],
+    releases: ['2025.1', reviewed],
+    reason: 'Each connection of a sign-in waits for an unreachable LDAP server before it tries the next one.',
+    targets: ['keystone.identity.backends.ldap.common:BaseLdap.get_connection uses use_pool LDAP_URL conn_timeout'],
+    onFailure: 'skip',
+    source: withPythonModules(ldapProbeModule, asset(import.meta.url, 'scripts/ldap_failover.py')),
+  },
+  'keystone-password-exemption': {
+    kinds: ['Keystone'],
+    releases: ['2025.1', reviewed],
+    reason: 'A password policy can reject the generated passwords of service accounts. No user option exempts them.',
+    targets: [
+      'keystone.common.validation.validators:validate_password(password)',
+      'keystone.identity.core:Manager.create_user uses validators validate_password',
+      'keystone.identity.core:Manager.update_user uses validators validate_password',
+    ],
+    onFailure: 'exit',
+    source: asset(import.meta.url, 'scripts/exempt_passwords.py'),
+  },
+  'keystone-totp': {
+    kinds: ['Keystone'],
+    releases: ['2025.1', reviewed],
+    reason: 'Keystone does not offer TOTP. The option `[auth] methods` cannot extend the default list, which differs between images.',
+    targets: ['keystone.auth.core:load_auth_methods() uses AUTH_PLUGINS_LOADED methods'],
+    onFailure: 'exit',
+    offSwitch: 'The patch is loaded only if `totpEnabled` is true.',
+    source: asset(import.meta.url, 'scripts/enable_totp.py'),
+  },
+  'neutron-hash-ring': {
+    kinds: ['Neutron'],
+    releases: ['2026.2', reviewed],
+    reason: 'Neutron loses the OVN events of a stopped API process for up to 60 seconds. In older releases, the operator also prevents that with the option `api_workers`.',
+    targets: ['neutron.common.ovn.hash_ring_manager:HashRingManager._load_hash_ring uses _wait_startup_before_caching'],
+    onFailure: 'skip',
+    source: asset(import.meta.url, 'scripts/reload_hash_ring.py'),
+  },
+  'neutron-migrated-port': {
+    kinds: ['Neutron'],
+    releases: ['2026.1', reviewed],
+    reason: 'A port can stay `DOWN` after a live migration.',
+    targets: [`${ovsdb}.ovsdb_monitor:PortBindingChassisUpdateEvent.match_fn(self, event, row, old) uses chassis`],
+    onFailure: 'skip',
+    source: asset(import.meta.url, 'scripts/activate_migrated_port.py'),
+  },
+  'neutron-ovn-sync': {
+    kinds: ['Neutron'],
+    releases: ['2025.1', reviewed],
+    reason: 'After a restore, `neutron-ovn-db-sync-util` keeps outdated attributes in OVN, and omits address groups. In 2026.1, it also omits localnet ports.',
+    targets: [
+'neutron.cmd.ovn.neutron_ovn_db_sync_util:main',
+`${ovsdb}.ovn_db_sync:OvnNbSynchronizer.do_sync(self)`,
+      `${ovsdb}.ovn_db_sync:OvnNbSynchronizer.__init__ uses _ovn_client`,
+      `${ovsdb}.ovn_client:OVNClient.create_network uses _nb_idl`,
+      `${ovsdb}.ovn_client:OVNClient.create_address_group`,
+    ],
+    onFailure: 'exit',
+    source: asset(import.meta.url, 'scripts/sync_ovn.py'),
+  },
+  'neutron-ovsdb-reconnect': {
+    kinds: ['Neutron'],
+    releases: ['2025.1', reviewed],
+    reason: 'Writes are blocked for up to 24 seconds after the OVN northbound database has elected a new leader.',
+    targets: ['ovs.reconnect:Reconnect.Backoff.deadline(fsm, now) uses state_entered backoff'],
+    onFailure: 'skip',
+    source: asset(import.meta.url, 'scripts/reconnect_quickly.py'),
+  },
+  'nova-console-tokens': {
+    kinds: ['Nova'],
+    releases: ['2025.1', reviewed],
+    reason: 'The noVNC proxy logs console tokens, which give access to instances.',
+    targets: ['nova.cmd.novncproxy:main', 'nova.console.websocketproxy:NovaWebSocketProxy.get_logger uses LOG'],
+    onFailure: 'exit',
+    offSwitch: 'The patch changes only the text of log lines.',
+    source: asset(import.meta.url, 'scripts/mask_console_tokens.py'),
+  },
+  'nova-heartbeat': {
+    kinds: ['Nova'],
+    releases: ['2025.1', reviewed],
+    reason: 'The Pod of nova-compute is ready before the host can build instances, so a rollout continues too early.',
+    targets: [
+      'nova.servicegroup.drivers.db:DbDriver._report_state(self, service) uses model_disconnected',
+      'nova.servicegroup.drivers.mc:MemcachedDriver._report_state(self, service) uses model_disconnected',
+      `${compute}:ComputeManager.__init__ uses rt`,
+      'nova.compute.resource_tracker:ResourceTracker.__init__ uses compute_nodes',
+    ],
+    onFailure: 'exit',
+    onImport: compute,
+    source: asset(import.meta.url, 'scripts/nova_heartbeat.py'),
+  },
+  'nova-long-tasks': {
+    kinds: ['Nova'],
+    releases: ['2026.1', '2026.1'],
+    reason: 'A restart of nova-compute interrupts running instance builds and snapshots.',
+    targets: ['nova.service:Service.stop(self)', `${compute}:ComputeManager.cleanup_host(self)`],
+    onFailure: 'skip',
+    onImport: compute,
+    neededIf: 'has_target("nova.utils:destroy_long_task_executor")',
+    source: asset(import.meta.url, 'scripts/finish_long_tasks.py'),
+  },
+  'nova-queued-builds': {
+    kinds: ['Nova'],
+    releases: ['2025.1', reviewed],
+    reason: 'An instance whose build was queued during a restart of nova-compute gets the status `ERROR`.',
+    targets: [
+      'nova.service:Service.start(self)',
+      `${compute}:ComputeManager._error_out_instances_whose_build_was_interrupted uses _set_instance_obj_error_state`,
+    ],
+    onFailure: 'skip',
+    onImport: compute,
+    source: asset(import.meta.url, 'scripts/keep_queued_builds.py'),
+  },
+  'nova-restored-instances': {
+    kinds: ['Nova'],
+    releases: ['2025.1', reviewed],
+    reason: 'After a restore, nova-compute can stop or **destroy instances** to match [outdated records](../operate/after-restore.md#locked-instances).',
+    targets: [
+      'nova.service:Service.start(self)',
+      'nova.virt.driver:ComputeDriver.manage_image_cache(self, context, instances)',
+      ...[
+        '_init_instance(self, context, instance)',
+        '_sync_instance_power_state',
+        '_get_instances_on_driver',
+        '_get_power_state',
+        'periodic_tasks',
+        'run_periodic_tasks uses _periodic_tasks',
+      ].map((method) => `${compute}:ComputeManager.${method}`),
+    ],
+    onFailure: 'exit',
+    onImport: compute,
+    source: withPythonModules(restoreLockModule, asset(import.meta.url, 'scripts/protect_restored_instances.py')),
+  },
+  'nova-scp-protocol': {
+    kinds: ['Nova'],
+    releases: ['2025.1', reviewed],
+    reason: 'Copying a disk to another node fails, because `scp` uses SFTP, which the migration account rejects.',
+    targets: ['oslo_concurrency.processutils:execute', 'nova.virt.libvirt.volume.remotefs:SshDriver.copy_file uses scp processutils execute'],
+    onFailure: 'skip',
+    onImport: 'nova.virt.libvirt.volume.remotefs',
+    neededIf: '"USE_SCP_PROTOCOL" in os.environ',
+    source: asset(import.meta.url, 'scripts/use_scp_protocol.py'),
+  },
+} satisfies Record<string, RuntimePatch>;
+
+export type PatchName = keyof typeof patches;
+
+export const runtimePatches: Readonly<Record<PatchName, RuntimePatch>> = patches;
+
+export const patchNames = Object.keys(patches) as readonly PatchName[];

@@ -1,0 +1,101 @@
+/** Checks the runtime patches against the real packages of each release. */
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { patchScript } from '../../src/machines/openstack/patches/load.ts';
+import { patchNames, runtimePatches } from '../../src/machines/openstack/patches/registry.ts';
+import { relaxedGcScript } from '../../src/machines/openstack/service/service-container.ts';
+import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
+import { createCephKeySecrets, testCeph } from '../support/ceph.ts';
+import { createTestCluster, namespace } from '../support/test-cluster.ts';
+import { waitOptions } from './keystone-server.ts';
+import { createLocalCloud, type LocalCloud } from './local-cloud.ts';
+import { pythonPathForRelease } from './package-options.ts';
+import { runSubprocess } from './subprocess.ts';
+
+/** The state in which each service loads its patches. The virtual environments have no python-ldap. */
+const setUp = {
+  Cinder: 'import cinder.cmd.volume, cinder.objects; cinder.objects.register_all()',
+  Neutron: 'import neutron.cmd.ovn.neutron_ovn_db_sync_util',
+  Nova: 'import nova.cmd.compute, nova.objects; nova.objects.register_all()',
+  Keystone: `import sys, unittest.mock
+sys.modules.update({name: unittest.mock.MagicMock() for name in ["ldap", "ldap.controls", "ldap.dn", "ldap.filter", "ldappool"]})
+import keystone.server; keystone.server.configure(config_files=[])`,
+};
+
+const resultsIn = (log: string): Record<string, string> =>
+  Object.fromEntries([...log.matchAll(/Runtime patch (\S+): (.*)/g)].map(([, name, result]) => [name, result]));
+
+describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
+  it.each(Object.entries(setUp))('has the targets of the patches for %s', async (kind, prelude) => {
+    // The patch for Memcached needs certificates, so the tests of the rendered containers cover it.
+    const names = patchNames.filter((name) => name !== 'memcached-tls' && (runtimePatches[name].kinds?.includes(kind) ?? true));
+    const imports = names.flatMap((name) => runtimePatches[name].onImport ?? []).join(', ');
+    const program = `${relaxedGcScript}${prelude}\n${patchScript(names)}import ${imports}`;
+    const folder = mkdtempSync(join(tmpdir(), 'patches-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const env = { USE_SCP_PROTOCOL: 'true', HEARTBEAT_FILE: join(folder, 'heartbeat'), HEARTBEAT_DIRECTORY: folder };
+    const { code, stderr } = await runSubprocess([pythonPathForRelease(release), '-c', program], '', env);
+    const expected = names.map((name) => {
+      const { releases: [first, last], neededIf } = runtimePatches[name];
+      return [name, neededIf === undefined || (first <= release && release <= last) ? 'applied' : 'not needed'];
+    });
+    expect(code, stderr).toBe(0);
+    expect(resultsIn(stderr)).toEqual(Object.fromEntries(expected));
+  });
+
+  describe('rendered containers', () => {
+    let cloud: LocalCloud;
+    beforeAll(async () => {
+      const cluster = await createTestCluster();
+      await createCephKeySecrets(cluster.admin, namespace);
+      const nova = { virtType: 'fake', disabledPatches: ['rpc-reply-polling'] };
+      cloud = await createLocalCloud(cluster, { release, securityProfile: 'Hardened', ceph: testCeph, cinder: {}, nova });
+    });
+    afterAll(() => cloud.stop());
+
+    /** Starts a Pod, and returns the results of its patches once `isStarted` returns true. */
+    async function start(pod: string, isStarted: (log: string) => boolean, env = {}) {
+      const container = await cloud.start(pod, env);
+      await vi.waitUntil(() => container.hasExited || isStarted(container.log), waitOptions);
+      expect(container.hasExited, container.log).toBe(false);
+      expect(container.log).not.toMatch(/Runtime patch \S+ (skipped|failed)/);
+      return resultsIn(container.log);
+    }
+
+    it('nova-compute loads its patches, except for a disabled one', async () => {
+      expect(await start('nova-compute', (log) => log.includes('nova-heartbeat'))).toMatchObject({
+        'openssl-error-queue': 'applied',
+        'rpc-requeue': 'applied',
+        'rpc-reply-polling': 'disabled',
+        'nova-queued-builds': 'applied',
+        'nova-restored-instances': 'applied',
+        'nova-heartbeat': 'applied',
+      });
+    });
+
+    it('cinder-scheduler records a heartbeat, and the Cinder API loads its patches', async () => {
+      await cloud.run('cinder-api', ['cinder-manage', 'db', 'sync']);
+      const heartbeats = join(cloud.folder, 'heartbeats');
+      const env = {
+        HEARTBEAT_DIRECTORY: heartbeats,
+        OS_DEFAULT__TRANSPORT_URL: 'fake:/',
+        OS_DEFAULT__API_PASTE_CONFIG: join(dirname(pythonPathForRelease(release)), '../etc/cinder/api-paste.ini'),
+        OS_DEFAULT__REPORT_INTERVAL: '1',
+      };
+      const hasHeartbeat = () => existsSync(heartbeats) && readdirSync(heartbeats).length > 0;
+      expect(await start('cinder-scheduler', hasHeartbeat, env)).toMatchObject({ 'cinder-root-helper': 'applied' });
+      expect(await start('cinder-api', (log) => log.includes("mountpoint='/readyz') ready"), env)).toMatchObject({
+        'uwsgi-signals': 'applied',
+        'node-requests': 'applied',
+        'cinder-internal-keystone': 'applied',
+      });
+    });
+
+    it('python-memcached is patched when a service imports it', async () => {
+      const log = await cloud.run('nova-api', ['sh', '-c', 'python3 -c "import memcache" 2>&1']);
+      expect(resultsIn(log)).toEqual({ 'memcached-tls': 'applied' });
+    });
+  });
+});
