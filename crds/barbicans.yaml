@@ -601,6 +601,17 @@ spec:
                     x-kubernetes-validations:
                       - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                         message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                disabledPatches:
+                  description: Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.
+                  maxItems: 16
+                  type: array
+                  items:
+                    type: string
+                    enum:
+                      - openssl-error-queue
+                      - rpc-requeue
+                      - rpc-reply-polling
+                      - uwsgi-signals
               default:
                 replicas: 1
                 mariadbRef: mariadb

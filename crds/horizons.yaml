@@ -477,6 +477,17 @@ spec:
                   enum:
                     - Retain
                     - Delete
+                disabledPatches:
+                  description: Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.
+                  maxItems: 16
+                  type: array
+                  items:
+                    type: string
+                    enum:
+                      - openssl-error-queue
+                      - rpc-requeue
+                      - rpc-reply-polling
+                      - uwsgi-signals
                 cinderRef:
                   description: Name of a Cinder resource in the same namespace. Horizon shows the panel for volume backups if that resource sets spec.backup.
                   type: string

@@ -2843,6 +2843,19 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                    disabledPatches:
+                      description: Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - openssl-error-queue
+                          - rpc-requeue
+                          - rpc-reply-polling
+                          - uwsgi-signals
+                          - keystone-ldap-failover
+                          - keystone-password-exemption
                     housekeeping:
                       description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
                       type: object
@@ -3240,6 +3253,17 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                    disabledPatches:
+                      description: Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - openssl-error-queue
+                          - rpc-requeue
+                          - rpc-reply-polling
+                          - uwsgi-signals
                     housekeeping:
                       description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
                       type: object
@@ -3687,6 +3711,21 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                    disabledPatches:
+                      description: Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - openssl-error-queue
+                          - rpc-requeue
+                          - rpc-reply-polling
+                          - uwsgi-signals
+                          - node-requests
+                          - cinder-heartbeat
+                          - cinder-root-helper
+                          - cinder-internal-keystone
                     housekeeping:
                       description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
                       type: object
@@ -4020,6 +4059,17 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                    disabledPatches:
+                      description: Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - openssl-error-queue
+                          - rpc-requeue
+                          - rpc-reply-polling
+                          - uwsgi-signals
                 neutron:
                   default:
                     database: {}
@@ -4469,6 +4519,22 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                    disabledPatches:
+                      description: Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - openssl-error-queue
+                          - rpc-requeue
+                          - rpc-reply-polling
+                          - uwsgi-signals
+                          - node-requests
+                          - neutron-hash-ring
+                          - neutron-migrated-port
+                          - neutron-ovn-sync
+                          - neutron-ovsdb-reconnect
                     ovnRef:
                       description: Name of an existing OVNNetwork resource in the same namespace. Set this field to make Neutron use an OVNNetwork that you manage yourself, instead of one that the control plane creates. Must not be set together with spec.ovnNetwork.
                       type: string
@@ -4909,6 +4975,22 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                    disabledPatches:
+                      description: Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - openssl-error-queue
+                          - rpc-requeue
+                          - rpc-reply-polling
+                          - uwsgi-signals
+                          - nova-heartbeat
+                          - nova-long-tasks
+                          - nova-queued-builds
+                          - nova-restored-instances
+                          - nova-scp-protocol
                     housekeeping:
                       description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
                       type: object
@@ -5239,6 +5321,17 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                    disabledPatches:
+                      description: Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - openssl-error-queue
+                          - rpc-requeue
+                          - rpc-reply-polling
+                          - uwsgi-signals
                 heat:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
@@ -5575,6 +5668,17 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^\s*[!-~][^\x00]*$')
                             message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                    disabledPatches:
+                      description: Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - openssl-error-queue
+                          - rpc-requeue
+                          - rpc-reply-polling
+                          - uwsgi-signals
                     housekeeping:
                       description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
                       type: object
@@ -5802,6 +5906,17 @@ spec:
                       enum:
                         - Retain
                         - Delete
+                    disabledPatches:
+                      description: Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - openssl-error-queue
+                          - rpc-requeue
+                          - rpc-reply-polling
+                          - uwsgi-signals
                 deletionPolicy:
                   default: Retain
                   description: Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.

@@ -6,7 +6,8 @@ import { listComponentSections } from '../../src/machines/kinds/control-plane/co
 import { isOpenStackService } from '../../src/machines/openstack/service/service-descriptor.ts';
 import { withCephIfUsed } from '../support/ceph.ts';
 import { type CelRule, findCelRule, celMessagePattern } from '../support/cel-rules.ts';
-import { enumFieldCases,
+import {
+  enumFieldCases,
   type FieldValidationCases,
   mergeFieldCases,
   type InvalidSpecCase,

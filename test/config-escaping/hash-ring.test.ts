@@ -26,6 +26,11 @@ print(before, find_process_after_replacement())
 `;
 
 it.each(Object.keys(supportedReleases))('Neutron %s assigns no OVN event to a stopped API process', async (release) => {
-  const result = await runSubprocess([pythonPathForRelease(release), '-c', replaceProcess, patchScript(['neutron-hash-ring'])]);
+  const result = await runSubprocess([
+    pythonPathForRelease(release),
+    '-c',
+    replaceProcess,
+    patchScript(['neutron-hash-ring']),
+  ]);
   expect(result).toMatchObject({ stdout: 'old new\n' });
 });

@@ -52,6 +52,12 @@ it.each([
   },
 );
 
+it('nova-compute is ready without a heartbeat if that patch is disabled', async () => {
+  const program = `${fakeNova}os.environ["DISABLED_PATCHES"] = "nova-heartbeat"\n${launcherWith('nova-queued-builds')}`;
+  const result = await runLauncher(program, 'nova-compute', { isHeartbeatStored: false, nodes: {} });
+  expect(result).toMatchObject({ code: 0, heartbeats: ['heartbeat'] });
+});
+
 /**
  * Extends the fake Nova with an unclaimed instance that Nova sets to ERROR at startup. Timers expire after the startup,
  * and the instance then has the task state `later`.

@@ -114,7 +114,10 @@ export async function createLocalCloud(
   const start = async (prefix: string, extraEnv: object = {}) => {
     const states: { log: string; hasExited: boolean }[] = [];
     for (const { wrapper, command, env, ports } of containersOf(prefix)) {
-      const child = spawn('env', [...wrapper, ...command], { env: { ...env, ...extraEnv }, stdio: ['ignore', 'ignore', 'pipe'] });
+      const child = spawn('env', [...wrapper, ...command], {
+        env: { ...env, ...extraEnv },
+        stdio: ['ignore', 'ignore', 'pipe'],
+      });
       child.stderr.on('data', (chunk: Buffer) => (log = (log + chunk.toString()).slice(-4000)));
       const state = { log: '', hasExited: false };
       states.push(state);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { patchScript } from '../../src/machines/openstack/patches/load.ts';
-import { patchNames, runtimePatches } from '../../src/machines/openstack/patches/registry.ts';
+import { patchNames, runtimePatches, type PatchName } from '../../src/machines/openstack/patches/registry.ts';
 import { relaxedGcScript } from '../../src/machines/openstack/service/service-container.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { createCephKeySecrets, testCeph } from '../support/ceph.ts';
@@ -17,12 +17,16 @@ import { runSubprocess } from './subprocess.ts';
 /** The state in which each service loads its patches. The virtual environments have no python-ldap. */
 const setUp = {
   Cinder: 'import cinder.cmd.volume, cinder.objects; cinder.objects.register_all()',
-  Neutron: 'import neutron.cmd.ovn.neutron_ovn_db_sync_util',
+  Neutron: '',
   Nova: 'import nova.cmd.compute, nova.objects; nova.objects.register_all()',
+  noVNC: '',
   Keystone: `import sys, unittest.mock
 sys.modules.update({name: unittest.mock.MagicMock() for name in ["ldap", "ldap.controls", "ldap.dn", "ldap.filter", "ldappool"]})
 import keystone.server; keystone.server.configure(config_files=[])`,
 };
+
+/** The noVNC proxy needs its own process, because it uses eventlet even if nova-compute does not. */
+const loadersOf = (name: PatchName) => (name === 'nova-console-tokens' ? ['noVNC'] : runtimePatches[name].kinds);
 
 const resultsIn = (log: string): Record<string, string> =>
   Object.fromEntries([...log.matchAll(/Runtime patch (\S+): (.*)/g)].map(([, name, result]) => [name, result]));
@@ -30,7 +34,7 @@ const resultsIn = (log: string): Record<string, string> =>
 describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
   it.each(Object.entries(setUp))('has the targets of the patches for %s', async (kind, prelude) => {
     // The patch for Memcached needs certificates, so the tests of the rendered containers cover it.
-    const names = patchNames.filter((name) => name !== 'memcached-tls' && (runtimePatches[name].kinds?.includes(kind) ?? true));
+    const names = patchNames.filter((name) => name !== 'memcached-tls' && (loadersOf(name)?.includes(kind) ?? true));
     const imports = names.flatMap((name) => runtimePatches[name].onImport ?? []).join(', ');
     const program = `${relaxedGcScript}${prelude}\n${patchScript(names)}import ${imports}`;
     const folder = mkdtempSync(join(tmpdir(), 'patches-'));
@@ -38,7 +42,10 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     const env = { USE_SCP_PROTOCOL: 'true', HEARTBEAT_FILE: join(folder, 'heartbeat'), HEARTBEAT_DIRECTORY: folder };
     const { code, stderr } = await runSubprocess([pythonPathForRelease(release), '-c', program], '', env);
     const expected = names.map((name) => {
-      const { releases: [first, last], neededIf } = runtimePatches[name];
+      const {
+        releases: [first, last],
+        neededIf,
+      } = runtimePatches[name];
       return [name, neededIf === undefined || (first <= release && release <= last) ? 'applied' : 'not needed'];
     });
     expect(code, stderr).toBe(0);
@@ -51,7 +58,13 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
       const cluster = await createTestCluster();
       await createCephKeySecrets(cluster.admin, namespace);
       const nova = { virtType: 'fake', disabledPatches: ['rpc-reply-polling'] };
-      cloud = await createLocalCloud(cluster, { release, securityProfile: 'Hardened', ceph: testCeph, cinder: {}, nova });
+      cloud = await createLocalCloud(cluster, {
+        release,
+        securityProfile: 'Hardened',
+        ceph: testCeph,
+        cinder: {},
+        nova,
+      });
     });
     afterAll(() => cloud.stop());
 

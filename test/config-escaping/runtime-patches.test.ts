@@ -34,7 +34,9 @@ describe('the registry', () => {
   });
 
   it('has a target for each attribute that a patch replaces', async () => {
-    const changes = await findChanges(Object.fromEntries(patchNames.map((name) => [name, runtimePatches[name].source])));
+    const changes = await findChanges(
+      Object.fromEntries(patchNames.map((name) => [name, runtimePatches[name].source])),
+    );
     // The search must recognize every known patch.
     expect(new Set(changes.map(([name]) => name))).toEqual(new Set(patchNames));
     const unchecked = changes.filter(([name, change]) => {

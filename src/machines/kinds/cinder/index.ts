@@ -10,10 +10,7 @@ import { defineOpenStackService } from '../../openstack/service/define-service.t
 import { castellanRestrictedOptions } from '../../openstack/config/forbidden-options.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import { allowNodeRequests } from '../../openstack/credentials/node-user.ts';
-import {
-  configFileMounts,
-  withRelaxedPythonGc,
-} from '../../openstack/service/service-container.ts';
+import { configFileMounts, withRelaxedPythonGc } from '../../openstack/service/service-container.ts';
 import { infrequentReadiness, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { cinderApiPort } from './client.ts';
 import { backendSection, cinderConfigPath, cinderSections } from './config.ts';

@@ -59,8 +59,9 @@ export interface IdentityCheck<Spec> {
 
 type CheckSpec = BaseServiceSpec & KeystoneSpec;
 
-
-export const checkScript = withKeystoneClient(withPythonModules(ldapProbeModule, asset(import.meta.url, 'scripts/check_identity.py')));
+export const checkScript = withKeystoneClient(
+  withPythonModules(ldapProbeModule, asset(import.meta.url, 'scripts/check_identity.py')),
+);
 const settingsPath = '/etc/keystone/check.json';
 
 /** Returns the JSON text of `settings` with the additional field `secret`. `settings` must not be empty. */

@@ -115,10 +115,7 @@ function agentContainer<Spec extends MetadataAgentSpec>(scope: RenderContext<Spe
     name: 'neutron-ovn-metadata-agent',
     image: agentImage(scope),
     command: ['neutron-ovn-metadata-agent', '--config-file', agentConfigPath],
-    files: [
-      ...Object.entries(keysByPath).map(([dest, key]) => ({ key, dest, owner: 'neutron' })),
-      ...patches.files,
-    ],
+    files: [...Object.entries(keysByPath).map(([dest, key]) => ({ key, dest, owner: 'neutron' })), ...patches.files],
     env: patches.env,
     directoryOwners: { '/var/lib/neutron': 'neutron:neutron' },
     // The agent creates network namespaces and starts processes in them.

@@ -13,7 +13,13 @@ const key = 'run_compute.py';
 const path = `/etc/nova/${key}`;
 const heartbeatFile = '/tmp/heartbeat';
 
-const patches = patchScript(['nova-scp-protocol', 'nova-queued-builds', 'nova-restored-instances', 'nova-long-tasks', 'nova-heartbeat']);
+const patches = patchScript([
+  'nova-scp-protocol',
+  'nova-queued-builds',
+  'nova-restored-instances',
+  'nova-long-tasks',
+  'nova-heartbeat',
+]);
 const script = asset(import.meta.url, 'scripts/run_compute.py');
 
 export const computeLauncher = {

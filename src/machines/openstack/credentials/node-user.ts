@@ -33,7 +33,6 @@ export function nodeAuthOptions<Spec>(scope: RenderContext<Spec>): IniSections[s
   return keystonePasswordOptions(scope, userName(scope), managedResourceName(scope, id));
 }
 
-
 /**
  * Returns Python source for the `preload` of an API. It lets the compute nodes send these requests for every project.
  *

@@ -22,7 +22,15 @@ export function patchScript(names: readonly PatchName[], call = ''): string {
   const statements = names.map((name) => {
     const { source, targets, onImport, neededIf, onFailure, offSwitch } = runtimePatches[name];
     // Omit all prose, so that editing it restarts no Pod. JSON with only strings and lists is valid Python.
-    const patch = { name, targets, onImport, neededIf, onFailure, offSwitch: offSwitch && 'other', source: source + call };
+    const patch = {
+      name,
+      targets,
+      onImport,
+      neededIf,
+      onFailure,
+      offSwitch: offSwitch && 'other',
+      source: source + call,
+    };
     return `load_patch(${JSON.stringify(patch)})\n`;
   });
   return loaderScript + statements.join('');

@@ -44,7 +44,8 @@ const compute = 'nova.compute.manager';
 const patches = {
   'openssl-error-queue': {
     releases: ['2025.1', reviewed],
-    reason: 'The error of a broken TLS connection fails the next read on a healthy one ([CPython issue 148594](https://github.com/python/cpython/issues/148594)).',
+    reason:
+      'The error of a broken TLS connection fails the next read on a healthy one ([CPython issue 148594](https://github.com/python/cpython/issues/148594)).',
     targets: ['read', 'write', 'send', 'do_handshake'].map((method) => `ssl:SSLSocket.${method}`),
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/clear_openssl_errors.py'),
@@ -59,7 +60,8 @@ const patches = {
   },
   'rpc-reply-polling': {
     releases: ['2025.1', '2026.1'],
-    reason: 'Each RPC call takes at least 500 ms, because oslo.messaging polls for the reply at that interval to avoid [bug 2035113](https://bugs.launchpad.net/bugs/2035113).',
+    reason:
+      'Each RPC call takes at least 500 ms, because oslo.messaging polls for the reply at that interval to avoid [bug 2035113](https://bugs.launchpad.net/bugs/2035113).',
     targets: [`${amqp}:ReplyWaiters.get(self, msg_id, timeout) uses _queues`],
     onFailure: 'skip',
     onImport: amqp,
@@ -75,7 +77,8 @@ const patches = {
   },
   'memcached-tls': {
     releases: ['2025.1', reviewed],
-    reason: "python-memcached connects without TLS. OpenStack's [TLS options](../adr/0068-memcached-requires-client-certificates.md) either do not work or lose the timeouts.",
+    reason:
+      "python-memcached connects without TLS. OpenStack's [TLS options](../adr/0068-memcached-requires-client-certificates.md) either do not work or lose the timeouts.",
     targets: [
       'memcache:_Host._get_socket(self) uses _check_dead family address socket_timeout buffer flush_on_next_connect mark_dead',
       'memcache:_Host.connect uses _get_socket',
@@ -87,7 +90,8 @@ const patches = {
   'node-requests': {
     kinds: ['Cinder', 'Neutron'],
     releases: ['2025.1', reviewed],
-    reason: 'With the Hardened profile, the API denies the background requests of nova-compute, whose user has no `admin` role. Policy rules do not affect the project filter of database queries.',
+    reason:
+      'With the Hardened profile, the API denies the background requests of nova-compute, whose user has no `admin` role. Policy rules do not affect the project filter of database queries.',
     targets: ['oslo_context.context:RequestContext.from_environ(cls, environ) uses roles HTTP_X_ROLES'],
     onFailure: 'exit',
     source: asset(import.meta.url, 'scripts/node_requests.py'),
@@ -95,7 +99,8 @@ const patches = {
   'cinder-heartbeat': {
     kinds: ['Cinder'],
     releases: ['2025.1', reviewed],
-    reason: 'The Pod of a worker is ready even if its driver has failed. A new scheduler can reject all volumes for two minutes.',
+    reason:
+      'The Pod of a worker is ready even if its driver has failed. A new scheduler can reject all volumes for two minutes.',
     targets: ['cinder.service:Service.report_state(self) uses is_working model_disconnected'],
     onFailure: 'exit',
     onImport: 'cinder.service',
@@ -113,7 +118,8 @@ const patches = {
   'cinder-internal-keystone': {
     kinds: ['Cinder'],
     releases: ['2025.1', reviewed],
-    reason: "Cinder looks up projects through Keystone's public endpoint, which Pods may be unable to reach. No option changes that.",
+    reason:
+      "Cinder looks up projects through Keystone's public endpoint, which Pods may be unable to reach. No option changes that.",
     targets: ['keystoneclient.client:Client', 'cinder.api.api_utils:_keystone_client uses client Client'],
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/use_internal_keystone.py'),
@@ -150,7 +156,8 @@ const patches = {
   'keystone-totp': {
     kinds: ['Keystone'],
     releases: ['2025.1', reviewed],
-    reason: 'Keystone does not offer TOTP. The option `[auth] methods` cannot extend the default list, which differs between images.',
+    reason:
+      'Keystone does not offer TOTP. The option `[auth] methods` cannot extend the default list, which differs between images.',
     targets: ['keystone.auth.core:load_auth_methods() uses AUTH_PLUGINS_LOADED methods'],
     onFailure: 'exit',
     offSwitch: 'The patch is loaded only if `totpEnabled` is true.',
@@ -159,7 +166,8 @@ const patches = {
   'neutron-hash-ring': {
     kinds: ['Neutron'],
     releases: ['2026.2', reviewed],
-    reason: 'Neutron loses the OVN events of a stopped API process for up to 60 seconds. In older releases, the operator also prevents that with the option `api_workers`.',
+    reason:
+      'Neutron loses the OVN events of a stopped API process for up to 60 seconds. In older releases, the operator also prevents that with the option `api_workers`.',
     targets: ['neutron.common.ovn.hash_ring_manager:HashRingManager._load_hash_ring uses _wait_startup_before_caching'],
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/reload_hash_ring.py'),
@@ -175,10 +183,11 @@ const patches = {
   'neutron-ovn-sync': {
     kinds: ['Neutron'],
     releases: ['2025.1', reviewed],
-    reason: 'After a restore, `neutron-ovn-db-sync-util` keeps outdated attributes in OVN, and omits address groups. In 2026.1, it also omits localnet ports.',
+    reason:
+      'After a restore, `neutron-ovn-db-sync-util` keeps outdated attributes in OVN, and omits address groups. In 2026.1, it also omits localnet ports.',
     targets: [
-'neutron.cmd.ovn.neutron_ovn_db_sync_util:main',
-`${ovsdb}.ovn_db_sync:OvnNbSynchronizer.do_sync(self)`,
+      'neutron.cmd.ovn.neutron_ovn_db_sync_util:main',
+      `${ovsdb}.ovn_db_sync:OvnNbSynchronizer.do_sync(self)`,
       `${ovsdb}.ovn_db_sync:OvnNbSynchronizer.__init__ uses _ovn_client`,
       `${ovsdb}.ovn_client:OVNClient.create_network uses _nb_idl`,
       `${ovsdb}.ovn_client:OVNClient.create_address_group`,
@@ -242,7 +251,8 @@ const patches = {
   'nova-restored-instances': {
     kinds: ['Nova'],
     releases: ['2025.1', reviewed],
-    reason: 'After a restore, nova-compute can stop or **destroy instances** to match [outdated records](../operate/after-restore.md#locked-instances).',
+    reason:
+      'After a restore, nova-compute can stop or **destroy instances** to match [outdated records](../operate/after-restore.md#locked-instances).',
     targets: [
       'nova.service:Service.start(self)',
       'nova.virt.driver:ComputeDriver.manage_image_cache(self, context, instances)',
@@ -263,7 +273,10 @@ const patches = {
     kinds: ['Nova'],
     releases: ['2025.1', reviewed],
     reason: 'Copying a disk to another node fails, because `scp` uses SFTP, which the migration account rejects.',
-    targets: ['oslo_concurrency.processutils:execute', 'nova.virt.libvirt.volume.remotefs:SshDriver.copy_file uses scp processutils execute'],
+    targets: [
+      'oslo_concurrency.processutils:execute',
+      'nova.virt.libvirt.volume.remotefs:SshDriver.copy_file uses scp processutils execute',
+    ],
     onFailure: 'skip',
     onImport: 'nova.virt.libvirt.volume.remotefs',
     neededIf: '"USE_SCP_PROTOCOL" in os.environ',

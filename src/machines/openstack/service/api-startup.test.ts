@@ -34,7 +34,10 @@ it.each(['keystone', 'neutron', 'nova', 'barbican'])(
 
 it('every Python server loads the patches for OpenSSL and oslo.messaging', async () => {
   const { cluster, readSecretKey } = await createCloudWithAllApis();
-  const items = [...(await cluster.admin.list(Builtin.Deployment)).items, ...(await cluster.admin.list(Builtin.StatefulSet)).items];
+  const items = [
+    ...(await cluster.admin.list(Builtin.Deployment)).items,
+    ...(await cluster.admin.list(Builtin.StatefulSet)).items,
+  ];
   const servers = items.flatMap(({ metadata, spec }) => {
     const container = spec?.template.spec?.containers[0];
     const { env = [], volumeMounts = [] } = container ?? {};
@@ -50,7 +53,14 @@ it('every Python server loads the patches for OpenSSL and oslo.messaging', async
     return [{ name: metadata.name, isPatched: source?.includes(patchScript(serverPatches)) === true }];
   });
   expect(servers.map(({ name }) => name)).toEqual(
-    expect.arrayContaining(['cloud-keystone-api', 'cloud-neutron-periodic-workers', 'cloud-nova-conductor', 'cloud-nova-compute', 'cloud-cinder-volume', 'cloud-heat-engine']),
+    expect.arrayContaining([
+      'cloud-keystone-api',
+      'cloud-neutron-periodic-workers',
+      'cloud-nova-conductor',
+      'cloud-nova-compute',
+      'cloud-cinder-volume',
+      'cloud-heat-engine',
+    ]),
   );
   expect(servers.filter(({ isPatched }) => !isPatched)).toEqual([]);
 });

@@ -35,12 +35,7 @@ import { commonOsloSections, databaseConfigSection } from '../config/oslo-config
 import { policyMounts, withPolicyDigest } from './policy.ts';
 import type { RollbackSupport } from '../upgrade/releases.ts';
 import { sitePatches, sitePatchFiles } from '../patches/load.ts';
-import {
-  configFileMounts,
-  kollaVenvBinary,
-  tcpConnectedProbes,
-  withRelaxedPythonGc,
-} from './service-container.ts';
+import { configFileMounts, kollaVenvBinary, tcpConnectedProbes, withRelaxedPythonGc } from './service-container.ts';
 import { contractStages } from '../upgrade/service-upgrade.ts';
 import type { WorkloadGroup } from '../upgrade/upgrade-workflow.ts';
 import { uwsgiConfigFiles, uwsgiContainerOptions } from './uwsgi.ts';

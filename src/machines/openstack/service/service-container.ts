@@ -29,7 +29,6 @@ export function withRelaxedPythonGc(command: readonly string[], prelude = ''): r
   return [kollaVenvBinary('python3'), '-c', relaxedGcScript + prelude + runProgramScript, ...command];
 }
 
-
 /**
  * Returns mounts for the configuration files, the trusted CA certificates and a writable /tmp. Each file gets its own
  * mount, so the image's other files in that directory stay visible.
