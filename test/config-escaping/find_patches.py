@@ -7,8 +7,6 @@ import sys
 
 PROCESS_STATE = re.compile(r"os\.environ|sys\.argv")
 PATCHING_CALL = re.compile(r"^(set|del)attr$|(^|mock\.)patch(\.object)?$|addFilter$|meta_path.insert|modules.update")
-    r"^(setattr|delattr|patch)\b|mock\.patch|\.addFilter$|^sys\.(meta_path|modules)\.|__dict__\."
-)
 
 
 def find_changes(source):
