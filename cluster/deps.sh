@@ -8,7 +8,7 @@ list_packages() {
     browser) echo chromium fonts-dejavu-core;;
     cluster) echo openssl curl jq util-linux iproute2 ca-certificates;;
     node) echo openssl curl jq iproute2 runc containerd containernetworking-plugins iptables ipset conntrack;;
-    images) echo mmdebstrap debian-archive-keyring gcc libc6-dev python3 jq util-linux;;
+    images) echo mmdebstrap debian-archive-keyring gcc libc6-dev python3 jq util-linux curl unzip zstd;;
     ceph) echo ceph-mon ceph-mgr ceph-osd ceph-common python3-rados python3-rbd qemu-utils qemu-block-extra jq;;
     capture) echo tcpdump;;
     physical-network) echo ethtool iputils-ping;;

@@ -5,7 +5,7 @@
 here=$(cd "$(dirname "$0")/.." && pwd)
 . "$here/env.sh"
 is_running "$node_daemons/run/containerd.pid" || { echo "the node is not running: the images will be loaded when it starts"; exit 0; }
-for archive in "$image_home"/{pause,kolla,guest,operator}-*.tar; do
+for archive in "$image_home"/{pause,servers,kolla,guest,operator}-*.tar; do
   [ -f "$archive" ] || continue
   marker=$node_home/containerd/.loaded-$(basename "$archive" .tar)
   [ ! -f "$marker" ] || continue
