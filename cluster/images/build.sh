@@ -4,7 +4,7 @@
 # them as archives in the cache. Skips archives whose inputs are unchanged.
 #   --pause    builds only the pause image
 #   --guest    also builds the images that include libvirt
-#   --servers  builds only the images of the server upgrade tests: rabbitmq of every release, and ovn-*:25.03 and :26.03
+#   --servers  builds only the images of the server upgrade tests: rabbitmq of every release, and OVN 25.03 and 26.03
 here=$(cd "$(dirname "$0")/.." && pwd)
 . "$here/env.sh"
 require_root
@@ -99,7 +99,7 @@ if [ "$mode" = --servers ]; then
   done
   for version in 25.03 26.03; do
     build_server "ovn-$version"
-    grep '^ovn-' "$images/names" | add_images "$version" "${server[@]}"
+    grep -E '^(ovn|openvswitch)-' "$images/names" | add_images "$version" "${server[@]}"
   done
   build_archive servers "$rootfs"
   exit

@@ -51,14 +51,14 @@ case $server in
   rabbitmq-4.3)
     install_from_unstable rabbitmq-server libc6 libgcc-s1 libsctp1 libstdc++6 erlang-asn1 erlang-base erlang-crypto erlang-eldap erlang-eunit \
       erlang-inets erlang-mnesia erlang-os-mon erlang-public-key erlang-runtime-tools erlang-ssl erlang-syntax-tools erlang-tools erlang-xmerl;;
-  ovn-26.03) install_from_unstable ovn-central ovn-common ovn-host openvswitch-common libc6;;
+  ovn-26.03) install_from_unstable ovn-central ovn-common ovn-host openvswitch-common openvswitch-switch libc6;;
   *) echo "unknown server: $server" >&2; exit 1;;
 esac
 
 case $server in
   # The PID namespace stops the epmd daemon that rabbitmqctl starts.
   rabbitmq-*) unshare --pid --fork chroot "$work/root" env HOME=/tmp LANG=C.UTF-8 /usr/lib/rabbitmq/bin/rabbitmqctl version;;
-  ovn-*) chroot "$work/root" sh -ec 'ovsdb-server --version; ovn-northd --version; ovn-controller --version';;
+  ovn-*) chroot "$work/root" sh -ec 'ovs-vswitchd --version; ovn-northd --version; ovn-controller --version';;
 esac >"$work/version"
 cat "$work/version"
 grep -qF "$series." "$work/version"

@@ -88,9 +88,10 @@ function expectedRegistrations(...ordinals: number[]): string {
 
 /** Lists the compute hosts in the cell mappings, in Placement and in Nova's service list. */
 async function listRegistrations(): Promise<string> {
+  // Kolla's images have no Placement plugin for the `openstack` command.
   const listed = await runAdminScript(
     `openstack compute service list --service nova-compute -f value -c Host | sed 's/^/service /'
-     openstack resource provider list -f value -c name | sed 's/^/provider /'`,
+     python3 -W ignore -c 'import openstack; [print("provider", each.name) for each in openstack.connect().placement.resource_providers()]'`,
   );
   const mapped = (await runNovaManage('cell_v2', 'list_hosts')).match(/\S+-compute-\d+/g) ?? [];
   return [...listed, ...mapped.map((hostName) => `mapped ${hostName}`)].toSorted().join('\n');

@@ -62,10 +62,8 @@ describe.each(additionalTestedReleases)('A new control plane with OpenStack %s',
     expect(await runVerifyCommand(namespace)).toEqual(expectedVerifyResults);
     const listCommands =
       'openstack server list --all -f value; openstack image list -f value; openstack flavor list --all -f value';
-    // The Zaqar client of 2025.1 and the Blazar client of 2026.2 register commands that do not exist. Heat requires
-    // both clients, and every `openstack` command prints a warning about them.
     const output = await runScript(`${listCommands}; openstack network list -f value; echo nothing`);
-    expect(output.filter((line) => !/^Could not load .*'(zaqar|blazar)client\./.test(line))).toEqual(['nothing']);
+    expect(output).toEqual(['nothing']);
   });
 
   it('is deleted with its namespace', async () => {
