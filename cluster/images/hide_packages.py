@@ -17,7 +17,9 @@ from pathlib import Path
 VENV = "var/lib/kolla/venv"
 SYSTEM = "usr/lib/python3/dist-packages"
 # The environment markers that are false in Kolla's images: those for an older Python version or another platform.
-FALSE_MARKER = re.compile(r"python_(full_)?version *(<|==) *.(2\.\d|3(\.(\d|1[012]))?)(\.[0*])?['\"]|== *.(win32|darwin)")
+FALSE_MARKER = re.compile(
+    r"python_(full_)?version *(<|==) *.(2\.\d|3(\.(\d|1[012]))?)(\.[0*])?['\"]|== *.(win32|darwin)"
+)
 
 # Both are keyed by the name of a package in the virtual environment.
 files: dict[str, list[str]] = {}
