@@ -48,6 +48,10 @@ if verb == "grant":
     for user in users:
         call_api("PUT", "users", user["name"], password=read_secret(user["key"]), tags="")
         for endpoint, permissions in user["permissions"].items():
+            # RabbitMQ 4.3 rejects topic permissions for a missing exchange. Declare it as oslo.messaging does.
+            exchange = permissions.get("exchange")
+            if exchange and exchange not in [each["name"] for each in call_api("GET", "exchanges", vhost)]:
+                call_api("PUT", "exchanges", vhost, exchange, type="topic", durable=True)
             call_api("PUT", endpoint, vhost, user["name"], **permissions)
         print("Configured RabbitMQ user", user["name"])
 else:
