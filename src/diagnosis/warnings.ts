@@ -8,13 +8,14 @@ import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 
 /**
  * Returns messages about problems that do not affect readiness: unavailable capabilities (such as starting instances),
- * a pending rotation, insecure options and invalid annotations.
+ * a pending rotation, insecure options, outdated servers and invalid annotations.
  */
 export function getResourceWarnings(kind: KindDefinition, cr: KubeObject): string[] {
   const warningConditions = (readStoredStatus(cr)?.conditions ?? []).filter(
     ({ type, reason }) =>
       type === ROTATION_PENDING ||
       reason === 'InsecureOptions' ||
+      reason === 'InfrastructureOutdated' ||
       (type.endsWith('Available') && type !== 'Available' && reason !== 'Available'),
   );
   // Only the control plane can determine whether its cloud needs the OVN node agents. If so, it repeats this condition.

@@ -50,6 +50,7 @@ export const parts = {
       ],
       ['ha/scaling', 'ha/nodes'],
       ['ha/ovn-recovery'],
+      ['ha/server-upgrades'],
     ],
     sampled: [['ha/certificates'], ['ha/cluster-certificates'], ['ha/credentials'], ['smoke/galera']],
   },

@@ -22,8 +22,8 @@ const listAnnotationFormats = ({
   ],
   [
     annotations.skipChecks,
-    /^(scheduling|image)(,(scheduling|image))?$/,
-    `Set ${annotations.skipChecks} to "scheduling", "image" or "scheduling,image"`,
+    /^(scheduling|image|upgrade)(,(scheduling|image|upgrade)){0,2}$/,
+    `Set ${annotations.skipChecks} to "scheduling", "image" or "upgrade", or to a list such as "scheduling,image"`,
   ],
   ...additional,
   [

@@ -222,8 +222,8 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
         (each) => Object.keys(getPath(each, 'extraConfig') ?? []).length > 0,
       );
     if (id === 'policy-check') return Object.keys(getPath(cr, 'spec', 'policyOverrides') ?? {}).length > 0;
-    // An image is checked only when it changes.
-    if (id === 'image-check') return false;
+    // An image is checked only when it changes, and a new broker already has its feature flags.
+    if (id === 'image-check' || id === 'feature-flags') return false;
     return !conditionalJobIds.includes(id);
   }
 

@@ -285,6 +285,15 @@ describe('kubectl openstack plan --from', () => {
     });
   });
 
+  it('shows both rollouts of a RabbitMQ upgrade from 4.0 to 4.3, and that it cannot be undone', async () => {
+    const cluster = await createReadyCluster([['RabbitMQ', 'rabbitmq', { release: '2025.1' }]]);
+    const { paths, jobs, irreversible } = await plan(cluster, [manifest('RabbitMQ', { release: '2026.2' })]);
+    const states = paths.flatMap((path) => (path.workflow === 'Upgrade' ? path.states : []));
+    expect(states.filter((state) => state === 'UpgradingMembers')).toHaveLength(2);
+    expect(jobs.map(({ object }) => object)).toContain('Job/rabbitmq-feature-flags');
+    expect(irreversible).toMatchObject([{ resource: 'RabbitMQ/rabbitmq' }]);
+  });
+
   it('reports the restart of Open vSwitch in a cloud with cert-manager and a Gateway', async () => {
     const cloud = (ovnNetwork: object) =>
       [

@@ -223,7 +223,7 @@ function followsTarget({ cr }: Scope, { service }: OpenStackServiceKind): boolea
  * Returns the oldest of the target release and the releases of the services that follow it. A new service starts at
  * this release, so that adding it during an upgrade does not prevent a rollback.
  */
-function oldestRelease(scope: Scope, services: readonly OpenStackServiceKind[]): string {
+export function oldestRelease(scope: Scope, services: readonly OpenStackServiceKind[]): string {
   const following = services.filter((kind) => followsTarget(scope, kind));
   return Object.values(getLiveServices(scope, following))
     .flatMap((live) => specRelease(live) ?? [])

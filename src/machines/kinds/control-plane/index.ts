@@ -26,9 +26,11 @@ import {
   getComponent,
   haRolloutFor,
   listComponentSections,
+  oldestRelease,
   tlsWorkflowsFor,
   upgradeFor,
 } from './components.ts';
+import { infrastructureCurrentCondition } from './infrastructure-versions.ts';
 import { orderedComponentResources } from './ordered-rollout.ts';
 import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec.ts';
 import { publicEndpointResources } from './public-endpoints.ts';
@@ -204,6 +206,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ),
         ...copyCondition(getComponent(scope, ovnNetwork, 'ovn'), 'GatewayAvailable'),
         ...copyCondition(getComponent(scope, mariadb, 'mariadb'), 'BackedUp'),
+...infrastructureCurrentCondition(scope, oldestRelease(scope, services)),
         ...copyCondition(getComponent(scope, keystone, 'keystone'), 'LDAPAvailable'),
         ...copyCondition(getComponent(scope, keystone, 'keystone'), 'OIDCAvailable'),
         ...components

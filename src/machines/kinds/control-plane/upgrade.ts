@@ -23,6 +23,7 @@ import {
   waitingForBackupState,
 } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { mariadb } from '../mariadb/index.ts';
+import { findUpgradingServer } from './infrastructure-versions.ts';
 import type { ControlPlaneSpec } from './spec.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
@@ -128,7 +129,7 @@ export function defineControlPlaneUpgrade(
           message: `${kind}/${service.name} stays at release ${service.release}`,
           ...lockWait,
         };
-      if (state === ownState || skipsWait) return undefined;
+      if (state === ownState || skipsWait) return findInfrastructureHold(scope, service);
       const current = progress.find((other) =>
         state === pointOfNoReturnState
           ? other.kind === irreversibleKind
@@ -173,6 +174,17 @@ export function defineControlPlaneUpgrade(
       );
       return { release, rollback: describeRollback(deployed, from, target) };
     },
+  };
+}
+
+/** A service needs a stable broker for its upgrade, and OVN must be upgraded before Neutron. A rollback does not wait. */
+function findInfrastructureHold(scope: Scope, { kind, name, release, pending }: ServiceProgress): UpgradeHold | undefined {
+  const server = pending === 'upgrade' ? findUpgradingServer(scope) : undefined;
+  if (server === undefined) return undefined;
+  return {
+    currentRelease: release,
+    message: `${kind}/${name} stays at release ${release} until ${server.kind}/${server.metadata.name} has finished its upgrade`,
+    involvedObject: { kind: server.kind, name: server.metadata.name },
   };
 }
 

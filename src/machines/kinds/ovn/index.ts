@@ -17,6 +17,7 @@ import { nodeAgentsStep } from '../../openstack/nodes/node-agent.ts';
 import { ovnNodeAgentResources } from './node-agents.ts';
 import { findMisconfiguredNodes, gatewayConditions } from './node-network.ts';
 import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './spec.ts';
+import { addUpgradePathCheck } from './upgrade-path.ts';
 import { inactivityProbeMs } from './tuning.ts';
 import { ingressNetworkPolicy } from '../../resources/network/network-policy.ts';
 import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
@@ -185,15 +186,15 @@ const uncheckedSteps: ReconcilePlan<Spec, never>['steps'] = {
   NodesReady: nodeAgentsStep(nodeResources),
 };
 
-const steps = addImageCheck<Spec, never>(
-  uncheckedSteps,
-  workloadGroups.flatMap(({ workloads }) => workloads),
-);
+const workloadIds = workloadGroups.flatMap(({ workloads }) => workloads);
+const pathCheck = addUpgradePathCheck<Spec>(uncheckedSteps, workloadIds);
+const steps = addImageCheck<Spec, never>(pathCheck.steps, workloadIds);
 
 const upgrade = defineUpgradeWorkflow<Spec, never>(
   {
     description: "Replaces the OVN Pods in OVN's rolling upgrade order. A rollback uses the reverse order.",
     stages: workloadGroups.map(upgradeStage),
+    findRejection: pathCheck.findRejection,
     rollbackStages: [
       ...workloadGroups.slice(2).toReversed(),
       {

@@ -133,6 +133,18 @@ describe.each([
 });
 
 describe('An OVN upgrade', () => {
+  it('is refused before a Pod changes if it skips an LTS version', async () => {
+    await start();
+    await deploy({ release: '2025.1' });
+    const order = recordOrder('2026.2');
+    await cloud.apply('OVNNetwork', 'ovn', { release: '2026.2' });
+    await cloud.clock.advance(600_000);
+    expect(conditionOf(cloud.cr('OVNNetwork', 'ovn'), 'Stalled')).toMatchObject({ reason: 'IncompatibleRelease' });
+    expect(order).toEqual({});
+    await deploy({ release: '2026.1' });
+    await deploy({ release: '2026.2' });
+  });
+
   it('replaces a broken database image although ovn-controller cannot become ready', async () => {
     await start();
     await deploy({ release: '2025.1' });

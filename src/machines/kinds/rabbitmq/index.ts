@@ -16,7 +16,7 @@ import {
 } from './cluster.ts';
 import { isLeastPrivilegeEnabled, leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
 import { clusterMemberVolumes } from '../../resources/clustering/replicated-volumes.ts';
-import { preventDowngrade } from '../../openstack/upgrade/downgrade-guard.ts';
+import { defineBrokerUpgrade, featureFlagsJob, memberImage, withUpgradePath } from './upgrade.ts';
 import { diskSpaceProbeScript } from '../../resources/pods/disk-space-probe.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
@@ -33,7 +33,6 @@ import { infrequentReadiness } from '../../resources/pods/pod-spec.ts';
 import { serviceResource } from '../../resources/network/service.ts';
 import { singleOrClusteredResource } from '../../resources/for-each.ts';
 import { deletionPolicyField, spreadField } from '../../openstack/config/spec-fields.ts';
-import { imageFor } from '../../openstack/pods/images.ts';
 import { serverOptionsField } from '../../openstack/config/server-options.ts';
 import { rabbitmqOptionGroups, rabbitmqTuningLines } from './tuning.ts';
 import { asset } from '../../engine/asset.ts';
@@ -65,15 +64,13 @@ const spec = z.strictObject({
 
 type Spec = z.output<typeof spec>;
 
-const image = (scope: RenderContext<Spec>): string => imageFor(scope, 'rabbitmq');
-
 const server = clusterableServer<Spec, 'clusterEnabled'>({
   statefulSet: rabbitmqStatefulSetOptions,
   flagField: 'clusterEnabled',
   volumeId: 'data',
   storage: (cr) => cr.storage,
   service: (scope) => scope.name,
-  image,
+  image: memberImage,
   config: (scope) => configSourceDigest(scope, renderConfigFiles),
   container: brokerContainer,
   asMember: rabbitmqMemberContainer,
@@ -82,7 +79,7 @@ const server = clusterableServer<Spec, 'clusterEnabled'>({
 const serverCertificate = defineServerCertificate<Spec>();
 
 const checked = withImageCheck(
-  preventDowngrade(server.workload, { image }),
+  withUpgradePath(server.workload),
   configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
 );
 
@@ -112,7 +109,7 @@ export const rabbitmq = defineKind(
     scaleTarget: 'server',
     checkpointSecret: 'credentials',
     allowFrom: { dependents: [amqpPort, amqpsPort, rabbitmqManagementTlsPort], nodes: [amqpPort, amqpsPort] },
-    workflows: [serverCertificate.caRollover, interNodeCertificate.caRollover, rabbitmqStatefulSetOptions.membership],
+    workflows: [defineBrokerUpgrade(server.workload), serverCertificate.caRollover, interNodeCertificate.caRollover, rabbitmqStatefulSetOptions.membership],
     steps: {
       SecretsReady: {
         description:
@@ -150,6 +147,7 @@ export const rabbitmq = defineKind(
           }),
           checked.workload,
           checked.job,
+featureFlagsJob,
           singleOrClusteredResource(
             singleReplicaVolume<Spec>(server.volumes),
             clusterMemberVolumes<Spec>(server.volumes),

@@ -86,25 +86,34 @@ function userJobContainer(
     ...currentBrokerLogin(scope, role),
     permissions,
   }));
-  const address = serviceAddress(scope, broker.name, rabbitmqManagementTlsPort);
-  const mountSecretKey = (secret: string, key: string) => ({ path: `/etc/broker/${key}`, secret, file: key });
+  const admin = rabbitmqAdminContainer(scope, broker.name, verb);
   return {
+    ...admin,
     image: dependencyImage(scope, 'messaging', 'rabbitmq'),
+    env: { ...admin.env, VHOST: vhost, PREFIX: brokerUserNamePrefix(scope), USERS: JSON.stringify(logins) },
+    mounts: [...admin.mounts, ...logins.map(({ key }) => mountSecretKey(managedResourceName(scope, id), key))],
+  };
+}
+
+/** Builds a container that runs a command of `rabbitmq_admin.py` as the administrator of the RabbitMQ named `broker`. */
+export function rabbitmqAdminContainer(
+  scope: RenderContext<unknown>,
+  broker: string,
+  verb: string,
+): Omit<ContainerOptions, 'name' | 'image'> {
+  const address = serviceAddress(scope, broker, rabbitmqManagementTlsPort);
+  return {
     user: 42439,
     servers: [address],
-    command: ['python3', '-c', rabbitmqUserScript, verb],
-    env: {
-      URL: `https://${address}/api`,
-      VHOST: vhost,
-      PREFIX: brokerUserNamePrefix(scope),
-      USERS: JSON.stringify(logins),
-    },
+    command: ['python3', '-c', rabbitmqAdminScript, verb],
+    env: { URL: `https://${address}/api` },
     mounts: [
-      ...['username', 'password'].map((key) => mountSecretKey(rabbitmqCredentialsSecretName(broker.name), key)),
-      mountSecretKey(managedResourceName(broker, 'tls'), 'ca.crt'),
-      ...logins.map(({ key }) => mountSecretKey(managedResourceName(scope, id), key)),
+      ...['username', 'password'].map((key) => mountSecretKey(rabbitmqCredentialsSecretName(broker), key)),
+      mountSecretKey(managedResourceName({ name: broker }, 'tls'), 'ca.crt'),
     ],
   };
 }
 
-const rabbitmqUserScript = asset(import.meta.url, 'scripts/rabbitmq_user.py');
+const mountSecretKey = (secret: string, key: string) => ({ path: `/etc/broker/${key}`, secret, file: key });
+
+const rabbitmqAdminScript = asset(import.meta.url, 'scripts/rabbitmq_admin.py');

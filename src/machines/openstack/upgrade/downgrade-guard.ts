@@ -11,6 +11,8 @@ import { listStatefulSetClaims } from '../../resources/data/volume.ts';
 
 interface DowngradeGuardOptions<Spec> {
   readonly image: (scope: RenderContext<Spec>) => string;
+  /** Returns a message if the image must be refused for another reason. */
+  readonly findRejection?: (scope: RenderContext<Spec>) => string | undefined;
 }
 
 /**
@@ -25,65 +27,74 @@ export function preventDowngrade<Spec>(
   statefulSet: ManagedResource<Spec>,
   options: DowngradeGuardOptions<Spec>,
 ): ManagedResource<Spec> {
-  return { ...statefulSet, observe: (scope) => observeWithDowngradeGuard(scope, statefulSet, options.image(scope)) };
+  return { ...statefulSet, observe: (scope) => observeWithDowngradeGuard(scope, statefulSet, options) };
 }
 
-function observeWithDowngradeGuard<Spec>(
-  scope: RenderContext<Spec>,
-  statefulSet: ManagedResource<Spec>,
-  image: string,
-): Observation {
-  const observation = statefulSet.observe(scope);
-  const name = statefulSet.name(scope);
+/**
+ * Returns the versions that have or may have written to the volumes of the StatefulSet `name`, whose resource ID is `id`.
+ * Each version is in the form of its image tag, such as `2025.1` or `11.4`.
+ */
+export function readVersionHistory<Spec>(scope: RenderContext<Spec>, id: string, name: string) {
   const claims = listStatefulSetClaims(scope, name).flatMap((claim) => claim?.metadata ?? []);
-  if (claims.length === 0) return observation;
   const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });
-  const pods = listComponentPods(scope, statefulSet.id);
+  const pods = listComponentPods(scope, id);
 
   // The operator saves the version history under these keys. `started` lists the versions that it observed in a running
   // Pod. `applied` lists the versions that may have run unobserved. `claims` identifies the history's PVCs by UID.
   const keys = {
-    started: `${statefulSet.id}-started`,
-    applied: `${statefulSet.id}-applied`,
-    claims: `${statefulSet.id}-claims`,
+    started: `${id}-started`,
+    applied: `${id}-applied`,
+    claims: `${id}-claims`,
   };
   const readCheckpointList = (key: string): string[] => scope.checkpoint.jobOutputs[key]?.match(/\S+/g) ?? [];
   const isSameData = claims.some(({ uid = '' }) => readCheckpointList(keys.claims).includes(uid));
   const recorded = (key: string): string[] => (isSameData ? readCheckpointList(key) : []);
-  const running = pods.filter((pod) => hasAnyPodStarted([pod])).flatMap((pod) => versionsIn(podImage(pod, live)));
-  const started = newestVersions([...recorded(keys.started), ...running]);
+  const startedImages = pods.filter((pod) => hasAnyPodStarted([pod])).flatMap((pod) => podImage(pod, live) ?? []);
+  const started = newestVersions([...recorded(keys.started), ...startedImages.flatMap((image) => versionsIn(image))]);
   // Assume that the Pod template's version may have run. The exception is a StatefulSet that is scaled to zero and has
   // a saved version history.
   const template =
     live !== undefined && (liveReplicas({ live }) > 0 || !isSameData) ? versionsIn(workloadImage(live)) : [];
   const applied = areAllStartsObserved(live, pods) ? [] : [...recorded(keys.applied), ...template];
-  const withVersions = addJobOutputsToObservation(observation, {
+  const outputs = {
     [keys.claims]: claims.map(({ uid }) => uid).join(' '),
     [keys.started]: started.join(' '),
     ...(isSameData ? {} : { [keys.applied]: template.join(' ') }),
-  });
+  };
+  return { claims, live, started, applied, startedImages, outputs, appliedKey: keys.applied };
+}
+
+function observeWithDowngradeGuard<Spec>(
+  scope: RenderContext<Spec>,
+  statefulSet: ManagedResource<Spec>,
+  options: DowngradeGuardOptions<Spec>,
+): Observation {
+  const observation = statefulSet.observe(scope);
+  const [name, image] = [statefulSet.name(scope), options.image(scope)];
+  const { claims, live, started, applied, outputs, appliedKey } = readVersionHistory(scope, statefulSet.id, name);
+  if (claims.length === 0) return observation;
+  const withVersions = addJobOutputsToObservation(observation, outputs);
+  const reject = (message: string): Observation =>
+    withhold(withVersions, { health: 'blocked', completed: live !== undefined, stalled: true, reason: 'IncompatibleRelease', message });
 
   const version = versionInImageTag(image);
   const required = newestVersions([...started, ...applied]).find(
-    (other) => version !== undefined && isOlderVersion(version, other),
+    (other) => isOlderVersion(version, other),
   );
   if (required === undefined) {
+    const rejection = options.findRejection?.(scope);
+    if (rejection !== undefined) return reject(rejection);
     const next = startsPods(observation) ? versionsIn(image) : [];
-    return withWriteAheadOutputs(withVersions, { [keys.applied]: newestVersions([...applied, ...next]).join(' ') });
+    return withWriteAheadOutputs(withVersions, { [appliedKey]: newestVersions([...applied, ...next]).join(' ') });
   }
   const claimName = claims[0]?.name;
   const createdOrUpdated = live === undefined ? 'created' : 'updated';
+  const fields = Number(required) > 2000 ? 'spec.release or spec.image' : 'spec.image';
   const message =
     `${statefulSet.type.kind}/${name} cannot be ${createdOrUpdated}, because image ${image} is a downgrade to version ${version}. ` +
     `PersistentVolumeClaim/${claimName} may contain data from version ${required}. Older versions cannot read ` +
-    `that data. Set spec.image to version ${required} or later, or restore a backup into a new ${scope.kind} resource`;
-  return withhold(withVersions, {
-    health: 'blocked',
-    completed: live !== undefined,
-    stalled: true,
-    reason: 'IncompatibleRelease',
-    message,
-  });
+    `that data. Set ${fields} to version ${required} or later, or restore a backup into a new ${scope.kind} resource`;
+  return reject(message);
 }
 
 /**
@@ -121,9 +132,10 @@ function newestVersions(versions: readonly string[]): string[] {
 
 /**
  * Returns true if `version` is older than `otherVersion`. Returns false when comparing an OpenStack release (2025.1)
- * with a server version (11.4).
+ * with a server version (11.4), or if either is undefined.
  */
-export function isOlderVersion(version: string, otherVersion: string): boolean {
+export function isOlderVersion(version: string | undefined, otherVersion: string | undefined): boolean {
+  if (version === undefined || otherVersion === undefined) return false;
   const [[major = 0, minor = 0], [otherMajor = 0, otherMinor = 0]] = [version, otherVersion].map((text) =>
     text.split('.').map(Number),
   ) as [number[], number[]];

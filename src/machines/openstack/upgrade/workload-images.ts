@@ -41,7 +41,7 @@ export function runsOtherImage<Spec>(scope: RenderContext<Spec>, workload: Manag
 export function runsNewerImage<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): boolean {
   return listOtherImages(scope, workload).some((image) => {
     const [desired, other] = [workload.desiredImage?.(scope) ?? '', image].map(versionInImageTag);
-    return desired !== undefined && other !== undefined && isOlderVersion(desired, other);
+    return isOlderVersion(desired, other);
   });
 }
 
@@ -51,7 +51,7 @@ export function runsNewerImage<Spec>(scope: RenderContext<Spec>, workload: Manag
  * after an interrupted rollout or a lost status. Their images are compared by tag only, because an admission policy can
  * rewrite the registry or add a digest.
  */
-function listOtherImages<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): string[] {
+export function listOtherImages<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): string[] {
   const live = getLiveWorkload(scope, workload);
   if (live === undefined) return [];
   const desired = workload.desiredImage?.(scope) ?? '';

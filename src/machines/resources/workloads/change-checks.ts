@@ -10,7 +10,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { specReplicas } from './rollout.ts';
 
 type Scope = RenderContext<unknown>;
-type Check = 'scheduling' | 'image';
+type Check = 'scheduling' | 'image' | 'upgrade';
 
 const allNodes: ObjectQuery = { type: Builtin.Node };
 

@@ -154,6 +154,18 @@ const requiredBackupScenario: WorkflowScenario = {
   start: inSequence(setRelease(controlPlane, newRelease), recordBackup),
 };
 
+const upgradeBroker = setRelease('RabbitMQ', '2026.2');
+
+const brokerScenario: WorkflowScenario = {
+  kind: 'RabbitMQ',
+  workflow,
+  title: 'upgrade through an intermediate version',
+  specs: { RabbitMQ: { release: '2025.1' } },
+  // The label causes a rollout, which the upgrade must wait for.
+  start: (cluster) => cluster.patch('RabbitMQ', { spec: { release: '2026.2', podLabels: { team: 'a' } } }),
+  actions: { revert: inSequence(setRelease('RabbitMQ', '2025.1'), upgradeBroker) },
+};
+
 export const upgradeScenarios: readonly WorkflowScenario[] = [
   ...['Keystone', 'Glance', 'Cinder', 'Placement', 'Nova', 'Barbican', 'Heat'].map(serviceScenario),
   withNetworkNodes(serviceScenario('Neutron')),
@@ -168,6 +180,15 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
   rollbackDuringNovaMigration('Nova'),
   slowLibvirtScenario,
   { ...withNetworkNodes(upgradeAndRollback('OVNNetwork')), statusOnlyMutants: alwaysActive('UpgradingOVS') },
+  {
+    kind: 'OVNNetwork',
+    workflow,
+    title: 'upgrade that skips an LTS version',
+    specs: { OVNNetwork: { release: oldRelease } },
+    start: inSequence(setRelease('OVNNetwork', '2026.2'), setRelease('OVNNetwork', oldRelease)),
+    statusOnlyMutants: { 'Idle → ReleaseRejected removed': 'The workloads refuse the version in any state.' },
+  },
+  brokerScenario,
   {
     ...upgradeAndRollback(controlPlane),
     specs: { [controlPlane]: { release: oldRelease, barbican: {}, cinder: {}, heat: {}, horizon: {}, ceph: testCeph } },

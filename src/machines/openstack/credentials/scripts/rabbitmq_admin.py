@@ -1,10 +1,12 @@
-"""Manages the RabbitMQ users of one service through the management API at $URL.
+"""Administers RabbitMQ through the management API at $URL.
 
-Usage: rabbitmq_user.py grant|revoke|remove
+Usage: rabbitmq_admin.py grant|revoke|remove|enable-feature-flags
 
 $USERS is a JSON list of {name, key, permissions}, where `key` is the name of the password file. `grant` creates these
 users and the virtual host $VHOST. `revoke` deletes all other users whose name starts with $PREFIX. `remove` also
 deletes the virtual host.
+
+`enable-feature-flags` enables all stable feature flags. RabbitMQ rejects this while a member is down.
 """
 
 import base64
@@ -25,7 +27,7 @@ def read_secret(key: str) -> str:
 
 basic_auth = base64.b64encode(f"{read_secret('username')}:{read_secret('password')}".encode()).decode()
 tls_context = ssl.create_default_context(cadata=read_secret("ca.crt"))
-verb, vhost, users = sys.argv[1], os.environ["VHOST"], json.loads(os.environ["USERS"])
+verb, vhost, users = sys.argv[1], os.getenv("VHOST", "/"), json.loads(os.getenv("USERS", "[]"))
 
 
 def call_api(method: str, *path: str, **body: Any) -> Any:
@@ -39,10 +41,24 @@ def call_api(method: str, *path: str, **body: Any) -> Any:
             return json.loads(response.read() or "null")
     except urllib.error.URLError as error:
         if method != "DELETE" or getattr(error, "code", None) != 404:
-            sys.exit(f"{method} {url}: {error}")
+            # Other responses can quote a password from the request.
+            has_reason = path[0] == "feature-flags"
+            reason = error.read().decode() if has_reason and isinstance(error, urllib.error.HTTPError) else ""
+            sys.exit(f"{method} {url}: {error} {reason}".strip())
 
 
-if verb == "grant":
+def list_disabled_flags() -> list[str]:
+    flags = call_api("GET", "feature-flags")
+    return [flag["name"] for flag in flags if flag["stability"] != "experimental" and flag["state"] != "enabled"]
+
+
+if verb == "enable-feature-flags":
+    for name in list_disabled_flags():
+        call_api("PUT", "feature-flags", name, "enable")
+        print("Enabled feature flag", name)
+    if remaining := list_disabled_flags():
+        sys.exit("These feature flags are still disabled: " + ", ".join(remaining))
+elif verb == "grant":
     if vhost not in [each["name"] for each in call_api("GET", "vhosts")]:
         call_api("PUT", "vhosts", vhost)
     for user in users:
