@@ -3,7 +3,14 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { readStoredStatus } from '../../../src/machines/engine/status/stored-status.ts';
 import { runPythonInClientPod, startClientPod, waitForReadyMembers } from '../support/cluster-members.ts';
-import { allowPrivilegedPods, crashOperatorPod, createRestrictedNamespace, installOperator, waitForDaemonSetReady, waitForLeaderPod } from '../support/cluster.ts';
+import {
+  allowPrivilegedPods,
+  crashOperatorPod,
+  createRestrictedNamespace,
+  installOperator,
+  waitForDaemonSetReady,
+  waitForLeaderPod,
+} from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { applyObject, getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
 import { runClusterScript } from '../support/node.ts';
@@ -30,7 +37,9 @@ it('upgrades three brokers from RabbitMQ 4.0 to 4.3 and loses no confirmed messa
     return Object.values(versions).map((each) => each.rabbitmq_version.slice(0, 3));
   };
   const listDisabledFlags = async () =>
-    (await ctl<{ name: string; state: string }[]>('list_feature_flags')).flatMap(({ name, state }) => (state === 'enabled' ? [] : name));
+    (await ctl<{ name: string; state: string }[]>('list_feature_flags')).flatMap(({ name, state }) =>
+      state === 'enabled' ? [] : name,
+    );
   const fromSecret = (key: string) => ({ valueFrom: { secretKeyRef: { name: 'q-credentials', key } } });
 
   await deploy({ release: '2025.1' });
@@ -47,7 +56,9 @@ it('upgrades three brokers from RabbitMQ 4.0 to 4.3 and loses no confirmed messa
   const upgrade = watchStates(namespace, ['rabbitmq'], async ({ statesOf }) => {
     const waitForRollout = (count: number) =>
       waitFor(`rollout ${count}`, 240, () =>
-        Promise.resolve(statesOf('RabbitMQ/q', 'Upgrade').filter((state) => state === 'UpgradingMembers').length >= count),
+        Promise.resolve(
+          statesOf('RabbitMQ/q', 'Upgrade').filter((state) => state === 'UpgradingMembers').length >= count,
+        ),
       );
     await exec('client', 'sh', '-c', 'until [ -e /tmp/filled ]; do sleep 1; done');
     await deploy({ release: '2026.2' });
@@ -73,17 +84,31 @@ it('upgrades three brokers from RabbitMQ 4.0 to 4.3 and loses no confirmed messa
 
 it('upgrades OVN from 25.03 to 26.03 in the required order, and keeps its networks and port bindings', async () => {
   const deploy = (version: string) =>
-    apply('OVNNetwork', 'o', { enableRaftClustering: true, northboundDBReplicas: 3, southboundDBReplicas: 3, image: `quay.io/openstack.kolla/ovn-nb-db-server:${version}` });
+    apply('OVNNetwork', 'o', {
+      enableRaftClustering: true,
+      northboundDBReplicas: 3,
+      southboundDBReplicas: 3,
+      image: `quay.io/openstack.kolla/ovn-nb-db-server:${version}`,
+    });
   const socket = (database: string) => `unix:/run/ovn/ovn${database}_db.sock`;
   const ctl = (database: string, command: string) =>
-    exec(`o-${database}-db-0`, `ovn-${database}ctl`, `--db=${socket(database)}`, '--no-leader-only', '--timeout=60', ...command.split(' '));
+    exec(
+      `o-${database}-db-0`,
+      `ovn-${database}ctl`,
+      `--db=${socket(database)}`,
+      '--no-leader-only',
+      '--timeout=60',
+      ...command.split(' '),
+    );
   const expectVersion = async (version: string) => {
     expect(await exec('daemonset/o-controller', 'ovn-controller', '--version')).toContain(`ovn-controller ${version}`);
     await ctl('nb', '--wait=hv sync');
     expect(await ctl('sb', 'get SB_Global . options:northd_internal_version')).toContain(version);
     for (const database of ['nb', 'sb']) {
       const schema = `/usr/share/ovn/ovn-${database}.ovsschema`;
-      expect(await exec(`o-${database}-db-0`, 'ovsdb-client', 'needs-conversion', socket(database), schema)).toBe('no\n');
+      expect(await exec(`o-${database}-db-0`, 'ovsdb-client', 'needs-conversion', socket(database), schema)).toBe(
+        'no\n',
+      );
     }
   };
   /** A port is up only after the change has passed through both databases, northd, ovn-controller and Open vSwitch. */
@@ -125,7 +150,12 @@ function exec(target: string, ...command: string[]): Promise<string> {
 
 function apply(kind: string, name: string, spec: object): Promise<string> {
   const metadata = { name, namespace };
-  return applyObject({ apiVersion: 'openstack.k8s.io/v1alpha1', kind, metadata, spec: { spread: 'Preferred', ...spec } });
+  return applyObject({
+    apiVersion: 'openstack.k8s.io/v1alpha1',
+    kind,
+    metadata,
+    spec: { spread: 'Preferred', ...spec },
+  });
 }
 
 /** Returns the status, or undefined if it describes an earlier spec. */

@@ -93,8 +93,10 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
         report(latest, `invents a change of ${field}`);
     }
     const ownImages = [...images].flatMap(([owner, each]) => (owner.startsWith(name) ? [...each] : []));
+    // RabbitMQ records its server version, whereas Kolla's tags name the release.
+    const releases: Record<string, string> = { '4.0': '2025.1', '4.1': '2025.2', '4.2': '2026.1', '4.3': '2026.2' };
     for (const version of /^(?:Upgraded|Rolled back) from (\S+) to (\S+)$/.exec(message)?.slice(1) ?? [])
-      if (!ownImages.some((image) => image.includes(`:${version}`)))
+      if (!ownImages.some((image) => image.includes(`:${version}`) || image.includes(`/rabbitmq:${releases[version]}`)))
         report(latest, `claims '${message}', but no workload had ${version}`);
     for (const { reason } of latest.kind === 'OpenStackControlPlane' ? transitions : []) {
       const [, service] = /^(\w+) (?:upgraded|rolled back) and Ready$/.exec(reason) ?? [];

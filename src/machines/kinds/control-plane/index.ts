@@ -206,7 +206,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ),
         ...copyCondition(getComponent(scope, ovnNetwork, 'ovn'), 'GatewayAvailable'),
         ...copyCondition(getComponent(scope, mariadb, 'mariadb'), 'BackedUp'),
-...infrastructureCurrentCondition(scope, oldestRelease(scope, services)),
+        ...infrastructureCurrentCondition(scope, oldestRelease(scope, services)),
         ...copyCondition(getComponent(scope, keystone, 'keystone'), 'LDAPAvailable'),
         ...copyCondition(getComponent(scope, keystone, 'keystone'), 'OIDCAvailable'),
         ...components

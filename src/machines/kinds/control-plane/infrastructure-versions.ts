@@ -15,7 +15,14 @@ type Scope = RenderContext<ControlPlaneSpec>;
 /** `workload` is the last one that an upgrade replaces, and `container` is its main container. */
 const servers = [
   { server: 'MariaDB', kind: 'MariaDB', id: 'mariadb', section: 'mariadb', workload: 'server', container: 'mariadb' },
-  { server: 'RabbitMQ', kind: 'RabbitMQ', id: 'rabbitmq', section: 'rabbitmq', workload: 'server', container: 'rabbitmq' },
+  {
+    server: 'RabbitMQ',
+    kind: 'RabbitMQ',
+    id: 'rabbitmq',
+    section: 'rabbitmq',
+    workload: 'server',
+    container: 'rabbitmq',
+  },
   { server: 'OVN', kind: 'OVNNetwork', id: 'ovn', section: 'ovnNetwork', workload: 'northd', container: 'northd' },
 ] as const;
 

@@ -178,7 +178,10 @@ export function defineControlPlaneUpgrade(
 }
 
 /** A service needs a stable broker for its upgrade, and OVN must be upgraded before Neutron. A rollback does not wait. */
-function findInfrastructureHold(scope: Scope, { kind, name, release, pending }: ServiceProgress): UpgradeHold | undefined {
+function findInfrastructureHold(
+  scope: Scope,
+  { kind, name, release, pending }: ServiceProgress,
+): UpgradeHold | undefined {
   const server = pending === 'upgrade' ? findUpgradingServer(scope) : undefined;
   if (server === undefined) return undefined;
   return {

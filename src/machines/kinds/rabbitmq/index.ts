@@ -109,7 +109,12 @@ export const rabbitmq = defineKind(
     scaleTarget: 'server',
     checkpointSecret: 'credentials',
     allowFrom: { dependents: [amqpPort, amqpsPort, rabbitmqManagementTlsPort], nodes: [amqpPort, amqpsPort] },
-    workflows: [defineBrokerUpgrade(server.workload), serverCertificate.caRollover, interNodeCertificate.caRollover, rabbitmqStatefulSetOptions.membership],
+    workflows: [
+      defineBrokerUpgrade(server.workload),
+      serverCertificate.caRollover,
+      interNodeCertificate.caRollover,
+      rabbitmqStatefulSetOptions.membership,
+    ],
     steps: {
       SecretsReady: {
         description:
@@ -147,7 +152,7 @@ export const rabbitmq = defineKind(
           }),
           checked.workload,
           checked.job,
-featureFlagsJob,
+          featureFlagsJob,
           singleOrClusteredResource(
             singleReplicaVolume<Spec>(server.volumes),
             clusterMemberVolumes<Spec>(server.volumes),

@@ -1,6 +1,12 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
-import { conditionOf, createReadyCluster, isReady, namespace, type TestCluster } from '../../../../test/support/test-cluster.ts';
+import {
+  conditionOf,
+  createReadyCluster,
+  isReady,
+  namespace,
+  type TestCluster,
+} from '../../../../test/support/test-cluster.ts';
 import { Builtin, ofType, type KubeObject } from '../../../kube/object.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { Annotation } from '../../openstack/operator.ts';
@@ -51,7 +57,12 @@ describe('a RabbitMQ upgrade', () => {
     await start({ ...cluster, release: '2025.1' });
     await change({ release: '2026.2' });
     expect(created).toEqual([flags('2025.1'), ...upgradeTo('2026.1'), ...upgradeTo('2026.2')]);
-    expect(status().run).toMatchObject({ id: 2, type: 'Upgrade', outcome: 'Completed', message: mentioning('4.0', '4.3') });
+    expect(status().run).toMatchObject({
+      id: 2,
+      type: 'Upgrade',
+      outcome: 'Completed',
+      message: mentioning('4.0', '4.3'),
+    });
   });
 
   it.each([

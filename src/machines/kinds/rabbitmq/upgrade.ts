@@ -63,7 +63,10 @@ export function withUpgradePath<Spec extends BrokerSpec>(statefulSet: ManagedRes
       const image = memberImage(scope);
       const { startedImages } = readVersionHistory(scope, statefulSet.id, scope.name);
       const hasStarted = !isRejected(scope) && startedImages.some((each) => imageTag(each) === imageTag(image));
-      const observation = addJobOutputsToObservation(guarded.observe(scope), hasStarted ? { [startedImageKey]: image } : {});
+      const observation = addJobOutputsToObservation(
+        guarded.observe(scope),
+        hasStarted ? { [startedImageKey]: image } : {},
+      );
       if (getUpgradeStep(scope).phase === undefined && !isRejected(scope)) return observation;
       // The `skip-checks` annotation of a control plane does not trigger a reconcile.
       const requeueAt = Math.min(observation.requeueAt ?? Infinity, scope.now + 60_000);

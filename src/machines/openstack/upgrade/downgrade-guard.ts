@@ -75,12 +75,16 @@ function observeWithDowngradeGuard<Spec>(
   if (claims.length === 0) return observation;
   const withVersions = addJobOutputsToObservation(observation, outputs);
   const reject = (message: string): Observation =>
-    withhold(withVersions, { health: 'blocked', completed: live !== undefined, stalled: true, reason: 'IncompatibleRelease', message });
+    withhold(withVersions, {
+      health: 'blocked',
+      completed: live !== undefined,
+      stalled: true,
+      reason: 'IncompatibleRelease',
+      message,
+    });
 
   const version = versionInImageTag(image);
-  const required = newestVersions([...started, ...applied]).find(
-    (other) => isOlderVersion(version, other),
-  );
+  const required = newestVersions([...started, ...applied]).find((other) => isOlderVersion(version, other));
   if (required === undefined) {
     const rejection = options.findRejection?.(scope);
     if (rejection !== undefined) return reject(rejection);

@@ -154,6 +154,7 @@ const requiredBackupScenario: WorkflowScenario = {
   start: inSequence(setRelease(controlPlane, newRelease), recordBackup),
 };
 
+const refusesInAnyState = { 'Idle → ReleaseRejected removed': 'The workloads refuse the version in any state.' };
 const upgradeBroker = setRelease('RabbitMQ', '2026.2');
 
 const brokerScenario: WorkflowScenario = {
@@ -164,6 +165,7 @@ const brokerScenario: WorkflowScenario = {
   // The label causes a rollout, which the upgrade must wait for.
   start: (cluster) => cluster.patch('RabbitMQ', { spec: { release: '2026.2', podLabels: { team: 'a' } } }),
   actions: { revert: inSequence(setRelease('RabbitMQ', '2025.1'), upgradeBroker) },
+  statusOnlyMutants: { ...alwaysActive('WaitingForMembers'), ...refusesInAnyState },
 };
 
 export const upgradeScenarios: readonly WorkflowScenario[] = [
@@ -186,7 +188,7 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
     title: 'upgrade that skips an LTS version',
     specs: { OVNNetwork: { release: oldRelease } },
     start: inSequence(setRelease('OVNNetwork', '2026.2'), setRelease('OVNNetwork', oldRelease)),
-    statusOnlyMutants: { 'Idle → ReleaseRejected removed': 'The workloads refuse the version in any state.' },
+    statusOnlyMutants: refusesInAnyState,
   },
   brokerScenario,
   {
