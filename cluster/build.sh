@@ -29,7 +29,7 @@ set_build_options() {
 list_installed() {
   local dir out
   while read -r -d: dir; do
-    if [ ! -x "$dir/$1" ] || [ "$dir" = "$bin" ]; then continue; fi
+    if [ ! -x "$dir/$1" ] || [ "$dir" -ef "$bin" ]; then continue; fi
     out=$("$dir/$1" --version 2>/dev/null || "$dir/$1" version --client 2>/dev/null) || continue
     if [[ $out =~ [0-9]+\.([0-9]+)\.[0-9]+ ]]; then echo "${BASH_REMATCH[1]} $dir/$1"; fi
   done <<<"${KUBEBUILDER_ASSETS:+$KUBEBUILDER_ASSETS:}$original_path:"
