@@ -11,13 +11,14 @@ export const specWarningReasons: ReadonlySet<string> = new Set(['InsecureOptions
 
 /**
  * Returns messages about problems that do not affect readiness: unavailable capabilities (such as starting instances),
- * a pending rotation, risky settings and invalid annotations.
+ * a pending rotation, risky settings, outdated servers and invalid annotations.
  */
 export function getResourceWarnings(kind: KindDefinition, cr: KubeObject): string[] {
   const warningConditions = (readStoredStatus(cr)?.conditions ?? []).filter(
     ({ type, reason }) =>
       type === ROTATION_PENDING ||
       specWarningReasons.has(reason) ||
+      reason === 'InfrastructureOutdated' ||
       (type.endsWith('Available') && type !== 'Available' && reason !== 'Available'),
   );
   // Only the control plane can determine whether its cloud needs the OVN node agents. If so, it repeats this condition.
