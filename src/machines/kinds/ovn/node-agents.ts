@@ -15,13 +15,14 @@ import { daemonSetResource } from '../../resources/workloads/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import { chassisSecretName, ovnTlsArgs } from '../../openstack/nodes/ovn-client.ts';
-import { asset } from '../../engine/asset.ts';
+import { asset, shellCommand } from '../../engine/asset.ts';
 import { getNodeGroup, nodeGroupDaemonSets } from '../../openstack/nodes/node-groups.ts';
 import { nodeNetworkSidecar, ovnControllerId, withNodeNetworkDiagnosis, type NodeNetworkSpec } from './node-network.ts';
 import { inactivityProbeMs, type OvnTuningSpec } from './tuning.ts';
 
 const checkNoOtherOvsScript = asset(import.meta.url, 'scripts/check_no_other_ovs.sh');
 const detectDatapathScript = asset(import.meta.url, 'scripts/detect_datapath.sh');
+const runVswitchdScript = asset(import.meta.url, 'scripts/run_vswitchd.sh');
 const setExternalIdsScript = asset(import.meta.url, 'scripts/set_external_ids.sh');
 
 /** The fields of the OVNNetwork spec that the node agents depend on. */
@@ -174,6 +175,9 @@ function ovsdbServerContainer(image: string): KollaContainer {
 }
 
 function vswitchdContainer(image: string): KollaContainer {
+  // The file is not on a volume, so a restarted container starts without it.
+  const readyFile = '/run/vswitchd-ready';
+  const printVersion = ['ovs-appctl', '-t', controlSocketPath('ovs-vswitchd'), 'version'];
   return {
     name: 'openvswitch-vswitchd',
     image,
@@ -185,14 +189,15 @@ function vswitchdContainer(image: string): KollaContainer {
       '--pidfile=/run/openvswitch/ovs-vswitchd.pid',
       `--unixctl=${controlSocketPath('ovs-vswitchd')}`,
     ],
+    wrapper: shellCommand(runVswitchdScript, readyFile),
     // Skip Kolla's extended start script. It would try to load the Open vSwitch kernel module again, and exit on a node
     // that lacks the module.
     env: { KOLLA_SKIP_EXTEND_START: 'true' },
     // The container must be privileged, because ovs-vswitchd creates network devices.
     privileged: true,
     mounts: [openVSwitchRunMount],
-    readiness: execProbe(['ovs-appctl', '-t', controlSocketPath('ovs-vswitchd'), 'version'], 5),
-    liveness: livenessProbe(['ovs-appctl', '-t', controlSocketPath('ovs-vswitchd'), 'version']),
+    readiness: execProbe(shellCommand(`test -e ${readyFile}; exec "$@"`, ...printVersion), 5),
+    liveness: livenessProbe(printVersion),
   };
 }
 

@@ -24,6 +24,8 @@ export interface KollaContainer {
    * quoted.
    */
   readonly command: readonly string[];
+  /** A command that runs `kolla_start`, which it receives as its last argument. */
+  readonly wrapper?: readonly string[];
   readonly files?: readonly KollaFile[];
   /** Maps a directory path to the `user:group` that must own it. */
   readonly directoryOwners?: Readonly<Record<string, string>>;
@@ -190,7 +192,7 @@ function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContai
     name: container.name,
     image: container.image,
     // Unlike `command`, `args` keeps the init process that is the entry point of the image.
-    args: launchCommand('direct', ['kolla_start']),
+    args: launchCommand('direct', [...(container.wrapper ?? []), 'kolla_start']),
     env: Object.entries({ KOLLA_CONFIG_STRATEGY: 'COPY_ALWAYS', ...container.env }).map(toEnvVar),
     ...containerResourcesFor(container),
     // Set no restrictive security context, because the `kolla_start` entry point uses sudo and writes to the root
