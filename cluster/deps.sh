@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|ceph|capture|physical-network|ldap|identity|go]...
+# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|ceph|capture|physical-network|ldap|identity|vm|go]...
 # Installs the missing Debian packages for the given targets. Defaults to cluster.
 . "$(dirname "$0")/env.sh"
 
@@ -14,6 +14,7 @@ list_packages() {
     physical-network) echo ethtool iputils-ping;;
     ldap) echo slapd openssl;;
     identity) echo python3-ldap apache2-bin libapache2-mod-auth-openidc nginx;;
+    vm) echo mmdebstrap debian-archive-keyring e2fsprogs openssh-client util-linux;;
     go) echo golang-go;;
     release) echo skopeo jq;;
     python) echo python3-venv util-linux;;
