@@ -89,7 +89,8 @@ export const openStackOperator = defineOperator({
   impacts: {
     'OVNNetwork/ovs': {
       on: 'traffic',
-      message: 'The traffic of instances stops on each node while Open vSwitch is down',
+      message: 
+        'New connections of instances wait on each node while Open vSwitch is down. With the userspace datapath, all traffic stops',
     },
     'OVNNetwork/controller': {
       on: 'traffic',

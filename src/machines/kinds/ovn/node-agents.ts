@@ -43,6 +43,7 @@ const configId = 'config';
 const kernelModules: HostMount = { path: '/lib/modules', readOnly: true };
 
 const controlSocketPath = (daemon: string): string => `/run/openvswitch/${daemon}.ctl`;
+const versionCommand = (daemon: string): string[] => ['ovs-appctl', '-t', controlSocketPath(daemon), 'version'];
 
 /**
  * Returns the node-level resources of an OVNNetwork: the config Secret, the Open vSwitch DaemonSet and one
@@ -170,14 +171,15 @@ function ovsdbServerContainer(image: string): KollaContainer {
     // The database in this host directory persists the bridges and their ports.
     mounts: [openVSwitchRunMount, { path: '/var/lib/openvswitch' }],
     readiness: execProbe(['ovsdb-client', '--timeout=3', 'list-dbs', openVSwitchDbAddresses.socket], 5),
-    liveness: livenessProbe(['ovs-appctl', '-t', controlSocketPath('ovsdb-server'), 'version']),
+    liveness: livenessProbe(versionCommand('ovsdb-server')),
+    // Stop last. Without its database, ovs-vswitchd does not serve the requests that save its flows.
+    preStop: shellCommand('while "$@"; do sleep 0.2; done', ...versionCommand('ovs-vswitchd')),
   };
 }
 
 function vswitchdContainer(image: string): KollaContainer {
   // The file is not on a volume, so a restarted container starts without it.
   const readyFile = '/run/vswitchd-ready';
-  const printVersion = ['ovs-appctl', '-t', controlSocketPath('ovs-vswitchd'), 'version'];
   return {
     name: 'openvswitch-vswitchd',
     image,
@@ -196,8 +198,8 @@ function vswitchdContainer(image: string): KollaContainer {
     // The container must be privileged, because ovs-vswitchd creates network devices.
     privileged: true,
     mounts: [openVSwitchRunMount],
-    readiness: execProbe(shellCommand(`test -e ${readyFile}; exec "$@"`, ...printVersion), 5),
-    liveness: livenessProbe(printVersion),
+    readiness: execProbe(shellCommand(`test -e ${readyFile}; exec "$@"`, ...versionCommand('ovs-vswitchd')), 5),
+    liveness: livenessProbe(versionCommand('ovs-vswitchd')),
   };
 }
 

@@ -58,7 +58,7 @@ export const ovnNetworkSpecSchema = z.strictObject({
     .enum(['RollingUpdate', 'OnDelete'])
     .default('RollingUpdate')
     .describe(
-      'Update strategy of the Open vSwitch Pods. Restarting one of these Pods interrupts the network traffic of the instances on its node. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.',
+      'Update strategy of the Open vSwitch Pods. Restarting one of these Pods delays new connections of the instances on its node. With the userspace datapath, it interrupts all their traffic. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.',
     ),
   securityProfile: securityProfileField,
   networkPolicy: networkPolicyField,

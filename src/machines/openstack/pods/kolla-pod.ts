@@ -36,6 +36,8 @@ export interface KollaContainer {
   readonly capabilities?: readonly string[];
   readonly readiness?: V1Probe;
   readonly liveness?: V1Probe;
+  /** A command that delays SIGTERM until it exits or the grace period ends. */
+  readonly preStop?: string[];
   readonly requests?: Partial<ResourceRequests>;
   /** The requests and limits from the spec. They override `requests`. */
   readonly scheduling?: Pick<PodScheduling, 'resources'>;
@@ -203,6 +205,7 @@ function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContai
     ...(container.privileged === true ? { securityContext: { privileged: true } } : {}),
     ...(container.readiness === undefined ? {} : { readinessProbe: container.readiness }),
     ...(container.liveness === undefined ? {} : { livenessProbe: container.liveness }),
+    ...(container.preStop && { lifecycle: { preStop: { exec: { command: container.preStop } } } }),
     terminationMessagePolicy: 'FallbackToLogsOnError',
     volumeMounts: [
       { name: configName(container), mountPath: configDirectory, readOnly: true },

@@ -16,7 +16,6 @@ ofctl() { ovs-ofctl -O OpenFlow15 --no-names --timeout=20 "$@"; }
 count_flows() { ofctl dump-aggregate "$bridge" 2>/dev/null; }
 has_flows() { count_flows | grep -q 'flow_count=[1-9]'; }
 
-# This function cannot use the database, because ovsdb-server stops at the same time.
 save_flows() {
   rm -rf "$saved" "$saved.new"
   mkdir -m 700 "$saved.new" || return
@@ -70,7 +69,7 @@ stop() {
 
 # Old flows could allow traffic that a security group has blocked since then.
 if [ -d "$saved" ] && [ $(($(date +%s) - $(date -r "$saved" +%s))) -gt 600 ]; then rm -rf "$saved"; fi
-existing=$(vsctl --no-wait init -- --bare --columns=name find Bridge name=br-int)
+existing=$(vsctl --no-wait init -- --if-exists get Bridge br-int name)
 if [ -n "$existing" ]; then
   vsctl --no-wait set Open_vSwitch . other_config:flow-restore-wait=true
   resume_forwarding &
