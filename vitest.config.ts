@@ -169,6 +169,9 @@ const e2e: ProjectOptions[] = [
   },
 ];
 
+/** `npm run test:vm`: the node agents in an emulated VM. Needs root. */
+const vm: ProjectOptions[] = [{ name: 'vm', include: ['test/vm-node/*.test.ts'], ...timeout(60) }];
+
 /** Runs the end-to-end files in the order of their plan, because consecutive files can share a cluster. */
 class PlanSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -196,7 +199,7 @@ export default defineConfig({
     // Node runs the TypeScript files directly, which is faster than Vite's module runner. `vi.mock` is not available.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // Projects run one after the other, because each of them can use every core.
-    projects: [...unit, ...sim, ...integration, ...ui, ...e2e, ...mutation].map((test, index) => ({
+    projects: [...unit, ...sim, ...integration, ...ui, ...e2e, ...vm, ...mutation].map((test, index) => ({
       extends: true,
       test: { ...test, sequence: { ...test.sequence, groupOrder: index } },
     })),

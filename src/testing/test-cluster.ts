@@ -38,12 +38,14 @@ export interface TestClusterOptions extends Partial<SimulatedClusterOptions> {
   readonly kinds: readonly KindDefinition[];
   /** The seed of all random values. Defaults to 1. */
   readonly seed?: number;
+  /** The start time of the virtual clock, in milliseconds since 1970. Defaults to 1 January 2026. */
+  readonly epoch?: number;
 }
 
 /** Creates a simulated cluster with the CRDs installed. No operator is running in it: call `start`. */
 export async function createTestCluster(options: TestClusterOptions): Promise<TestCluster> {
   await loadX509();
-  const clock = new VirtualClock();
+  const clock = new VirtualClock(options.epoch);
   const random = seededRandom(options.seed ?? 1);
   const { kinds } = options;
   const world = startSimulatedCluster({ clock, random, ...options });
