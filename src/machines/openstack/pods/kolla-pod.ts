@@ -24,6 +24,8 @@ export interface KollaContainer {
    * quoted.
    */
   readonly command: readonly string[];
+  /** A command that runs `kolla_start`, which it receives as its last argument. */
+  readonly wrapper?: readonly string[];
   readonly files?: readonly KollaFile[];
   /** Maps a directory path to the `user:group` that must own it. */
   readonly directoryOwners?: Readonly<Record<string, string>>;
@@ -34,6 +36,8 @@ export interface KollaContainer {
   readonly capabilities?: readonly string[];
   readonly readiness?: V1Probe;
   readonly liveness?: V1Probe;
+  /** A command that delays SIGTERM until it exits or the grace period ends. */
+  readonly preStop?: string[];
   readonly requests?: Partial<ResourceRequests>;
   /** The requests and limits from the spec. They override `requests`. */
   readonly scheduling?: Pick<PodScheduling, 'resources'>;
@@ -192,7 +196,7 @@ function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContai
     name: container.name,
     image: container.image,
     // Unlike `command`, `args` keeps the init process that is the entry point of the image.
-    args: launchCommand('direct', ['kolla_start']),
+    args: launchCommand('direct', [...(container.wrapper ?? []), 'kolla_start']),
     env: Object.entries({ KOLLA_CONFIG_STRATEGY: 'COPY_ALWAYS', ...container.env }).map(toEnvVar),
     ...containerResourcesFor(container),
     // Set no restrictive security context, because the `kolla_start` entry point uses sudo and writes to the root
@@ -201,6 +205,7 @@ function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContai
     ...(container.privileged === true ? { securityContext: { privileged: true } } : {}),
     ...(container.readiness === undefined ? {} : { readinessProbe: container.readiness }),
     ...(container.liveness === undefined ? {} : { livenessProbe: container.liveness }),
+    ...(container.preStop && { lifecycle: { preStop: { exec: { command: container.preStop } } } }),
     terminationMessagePolicy: 'FallbackToLogsOnError',
     volumeMounts: [
       { name: configName(container), mountPath: configDirectory, readOnly: true },
