@@ -95,6 +95,52 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                       message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
+                imagePins:
+                  description: Builds of the images under the operator's --image-prefix, with one entry for each OpenStack release in use. If the list is not empty, the operator holds any change that needs an image without a pin. The field image takes precedence. Defaults to the tags that Kolla publishes.
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - release
+                  maxItems: 8
+                  type: array
+                  items:
+                    type: object
+                    x-kubernetes-validations:
+                      - rule: (':' + self.tag).contains(':' + self.release)
+                        message: tag must start with the release of its entry, because the operator reads the release of a Pod from its image tag
+                    properties:
+                      release:
+                        type: string
+                        maxLength: 6
+                        pattern: ^[0-9]{4}[.][0-9]$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[0-9]{4}[.][0-9]$')
+                            message: release must be an OpenStack release, such as "2026.1"
+                        description: OpenStack release that this entry applies to.
+                      tag:
+                        type: string
+                        maxLength: 64
+                        pattern: ^[0-9]{4}[.][0-9]([-_.][-A-Za-z0-9_.]+)?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[0-9]{4}[.][0-9]([-_.][-A-Za-z0-9_.]+)?$')
+                            message: tag must be an image tag that starts with the OpenStack release, such as 2026.1-ubuntu-noble-20261201
+                        description: Tag of all images of the release. Must start with the release, such as 2026.1-ubuntu-noble-20261201.
+                      digests:
+                        description: Digests by image name, such as nova-api. If set, it must include every image of this release that is in use.
+                        maxProperties: 64
+                        x-kubernetes-validations:
+                          - rule: self.all(key, key.matches(r'^[a-z][-a-z0-9]{0,62}$'))
+                            message: each key must be an image name without a registry or a tag, such as nova-api
+                        type: object
+                        additionalProperties:
+                          type: string
+                          maxLength: 71
+                          pattern: ^sha256:[0-9a-f]{64}$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^sha256:[0-9a-f]{64}$')
+                              message: "a digest must be sha256: followed by 64 hexadecimal digits"
+                    required:
+                      - release
+                      - tag
                 release:
                   description: OpenStack release that selects the container images. If omitted, an existing custom resource keeps its current release, and a new one uses the operator's default release (2026.1 unless the operator runs with the --release flag).
                   type: string
@@ -796,7 +842,7 @@ spec:
                 - rule: "!has(self.backup) || self.backup.user != self.rbd.user || self.backup.secretName == self.rbd.secretName"
                   message: backup.secretName must equal rbd.secretName if both fields name the same user, because a user has one key
                 - rule: "!has(self.image) || !self.image.matches('(^|/)cinder-api(:[^/@]*)?@')"
-                  message: image must use a tag instead of a digest, because the operator reuses the tag of the cinder-api image to pull the other images of this service
+                  message: image must use a tag instead of a digest, because the operator reuses the tag of the cinder-api image to pull the other images of this service. To use digests, set spec.imagePins instead
             status:
               type: object
               description: Observed state of the custom resource. Only the operator updates the status.

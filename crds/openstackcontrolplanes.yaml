@@ -103,6 +103,52 @@ spec:
                     - "2025.2"
                     - "2026.1"
                     - "2026.2"
+                imagePins:
+                  description: Builds of the images under the operator's --image-prefix, with one entry for each OpenStack release in use. If the list is not empty, the operator holds any change that needs an image without a pin. The field image takes precedence. Defaults to the tags that Kolla publishes.
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - release
+                  maxItems: 8
+                  type: array
+                  items:
+                    type: object
+                    x-kubernetes-validations:
+                      - rule: (':' + self.tag).contains(':' + self.release)
+                        message: tag must start with the release of its entry, because the operator reads the release of a Pod from its image tag
+                    properties:
+                      release:
+                        type: string
+                        maxLength: 6
+                        pattern: ^[0-9]{4}[.][0-9]$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[0-9]{4}[.][0-9]$')
+                            message: release must be an OpenStack release, such as "2026.1"
+                        description: OpenStack release that this entry applies to.
+                      tag:
+                        type: string
+                        maxLength: 64
+                        pattern: ^[0-9]{4}[.][0-9]([-_.][-A-Za-z0-9_.]+)?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[0-9]{4}[.][0-9]([-_.][-A-Za-z0-9_.]+)?$')
+                            message: tag must be an image tag that starts with the OpenStack release, such as 2026.1-ubuntu-noble-20261201
+                        description: Tag of all images of the release. Must start with the release, such as 2026.1-ubuntu-noble-20261201.
+                      digests:
+                        description: Digests by image name, such as nova-api. If set, it must include every image of this release that is in use.
+                        maxProperties: 64
+                        x-kubernetes-validations:
+                          - rule: self.all(key, key.matches(r'^[a-z][-a-z0-9]{0,62}$'))
+                            message: each key must be an image name without a registry or a tag, such as nova-api
+                        type: object
+                        additionalProperties:
+                          type: string
+                          maxLength: 71
+                          pattern: ^sha256:[0-9a-f]{64}$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^sha256:[0-9a-f]{64}$')
+                              message: "a digest must be sha256: followed by 64 hexadecimal digits"
+                    required:
+                      - release
+                      - tag
                 backupBeforeUpgrade:
                   description: If set, an upgrade of spec.release starts only when a recent backup exists. An empty object ({}) is enough to require it.
                   type: object
@@ -1690,7 +1736,7 @@ spec:
                     - rule: (!has(self.northboundDBReplicas) || self.northboundDBReplicas in [0, 1, 3, 5]) && (!has(self.southboundDBReplicas) || self.southboundDBReplicas in [0, 1, 3, 5])
                       message: northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
                     - rule: "!has(self.image) || !self.image.matches('(^|/)ovn-nb-db-server(:[^/@]*)?@')"
-                      message: image must use a tag instead of a digest, because the operator reuses the tag of the ovn-nb-db-server image to pull the other images of this service
+                      message: image must use a tag instead of a digest, because the operator reuses the tag of the ovn-nb-db-server image to pull the other images of this service. To use digests, set spec.imagePins instead
                     - rule: "[string(oldSelf.dbStorage.size)].all(a, [string(self.dbStorage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                       message: dbStorage.size must not be decreased. Specify the current size or a larger one
                     - rule: has(self.dbStorage.storageClassName) == has(oldSelf.dbStorage.storageClassName) && (!has(self.dbStorage.storageClassName) || self.dbStorage.storageClassName == oldSelf.dbStorage.storageClassName)
@@ -1954,7 +2000,7 @@ spec:
                           message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     openVSwitchUpdateStrategy:
                       default: RollingUpdate
-                      description: Update strategy of the Open vSwitch Pods. Restarting one of these Pods interrupts the network traffic of the instances on its node. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.
+                      description: Update strategy of the Open vSwitch Pods. Restarting one of these Pods delays new connections of the instances on its node. With the userspace datapath, it interrupts all their traffic. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.
                       type: string
                       enum:
                         - RollingUpdate
@@ -3291,7 +3337,7 @@ spec:
                     - rule: "!has(self.backup) || self.backup.user != self.rbd.user || self.backup.secretName == self.rbd.secretName"
                       message: backup.secretName must equal rbd.secretName if both fields name the same user, because a user has one key
                     - rule: "!has(self.image) || !self.image.matches('(^|/)cinder-api(:[^/@]*)?@')"
-                      message: image must use a tag instead of a digest, because the operator reuses the tag of the cinder-api image to pull the other images of this service
+                      message: image must use a tag instead of a digest, because the operator reuses the tag of the cinder-api image to pull the other images of this service. To use digests, set spec.imagePins instead
                   description: Settings for the Cinder custom resource that the control plane creates. Cinder deploys the OpenStack Block Storage service, which stores volumes and their backups in Ceph.
                   type: object
                   properties:
@@ -4084,7 +4130,7 @@ spec:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                       message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                     - rule: "!has(self.image) || !self.image.matches('(^|/)neutron-server(:[^/@]*)?@')"
-                      message: image must use a tag instead of a digest, because the operator reuses the tag of the neutron-server image to pull the other images of this service
+                      message: image must use a tag instead of a digest, because the operator reuses the tag of the neutron-server image to pull the other images of this service. To use digests, set spec.imagePins instead
                   description: Settings for the Neutron custom resource that the control plane creates. Neutron deploys the OpenStack Networking service, which manages networks, subnets, ports and routers with OVN.
                   type: object
                   properties:
@@ -4566,7 +4612,7 @@ spec:
                     - rule: self.virtType != 'fake' || !has(self.rbd)
                       message: rbd must not be set when virtType is fake, because simulated instances have no disks
                     - rule: "!has(self.image) || !self.image.matches('(^|/)nova-api(:[^/@]*)?@')"
-                      message: image must use a tag instead of a digest, because the operator reuses the tag of the nova-api image to pull the other images of this service
+                      message: image must use a tag instead of a digest, because the operator reuses the tag of the nova-api image to pull the other images of this service. To use digests, set spec.imagePins instead
                   description: Settings for the Nova custom resource that the control plane creates. Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.
                   type: object
                   properties:
@@ -4849,6 +4895,14 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                        snapshotPool:
+                          description: Name of Glance's Ceph pool, if Nova's Ceph user may write to it. With that permission, a snapshot does not suspend its instance, but a compromised compute node can change every image. The operator verifies the permission, and does not grant it. Requires release 2025.2 or later.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                              message: pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes
                     nodeRollout:
                       description: Rolling update settings for the DaemonSets that run on compute and network nodes.
                       type: object
@@ -5337,7 +5391,7 @@ spec:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                       message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                     - rule: "!has(self.image) || !self.image.matches('(^|/)heat-api(:[^/@]*)?@')"
-                      message: image must use a tag instead of a digest, because the operator reuses the tag of the heat-api image to pull the other images of this service
+                      message: image must use a tag instead of a digest, because the operator reuses the tag of the heat-api image to pull the other images of this service. To use digests, set spec.imagePins instead
                   description: Settings for the Heat custom resource that the control plane creates. Heat deploys the OpenStack Orchestration service, which creates stacks of resources from templates.
                   type: object
                   properties:
@@ -5942,6 +5996,8 @@ spec:
                   message: ovnNetwork or neutron.ovnRef must be set. Set ovnNetwork to {} to deploy OVN, or set neutron.ovnRef to the name of an existing OVNNetwork
                 - rule: "!has(self.ovnNetwork) || !has(self.neutron.ovnRef)"
                   message: ovnNetwork and neutron.ovnRef must not both be set, because Neutron uses only one OVN deployment. Remove one of them
+                - rule: "!has(self.release) || !has(self.imagePins) || self.imagePins.size() == 0 || self.imagePins.exists(pin, pin.release == self.release)"
+                  message: imagePins must have an entry for spec.release. Add one, and keep the entries of the releases that are still in use
                 - rule: "!has(self.nodeGroups) || self.nodeGroups.all(group, !has(group.networkMappings) || group.networkMappings.all(mapping, self.neutron.providerNetworks.exists(network, network.name == mapping.providerNetwork)))"
                   message: each providerNetwork in nodeGroups must be listed in neutron.providerNetworks
                 - rule: "!has(self.nodeGroups) || self.nova.virtType != 'fake' || self.nodeGroups.all(group, !('compute' in group.roles))"
