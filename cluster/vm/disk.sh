@@ -8,6 +8,7 @@ rm -f "$disk"
 mkfs.ext4 -q -d "$root" "$disk" 16G
 mount -o loop "$disk" "$root"
 cd "$root"
+mount -t proc proc proc; mount -t tmpfs run run
 
 install -D -m 600 "$key" root/.ssh/authorized_keys
 install "$kubelet" usr/local/bin/kubelet
@@ -54,7 +55,6 @@ ln -s /dev/null etc/systemd/system-generators/systemd-ssh-generator
 find etc/apparmor.d -maxdepth 1 -type f ! -name runc ! -name unix-chkpwd -delete
 touch etc/.updated var/.updated
 
-mount -t proc proc proc; mount -t tmpfs run run
 printf 'version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri"]\n' >run/import.toml
 chroot . containerd -c /run/import.toml -l error &
 trap 'kill $!; wait; cd /; umount -R "$root"' EXIT

@@ -192,6 +192,7 @@ export default defineConfig({
           page('Disruption test results', '/test-results/disruptions'),
           page('Security tests', '/test-results/security-claims'),
           page('Storage test results', '/test-results/storage'),
+          page('VM node test results', '/test-results/vm-node'),
           page('Service and identity test results', '/test-results/services'),
           page('Backup and recovery test results', '/test-results/operations'),
           page('Tempest results', '/test-results/tempest'),

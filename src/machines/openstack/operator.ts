@@ -89,7 +89,7 @@ export const openStackOperator = defineOperator({
   impacts: {
     'OVNNetwork/ovs': {
       on: 'traffic',
-      message: 
+      message:
         'New connections of instances wait on each node while Open vSwitch is down. With the userspace datapath, all traffic stops',
     },
     'OVNNetwork/controller': {

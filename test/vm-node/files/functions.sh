@@ -38,8 +38,8 @@ ovn() { chroot /mnt "$@"; }
 # Starts the OVN databases and ovn-northd, with the address and the certificates that ovn-controller expects.
 start_ovn_central() {
   if ! mountpoint -q /mnt; then
-    ctr -n k8s.io images mount "$(ctr -n k8s.io images list -q 'name~=/ovn-northd:')" /mnt
-    for path in /dev /run /srv; do mount --bind $path /mnt$path; done
+    ctr -n k8s.io images mount "$(ctr -n k8s.io images list -q 'name~=ovn-northd')" /mnt
+    for path in /dev /proc /run /srv /tmp; do mount --bind $path /mnt$path; done
   fi
   mkdir -p /run/ovn
   ip address replace "$(</srv/southbound-address)/32" dev lo
@@ -68,7 +68,7 @@ create_logical_network() {
 
 # Adds the other kinds of flows that a Neutron network has, all of which must be restorable.
 add_neutron_features() {
-  ovn ovn-nbctl --wait=sb lr-add router -- ls-add public -- set Logical_Switch net other_config:mcast_snoop=true \
+  ovn ovn-nbctl --wait=sb lr-add router -- ls-add public -- set Logical_Switch net other_config:mcast_{snoop=true,querier=false} \
     -- lsp-set-port-security p2 '02:00:00:00:00:02 198.51.100.2 2001:db8::2' -- --log acl-add net to-lport 1002 udp reject \
     -- --id=@dhcp create DHCP_Options cidr=198.51.100.0/24 options:{server_id,router}=198.51.100.254 options:lease_time=60 \
     options:server_mac='"02:00:00:00:01:01"' -- set Logical_Switch_Port p2 dhcpv4_options=@dhcp \
@@ -102,7 +102,7 @@ address add 192.0.2.3/24 dev eth0
 route add default via 192.0.2.1
 link add tunnel up address 02:00:00:00:00:03 type geneve external
 address add 198.51.100.3/32 dev tunnel
-route add 198.51.100.1 encap ip id 1 dst 10.0.2.15 geneve_opts 0102:80:00030001 dev tunnel
+route add 198.51.100.1 encap ip id 1 dst 10.0.2.15 geneve_opts 0x102:0x80:00030001 dev tunnel
 neighbor add 198.51.100.1 lladdr 02:00:00:00:00:01 dev tunnel
 COMMANDS
 }
