@@ -148,7 +148,7 @@ async function createSharedResources(): Promise<void> {
 
 /** Runs a script with the `openstack` CLI in the image that has the guest's boot files. Returns its output. */
 export async function openstack(script: string): Promise<string> {
-  const image = 'quay.io/openstack.kolla/nova-libvirt:2026.1-ubuntu-noble';
+  const image = 'quay.io/openstack.kolla/nova-ssh:2026.1-ubuntu-noble';
   const { ok, text } = await runOpenStackScript(namespace, script, { keystone: `${cloudName}-keystone`, image });
   if (!ok) throw new Error(`the script failed: ${text}`);
   return text.trim();

@@ -137,7 +137,7 @@ describe('A control plane with a real hypervisor', () => {
  * lines.
  */
 async function runScript(script: string): Promise<string[]> {
-  const image = 'quay.io/openstack.kolla/nova-libvirt:2026.1-ubuntu-noble';
+  const image = 'quay.io/openstack.kolla/nova-ssh:2026.1-ubuntu-noble';
   const { ok, text } = await runOpenStackScript(namespace, script, {
     keystone: `${name}-keystone`,
     image,
