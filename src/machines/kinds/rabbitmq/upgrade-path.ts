@@ -1,9 +1,10 @@
 /** Selects the image that a broker runs on its way to the requested version (ADR 75). */
 
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { explainMissingPin } from '../../openstack/pods/image-tags.ts';
 import { imageFor, kollaImage } from '../../openstack/pods/images.ts';
 import { isOlderVersion, readVersionHistory } from '../../openstack/upgrade/downgrade-guard.ts';
-import { desiredRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
+import { desiredRelease, releaseInImageTag, type ImageSpec } from '../../openstack/upgrade/releases.ts';
 import {
   findReleaseWith,
   findRequiredVersion,
@@ -73,10 +74,18 @@ function selectStep(scope: Scope, { version, image, canUpgrade }: Broker, next: 
   }
   if (scope.cr.spec.replicas === 0) return { image };
   const flagsVersion = scope.checkpoint.jobOutputs[flagsVersionKey];
-  if (isOlderVersion(flagsVersion, version)) return { image, phase: 'finishing', needsFlags: true };
+  if (isOlderVersion(flagsVersion, version))
+    return { image: selectCurrentBuild(scope, image, version), phase: 'finishing', needsFlags: true };
   if (next === undefined) return { image };
   const needsFlags = flagsVersion !== version;
   return needsFlags || !canUpgrade ? { image, phase: 'preparing', needsFlags } : { image: next, phase: 'starting' };
+}
+
+/** Applies a changed pin to an unfinished step, so that a user can replace a broken build of an intermediate version. */
+function selectCurrentBuild(scope: Scope, image: string, version: string): string {
+  const current = findDefaultImage(scope, version) ?? image;
+  const isSameRelease = releaseInImageTag(current) === releaseInImageTag(image);
+  return isSameRelease && explainMissingPin(current) === undefined ? current : image;
 }
 
 function observeBroker(scope: Scope): Broker | undefined {

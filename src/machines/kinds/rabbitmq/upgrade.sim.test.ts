@@ -104,6 +104,19 @@ describe('a RabbitMQ upgrade', () => {
     expect(isReady(broker())).toBe(true);
   });
 
+  it('continues when the pin of a broken intermediate image is corrected', async () => {
+    const pins = (build: string) =>
+      ['2025.1', `2026.1-${build}`, '2026.2'].map((tag) => ({ release: tag.slice(0, 6), tag }));
+    await start({ ...cluster, release: '2025.1', imagePins: pins('broken') });
+    const isBroken = (pod: KubeObject) =>
+      pod.metadata.name === 'q-2' && JSON.stringify(pod['spec']).includes('-broken');
+    cloud.world.overridePodBehavior(isBroken, { neverReady: true });
+    await change({ release: '2026.2' });
+    expect(created.splice(0)).toEqual([flags('2025.1'), '2@2026.1']);
+    await change({ imagePins: pins('repaired') });
+    expect(created).toEqual([...upgradeTo('2026.1'), ...upgradeTo('2026.2')]);
+  });
+
   it('waits for scaling, and for a member that is down', async () => {
     await start({ ...cluster, release: '2025.1' });
     await change({ release: '2026.1' });
