@@ -11,6 +11,7 @@ import { needsPlainHttpPorts } from './backend-tls.ts';
 import { defineApiCARollover, type ApiCARollover } from './ca-rollover.ts';
 import { currentComponentRelease, type ControlPlaneComponent } from './component-resource.ts';
 import { defineHaRollout, haRolloutOrder, type HaRollout } from './ha-rollout.ts';
+import { findReleaseBeforeStuckUpgrade } from './infrastructure-versions.ts';
 import { nodeGroupSpecFields } from './node-groups.ts';
 import { withCloudPodSettings } from './pod-settings.ts';
 import type { PublicApi } from './public-endpoints-spec.ts';
@@ -239,10 +240,12 @@ function releaseFields(
   { kind, id }: ComponentSection,
 ): ImageSpec {
   const release = currentComponentRelease(scope, { kind, id });
+  const live = getComponent(scope, kind, id);
   // Recreate a missing component at its last known release, which matches its existing data.
-  if (getComponent(scope, kind, id) === undefined)
+  if (live === undefined)
     return { release: release ?? (isOpenStackService(kind) ? oldestRelease(scope, services) : targetRelease(scope)) };
   if (isOpenStackService(kind))
     return { release: upgrade.findHold(scope, kind.type.kind)?.currentRelease ?? targetRelease(scope) };
-  return release === undefined ? {} : { release };
+  // The section's own `release` overrides this value. Removing it must withdraw an upgrade that could resume later.
+  return release === undefined ? {} : { release: findReleaseBeforeStuckUpgrade(kind, live) ?? release };
 }

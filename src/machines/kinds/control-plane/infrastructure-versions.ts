@@ -1,11 +1,11 @@
 /** Relates the versions of MariaDB, RabbitMQ and OVN to the release of the OpenStack services (ADR 75). */
 
 import { Label } from '../../engine/annotations.ts';
-import type { ConditionInput } from '../../engine/kind.ts';
+import type { ConditionInput, KindDefinition } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { isOlderVersion } from '../../openstack/upgrade/downgrade-guard.ts';
-import { versionInImageTag } from '../../openstack/upgrade/releases.ts';
+import { releaseInImageTag, versionInImageTag } from '../../openstack/upgrade/releases.ts';
 import { toServerVersion } from '../../openstack/upgrade/server-versions.ts';
 import { upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { joinWithAnd, sectionOf, type ControlPlaneSpec } from './spec.ts';
@@ -60,6 +60,20 @@ export function infrastructureCurrentCondition(scope: Scope, release: string): C
     `OpenStack ${release} uses older images of ${joinWithAnd(outdated.map(({ name }) => name))}. ` +
     `To upgrade them, set ${joinWithAnd(outdated.map(({ field }) => field))}`;
   return [{ type: 'InfrastructureCurrent', status: 'False', reason: 'InfrastructureOutdated', message }];
+}
+
+/**
+ * Returns the release of a server whose upgrade is stuck before any rollout of the next release has finished. A server
+ * that holds data must not have started that rollout, which removes its workload from `completed`.
+ */
+export function findReleaseBeforeStuckUpgrade({ plan }: KindDefinition, live: StoredResource): string | undefined {
+  const { spec, status, metadata } = live;
+  const isStuck = status?.state === 'Degraded' && status.observedGeneration === metadata.generation;
+  if (!isStuck || spec?.image !== undefined) return undefined;
+  const completed = readStatusCheckpoint(live)?.completed ?? {};
+  if (plan.scaleTarget !== undefined && completed[plan.scaleTarget] === undefined) return undefined;
+  const [release, ...others] = new Set(Object.values(completed).flatMap((image) => releaseInImageTag(image) ?? []));
+  return others.length === 0 && isOlderVersion(release, spec?.release) ? release : undefined;
 }
 
 /** Returns a server whose `Upgrade` workflow is active, or that has not observed its requested release or image yet. */

@@ -152,6 +152,29 @@ describe('a RabbitMQ upgrade', () => {
     expect(created).toEqual(['0@latest', '0@2026.2']);
   });
 
+  it('is withdrawn when its field is removed from a control plane, unless a member has changed', async () => {
+    const kind = 'OpenStackControlPlane';
+    const request = (release: string | null) => change({ rabbitmq: { release }, ovnNetwork: { release } }, kind);
+    await start({ release: '2025.1', ovnNetwork: {}, nova: { virtType: 'fake' } }, kind);
+    const isNew = (pod: KubeObject) => JSON.stringify(pod['spec']).includes(':2026.2');
+    const repair = cloud.world.overridePodBehavior(isNew, { imageMissing: true });
+    await request('2026.2');
+    await request(null);
+    repair();
+    await change({}, kind);
+    expect([created, isReady(cloud.cr(kind, 'q'))]).toEqual([[`rabbitmq-${flags('2025.1')}`], true]);
+
+    cloud.world.overridePodBehavior((pod) => pod.metadata.name === 'q-rabbitmq-0' && tagOf(pod) === '2026.1', {
+      neverReady: true,
+    });
+    await request('2026.1');
+    await request(null);
+    expect(cloud.cr('RabbitMQ', 'q-rabbitmq')).toMatchObject({
+      spec: { release: '2026.1' },
+      status: { state: 'Degraded' },
+    });
+  });
+
   it('precedes the upgrade of OpenStack, whose status then names the outdated servers', async () => {
     const [kind, next] = ['OpenStackControlPlane', { release: '2026.1' }];
     const condition = () => conditionOf(cloud.cr(kind, 'q'), 'InfrastructureCurrent');
