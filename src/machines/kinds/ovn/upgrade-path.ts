@@ -19,7 +19,7 @@ export function addUpgradePathCheck<Spec>(steps: ReconcilePlan<Spec, never>['ste
   const findRejection = cachedPerContext((scope: RenderContext<Spec>) => {
     const [skipped] = central.flatMap((workload) =>
       listOtherImages(scope, workload).flatMap(
-        (image) => findRequiredVersion('OVN', versionOf(image), versionOf(workload.desiredImage?.(scope))) ?? [],
+        (image) => findRequiredVersion(scope, 'OVN', versionOf(image), versionOf(workload.desiredImage?.(scope))) ?? [],
       ),
     );
     return skipped === undefined || isCheckSkipped(scope, 'upgrade') ? undefined : skipped.message;

@@ -3,7 +3,7 @@
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { explainMissingPin } from '../../openstack/pods/image-tags.ts';
 import { imageFor, kollaImage } from '../../openstack/pods/images.ts';
-import { isOlderVersion, readVersionHistory } from '../../openstack/upgrade/downgrade-guard.ts';
+import { isOlderVersion, readVersionHistory, serverSpecPath } from '../../openstack/upgrade/downgrade-guard.ts';
 import { desiredRelease, releaseInImageTag, type ImageSpec } from '../../openstack/upgrade/releases.ts';
 import {
   findReleaseWith,
@@ -48,11 +48,12 @@ export const getUpgradeStep = cachedPerContext((scope: Scope): UpgradeStep => {
   const [target, broker] = [versionOf(requested), observeBroker(scope)];
   if (target === undefined || broker === undefined || isCheckSkipped(scope, 'upgrade')) return { image: requested };
   if (isOlderVersion(target, broker.version)) {
-    const rejection = `RabbitMQ ${target} cannot read the data of RabbitMQ ${broker.version}. Set spec.release or spec.image back to version ${broker.version} or later`;
+    const spec = serverSpecPath(scope);
+    const rejection = `RabbitMQ ${target} cannot read the data of RabbitMQ ${broker.version}. Set ${spec}.release or ${spec}.image back to version ${broker.version} or later`;
     return { image: requested, rejection };
   }
   if (target === broker.version) return selectStep(scope, { ...broker, image: requested }, undefined);
-  const required = findRequiredVersion('RabbitMQ', broker.version, target);
+  const required = findRequiredVersion(scope, 'RabbitMQ', broker.version, target);
   if (required === undefined) return selectStep(scope, broker, requested);
   const next = findDefaultImage(scope, required.version);
   return next === undefined ? { image: requested, rejection: required.message } : selectStep(scope, broker, next);
@@ -69,7 +70,7 @@ interface Broker {
 
 function selectStep(scope: Scope, { version, image, canUpgrade }: Broker, next: string | undefined): UpgradeStep {
   if (image === undefined) {
-    const rejection = `RabbitMQ ${version} must enable its feature flags before the upgrade, but its image is unknown. Set spec.image to version ${version} first`;
+    const rejection = `RabbitMQ ${version} must enable its feature flags before the upgrade, but its image is unknown. Set ${serverSpecPath(scope)}.image to version ${version} first`;
     return { image: requestedImage(scope), rejection };
   }
   if (scope.cr.spec.replicas === 0) return { image };

@@ -159,6 +159,7 @@ describe('a RabbitMQ upgrade', () => {
     const isNew = (pod: KubeObject) => JSON.stringify(pod['spec']).includes(':2026.2');
     const repair = cloud.world.overridePodBehavior(isNew, { imageMissing: true });
     await request('2026.2');
+    expect(conditionOf(cloud.cr('OVNNetwork', 'q-ovn'), 'Ready')?.message).toContain('spec.ovnNetwork.release');
     await request(null);
     repair();
     await change({}, kind);
@@ -173,6 +174,8 @@ describe('a RabbitMQ upgrade', () => {
       spec: { release: '2026.1' },
       status: { state: 'Degraded' },
     });
+    await change({ rabbitmq: { release: '2025.1' } }, kind);
+    expect(conditionOf(cloud.cr(kind, 'q'), 'Ready')?.message).toContain('spec.rabbitmq.release');
   });
 
   it('precedes the upgrade of OpenStack, whose status then names the outdated servers', async () => {

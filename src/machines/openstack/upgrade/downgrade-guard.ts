@@ -1,6 +1,7 @@
 import { type StatefulSet, Builtin } from '../../../kube/object.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { withhold } from '../../engine/holds.ts';
+import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
 import { addJobOutputsToObservation, withWriteAheadOutputs } from '../../resources/jobs/checkpoint-outputs.ts';
 import { usesOnDeleteStrategy, isPodUnableToStart, liveReplicas } from '../../resources/clustering/cluster-members.ts';
@@ -93,12 +94,22 @@ function observeWithDowngradeGuard<Spec>(
   }
   const claimName = claims[0]?.name;
   const createdOrUpdated = live === undefined ? 'created' : 'updated';
-  const fields = Number(required) > 2000 ? 'spec.release or spec.image' : 'spec.image';
+  const spec = serverSpecPath(scope);
+  const fields = Number(required) > 2000 ? `${spec}.release or ${spec}.image` : `${spec}.image`;
   const message =
     `${statefulSet.type.kind}/${name} cannot be ${createdOrUpdated}, because image ${image} is a downgrade to version ${version}. ` +
     `PersistentVolumeClaim/${claimName} may contain data from version ${required}. Older versions cannot read ` +
     `that data. Set ${fields} to version ${required} or later, or restore a backup into a new ${scope.kind} resource`;
   return reject(message);
+}
+
+/**
+ * Returns where a user configures a server: `spec`, or a section of its control plane, such as `spec.rabbitmq`. The
+ * control plane repeats the server's messages, and its own `spec.release` would upgrade OpenStack instead.
+ */
+export function serverSpecPath({ cr, kind }: RenderContext<unknown>): string {
+  if (getControllerRef(cr)?.kind !== 'OpenStackControlPlane') return 'spec';
+  return `spec.${kind === 'OVNNetwork' ? 'ovnNetwork' : kind.toLowerCase()}`;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The versions of the infrastructure servers in each release, and their upgrade paths (ADR 75). */
 
-import { isOlderVersion } from './downgrade-guard.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { isOlderVersion, serverSpecPath } from './downgrade-guard.ts';
 import { versionInImageTag } from './releases.ts';
 
 export type Server = 'MariaDB' | 'RabbitMQ' | 'OVN';
@@ -39,6 +40,7 @@ export function findReleaseWith(server: Server, version: string): string | undef
 
 /** Returns the first version between `from` and `to` that an upgrade must run, with the message that refuses to skip it. */
 export function findRequiredVersion(
+  scope: RenderContext<unknown>,
   server: keyof typeof requiredVersions,
   from: string | undefined,
   to: string | undefined,
@@ -46,8 +48,9 @@ export function findRequiredVersion(
   const version = requiredVersions[server].find((each) => isOlderVersion(from, each) && isOlderVersion(each, to));
   if (version === undefined) return undefined;
   const release = findReleaseWith(server, version);
+  const spec = serverSpecPath(scope);
   const message =
-    `${server} ${from} cannot be upgraded directly to ${to}. Upgrade to ${server} ${version} first: set spec.image to that version` +
-    (release === undefined ? '' : `, or spec.release to "${release}"`);
+    `${server} ${from} cannot be upgraded directly to ${to}. Upgrade to ${server} ${version} first: set ${spec}.image to that version` +
+    (release === undefined ? '' : `, or ${spec}.release to "${release}"`);
   return { version, message };
 }
