@@ -247,5 +247,5 @@ function releaseFields(
   if (isOpenStackService(kind))
     return { release: upgrade.findHold(scope, kind.type.kind)?.currentRelease ?? targetRelease(scope) };
   // The section's own `release` overrides this value. Removing it must withdraw an upgrade that could resume later.
-  return release === undefined ? {} : { release: findReleaseBeforeStuckUpgrade(kind, live) ?? release };
+  return release === undefined ? {} : { release: findReleaseBeforeStuckUpgrade(live) ?? release };
 }

@@ -1,10 +1,10 @@
 /** Relates the versions of MariaDB, RabbitMQ and OVN to the release of the OpenStack services (ADR 75). */
 
 import { Label } from '../../engine/annotations.ts';
-import type { ConditionInput, KindDefinition } from '../../engine/kind.ts';
+import type { ConditionInput } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
-import { isOlderVersion } from '../../openstack/upgrade/downgrade-guard.ts';
+import { isOlderVersion, versionHistoryKeys } from '../../openstack/upgrade/downgrade-guard.ts';
 import { releaseInImageTag, versionInImageTag } from '../../openstack/upgrade/releases.ts';
 import { toServerVersion } from '../../openstack/upgrade/server-versions.ts';
 import { upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts';
@@ -63,16 +63,18 @@ export function infrastructureCurrentCondition(scope: Scope, release: string): C
 }
 
 /**
- * Returns the release of a server whose upgrade is stuck before any rollout of the next release has finished. A server
- * that holds data must not have started that rollout, which removes its workload from `completed`.
+ * Returns the release of a server whose upgrade is stuck, unless a rollout of another release has finished or may have
+ * written to its volumes.
  */
-export function findReleaseBeforeStuckUpgrade({ plan }: KindDefinition, live: StoredResource): string | undefined {
+export function findReleaseBeforeStuckUpgrade(live: StoredResource): string | undefined {
   const { spec, status, metadata } = live;
   const isStuck = status?.state === 'Degraded' && status.observedGeneration === metadata.generation;
   if (!isStuck || spec?.image !== undefined) return undefined;
-  const completed = readStatusCheckpoint(live)?.completed ?? {};
-  if (plan.scaleTarget !== undefined && completed[plan.scaleTarget] === undefined) return undefined;
-  const [release, ...others] = new Set(Object.values(completed).flatMap((image) => releaseInImageTag(image) ?? []));
+  const { completed = {}, jobOutputs = {} } = readStatusCheckpoint(live) ?? {};
+  const { started, applied } = versionHistoryKeys('server');
+  const written = [started, applied].flatMap((key) => jobOutputs[key]?.match(/\S+/g) ?? []);
+  const rolledOut = Object.values(completed).flatMap((image) => releaseInImageTag(image) ?? []);
+  const [release, ...others] = new Set([...rolledOut, ...written]);
   return others.length === 0 && isOlderVersion(release, spec?.release) ? release : undefined;
 }
 

@@ -32,6 +32,14 @@ export function preventDowngrade<Spec>(
 }
 
 /**
+ * Returns the checkpoint keys of the version history. `started` lists the versions that the operator observed in a running
+ * Pod. `applied` lists the versions that may have run unobserved. `claims` identifies the history's PVCs by UID.
+ */
+export function versionHistoryKeys(id: string) {
+  return { started: `${id}-started`, applied: `${id}-applied`, claims: `${id}-claims` };
+}
+
+/**
  * Returns the versions that have or may have written to the volumes of the StatefulSet `name`, whose resource ID is `id`.
  * Each version is in the form of its image tag, such as `2025.1` or `11.4`.
  */
@@ -40,13 +48,7 @@ export function readVersionHistory<Spec>(scope: RenderContext<Spec>, id: string,
   const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });
   const pods = listComponentPods(scope, id);
 
-  // The operator saves the version history under these keys. `started` lists the versions that it observed in a running
-  // Pod. `applied` lists the versions that may have run unobserved. `claims` identifies the history's PVCs by UID.
-  const keys = {
-    started: `${id}-started`,
-    applied: `${id}-applied`,
-    claims: `${id}-claims`,
-  };
+  const keys = versionHistoryKeys(id);
   const readCheckpointList = (key: string): string[] => scope.checkpoint.jobOutputs[key]?.match(/\S+/g) ?? [];
   const isSameData = claims.some(({ uid = '' }) => readCheckpointList(keys.claims).includes(uid));
   const recorded = (key: string): string[] => (isSameData ? readCheckpointList(key) : []);
