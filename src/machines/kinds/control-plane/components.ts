@@ -1,11 +1,6 @@
 import { omitUndefined, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import { cachedPerContext, managedResourceName, type RenderContext, type Cached } from '../../engine/render-context.ts';
-import {
-  releaseForNewResources,
-  releaseInImageTag,
-  specRelease,
-  type ImageSpec,
-} from '../../openstack/upgrade/releases.ts';
+import { releaseForNewResources, specRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import { keystone } from '../keystone/index.ts';
 import { mariadb } from '../mariadb/index.ts';
@@ -242,11 +237,8 @@ function releaseFields(
   scope: Scope,
   services: readonly OpenStackServiceKind[],
   upgrade: ControlPlaneUpgrade,
-  { kind, id, section }: ComponentSection,
+  { kind, id }: ComponentSection,
 ): ImageSpec {
-  // A server rejects a release that differs from the tag of its image.
-  const tagged = releaseInImageTag(sectionOf(scope.cr.spec, section)?.image);
-  if (tagged !== undefined && !isOpenStackService(kind)) return { release: tagged };
   const release = currentComponentRelease(scope, { kind, id });
   const live = getComponent(scope, kind, id);
   // Recreate a missing component at its last known release, which matches its existing data.

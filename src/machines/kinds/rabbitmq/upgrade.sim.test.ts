@@ -190,8 +190,5 @@ describe('a RabbitMQ upgrade', () => {
     expect(condition()?.message).not.toContain('RabbitMQ');
     await change({ mariadb: next, ovnNetwork: next }, kind);
     expect(condition()).toBeUndefined();
-    created = [];
-    await change({ rabbitmq: { release: null, ...image('2026.2-custom') } }, kind);
-    expect(created).toEqual(upgradeTo('2026.2', [0]).map((pod) => `rabbitmq-${pod}`));
   });
 });
