@@ -4,8 +4,8 @@ import { Label } from '../../engine/annotations.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
-import { isOlderVersion } from '../../openstack/upgrade/downgrade-guard.ts';
-import { versionInImageTag } from '../../openstack/upgrade/releases.ts';
+import { isOlderVersion, versionHistoryKeys } from '../../openstack/upgrade/downgrade-guard.ts';
+import { releaseInImageTag, versionInImageTag } from '../../openstack/upgrade/releases.ts';
 import { toServerVersion } from '../../openstack/upgrade/server-versions.ts';
 import { upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { joinWithAnd, sectionOf, type ControlPlaneSpec } from './spec.ts';
@@ -60,6 +60,22 @@ export function infrastructureCurrentCondition(scope: Scope, release: string): C
     `OpenStack ${release} uses older images of ${joinWithAnd(outdated.map(({ name }) => name))}. ` +
     `To upgrade them, set ${joinWithAnd(outdated.map(({ field }) => field))}`;
   return [{ type: 'InfrastructureCurrent', status: 'False', reason: 'InfrastructureOutdated', message }];
+}
+
+/**
+ * Returns the release of a server whose upgrade is stuck, unless a rollout of another release has finished or may have
+ * written to its volumes.
+ */
+export function findReleaseBeforeStuckUpgrade(live: StoredResource): string | undefined {
+  const { spec, status, metadata } = live;
+  const isStuck = status?.state === 'Degraded' && status.observedGeneration === metadata.generation;
+  if (!isStuck || spec?.image !== undefined) return undefined;
+  const { completed = {}, jobOutputs = {} } = readStatusCheckpoint(live) ?? {};
+  const { started, applied } = versionHistoryKeys('server');
+  const written = [started, applied].flatMap((key) => jobOutputs[key]?.match(/\S+/g) ?? []);
+  const rolledOut = Object.values(completed).flatMap((image) => releaseInImageTag(image) ?? []);
+  const [release, ...others] = new Set([...rolledOut, ...written]);
+  return others.length === 0 && isOlderVersion(release, spec?.release) ? release : undefined;
 }
 
 /** Returns a server whose `Upgrade` workflow is active, or that has not observed its requested release or image yet. */

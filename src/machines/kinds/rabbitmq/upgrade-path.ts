@@ -1,9 +1,10 @@
 /** Selects the image that a broker runs on its way to the requested version (ADR 75). */
 
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { explainMissingPin } from '../../openstack/pods/image-tags.ts';
 import { imageFor, kollaImage } from '../../openstack/pods/images.ts';
-import { isOlderVersion, readVersionHistory } from '../../openstack/upgrade/downgrade-guard.ts';
-import { desiredRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
+import { isOlderVersion, readVersionHistory, serverSpecPath } from '../../openstack/upgrade/downgrade-guard.ts';
+import { desiredRelease, releaseInImageTag, type ImageSpec } from '../../openstack/upgrade/releases.ts';
 import {
   findReleaseWith,
   findRequiredVersion,
@@ -47,11 +48,12 @@ export const getUpgradeStep = cachedPerContext((scope: Scope): UpgradeStep => {
   const [target, broker] = [versionOf(requested), observeBroker(scope)];
   if (target === undefined || broker === undefined || isCheckSkipped(scope, 'upgrade')) return { image: requested };
   if (isOlderVersion(target, broker.version)) {
-    const rejection = `RabbitMQ ${target} cannot read the data of RabbitMQ ${broker.version}. Set spec.release or spec.image back to version ${broker.version} or later`;
+    const spec = serverSpecPath(scope);
+    const rejection = `RabbitMQ ${target} cannot read the data of RabbitMQ ${broker.version}. Set ${spec}.release or ${spec}.image back to version ${broker.version} or later`;
     return { image: requested, rejection };
   }
   if (target === broker.version) return selectStep(scope, { ...broker, image: requested }, undefined);
-  const required = findRequiredVersion('RabbitMQ', broker.version, target);
+  const required = findRequiredVersion(scope, 'RabbitMQ', broker.version, target);
   if (required === undefined) return selectStep(scope, broker, requested);
   const next = findDefaultImage(scope, required.version);
   return next === undefined ? { image: requested, rejection: required.message } : selectStep(scope, broker, next);
@@ -68,15 +70,23 @@ interface Broker {
 
 function selectStep(scope: Scope, { version, image, canUpgrade }: Broker, next: string | undefined): UpgradeStep {
   if (image === undefined) {
-    const rejection = `RabbitMQ ${version} must enable its feature flags before the upgrade, but its image is unknown. Set spec.image to version ${version} first`;
+    const rejection = `RabbitMQ ${version} must enable its feature flags before the upgrade, but its image is unknown. Set ${serverSpecPath(scope)}.image to version ${version} first`;
     return { image: requestedImage(scope), rejection };
   }
   if (scope.cr.spec.replicas === 0) return { image };
   const flagsVersion = scope.checkpoint.jobOutputs[flagsVersionKey];
-  if (isOlderVersion(flagsVersion, version)) return { image, phase: 'finishing', needsFlags: true };
+  if (isOlderVersion(flagsVersion, version))
+    return { image: selectCurrentBuild(scope, image, version), phase: 'finishing', needsFlags: true };
   if (next === undefined) return { image };
   const needsFlags = flagsVersion !== version;
   return needsFlags || !canUpgrade ? { image, phase: 'preparing', needsFlags } : { image: next, phase: 'starting' };
+}
+
+/** Applies a changed pin to an unfinished step, so that a user can replace a broken build of an intermediate version. */
+function selectCurrentBuild(scope: Scope, image: string, version: string): string {
+  const current = findDefaultImage(scope, version) ?? image;
+  const isSameRelease = releaseInImageTag(current) === releaseInImageTag(image);
+  return isSameRelease && explainMissingPin(current) === undefined ? current : image;
 }
 
 function observeBroker(scope: Scope): Broker | undefined {

@@ -104,6 +104,19 @@ describe('a RabbitMQ upgrade', () => {
     expect(isReady(broker())).toBe(true);
   });
 
+  it('continues when the pin of a broken intermediate image is corrected', async () => {
+    const pins = (build: string) =>
+      ['2025.1', `2026.1-${build}`, '2026.2'].map((tag) => ({ release: tag.slice(0, 6), tag }));
+    await start({ ...cluster, release: '2025.1', imagePins: pins('broken') });
+    const isBroken = (pod: KubeObject) =>
+      pod.metadata.name === 'q-2' && JSON.stringify(pod['spec']).includes('-broken');
+    cloud.world.overridePodBehavior(isBroken, { neverReady: true });
+    await change({ release: '2026.2' });
+    expect(created.splice(0)).toEqual([flags('2025.1'), '2@2026.1']);
+    await change({ imagePins: pins('repaired') });
+    expect(created).toEqual([...upgradeTo('2026.1'), ...upgradeTo('2026.2')]);
+  });
+
   it('waits for scaling, and for a member that is down', async () => {
     await start({ ...cluster, release: '2025.1' });
     await change({ release: '2026.1' });
@@ -137,6 +150,32 @@ describe('a RabbitMQ upgrade', () => {
     await change(image('latest'));
     await change({ image: null, release: '2026.2' });
     expect(created).toEqual(['0@latest', '0@2026.2']);
+  });
+
+  it('is withdrawn when its field is removed from a control plane, unless a member has changed', async () => {
+    const kind = 'OpenStackControlPlane';
+    const request = (release: string | null) => change({ rabbitmq: { release }, ovnNetwork: { release } }, kind);
+    await start({ release: '2025.1', ovnNetwork: {}, nova: { virtType: 'fake' } }, kind);
+    const isNew = (pod: KubeObject) => JSON.stringify(pod['spec']).includes(':2026.2');
+    const repair = cloud.world.overridePodBehavior(isNew, { imageMissing: true });
+    await request('2026.2');
+    expect(conditionOf(cloud.cr('OVNNetwork', 'q-ovn'), 'Ready')?.message).toContain('spec.ovnNetwork.release');
+    await request(null);
+    repair();
+    await change({}, kind);
+    expect([created, isReady(cloud.cr(kind, 'q'))]).toEqual([[`rabbitmq-${flags('2025.1')}`], true]);
+
+    cloud.world.overridePodBehavior((pod) => pod.metadata.name === 'q-rabbitmq-0' && tagOf(pod) === '2026.1', {
+      neverReady: true,
+    });
+    await request('2026.1');
+    await request(null);
+    expect(cloud.cr('RabbitMQ', 'q-rabbitmq')).toMatchObject({
+      spec: { release: '2026.1' },
+      status: { state: 'Degraded' },
+    });
+    await change({ rabbitmq: { release: '2025.1' } }, kind);
+    expect(conditionOf(cloud.cr(kind, 'q'), 'Ready')?.message).toContain('spec.rabbitmq.release');
   });
 
   it('precedes the upgrade of OpenStack, whose status then names the outdated servers', async () => {

@@ -1,6 +1,7 @@
 import { type StatefulSet, Builtin } from '../../../kube/object.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { withhold } from '../../engine/holds.ts';
+import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
 import { addJobOutputsToObservation, withWriteAheadOutputs } from '../../resources/jobs/checkpoint-outputs.ts';
 import { usesOnDeleteStrategy, isPodUnableToStart, liveReplicas } from '../../resources/clustering/cluster-members.ts';
@@ -31,6 +32,14 @@ export function preventDowngrade<Spec>(
 }
 
 /**
+ * Returns the checkpoint keys of the version history. `started` lists the versions that the operator observed in a running
+ * Pod. `applied` lists the versions that may have run unobserved. `claims` identifies the history's PVCs by UID.
+ */
+export function versionHistoryKeys(id: string) {
+  return { started: `${id}-started`, applied: `${id}-applied`, claims: `${id}-claims` };
+}
+
+/**
  * Returns the versions that have or may have written to the volumes of the StatefulSet `name`, whose resource ID is `id`.
  * Each version is in the form of its image tag, such as `2025.1` or `11.4`.
  */
@@ -39,13 +48,7 @@ export function readVersionHistory<Spec>(scope: RenderContext<Spec>, id: string,
   const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });
   const pods = listComponentPods(scope, id);
 
-  // The operator saves the version history under these keys. `started` lists the versions that it observed in a running
-  // Pod. `applied` lists the versions that may have run unobserved. `claims` identifies the history's PVCs by UID.
-  const keys = {
-    started: `${id}-started`,
-    applied: `${id}-applied`,
-    claims: `${id}-claims`,
-  };
+  const keys = versionHistoryKeys(id);
   const readCheckpointList = (key: string): string[] => scope.checkpoint.jobOutputs[key]?.match(/\S+/g) ?? [];
   const isSameData = claims.some(({ uid = '' }) => readCheckpointList(keys.claims).includes(uid));
   const recorded = (key: string): string[] => (isSameData ? readCheckpointList(key) : []);
@@ -93,12 +96,22 @@ function observeWithDowngradeGuard<Spec>(
   }
   const claimName = claims[0]?.name;
   const createdOrUpdated = live === undefined ? 'created' : 'updated';
-  const fields = Number(required) > 2000 ? 'spec.release or spec.image' : 'spec.image';
+  const spec = serverSpecPath(scope);
+  const fields = Number(required) > 2000 ? `${spec}.release or ${spec}.image` : `${spec}.image`;
   const message =
     `${statefulSet.type.kind}/${name} cannot be ${createdOrUpdated}, because image ${image} is a downgrade to version ${version}. ` +
     `PersistentVolumeClaim/${claimName} may contain data from version ${required}. Older versions cannot read ` +
     `that data. Set ${fields} to version ${required} or later, or restore a backup into a new ${scope.kind} resource`;
   return reject(message);
+}
+
+/**
+ * Returns where a user configures a server: `spec`, or a section of its control plane, such as `spec.rabbitmq`. The
+ * control plane repeats the server's messages, and its own `spec.release` would upgrade OpenStack instead.
+ */
+export function serverSpecPath({ cr, kind }: RenderContext<unknown>): string {
+  if (getControllerRef(cr)?.kind !== 'OpenStackControlPlane') return 'spec';
+  return `spec.${kind === 'OVNNetwork' ? 'ovnNetwork' : kind.toLowerCase()}`;
 }
 
 /**
