@@ -109,8 +109,19 @@ async function takeSnapshot(guest: Guest): Promise<{ wasSuspended: boolean }> {
   expect(ceph.read('images', id, 2 ** 23).includes(marker)).toBe(true);
   await api('image', 'DELETE', `/images/${id}`);
   expect(ceph.listImages('images')).not.toContain(id);
+  const wasSuspended = (await readDomainId()) !== domainId;
+  if (wasSuspended) await reopenPort(guest);
   expect(await guest.run('cat /disk/marker')).toBe(marker);
-  return { wasSuspended: (await readDomainId()) !== domainId };
+  return { wasSuspended };
+}
+
+/** A resumed domain has a new tap device with the old name. The userspace datapath keeps reading the deleted device. */
+function reopenPort({ portId }: Guest): Promise<string> {
+  return runOnHypervisor(
+    computeNodes[0],
+    `tap=tap${portId.slice(0, 11)}; ids=$(ovs-vsctl get Interface $tap external_ids)
+     ovs-vsctl del-port $tap; ovs-vsctl add-port br-int $tap -- set Interface $tap "external_ids=$ids"`,
+  );
 }
 
 describe('A compute node', () => {

@@ -49,9 +49,13 @@ export function disabledPatchesField(kind: string) {
     .describe('Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.');
 }
 
+interface PatchesSpec {
+  readonly disabledPatches?: readonly string[];
+}
+
 /** Adds the variable for `spec.disabledPatches` to `env`. Returns `env` unchanged if no patch is disabled. */
 export function withDisabledPatches({ cr }: RenderContext<unknown>, env?: Env): Env | undefined {
-  const { disabledPatches = [] } = cr.spec as { readonly disabledPatches?: readonly string[] };
+  const { disabledPatches = [] } = cr.spec as PatchesSpec;
   return disabledPatches.length === 0 ? env : { ...env, DISABLED_PATCHES: disabledPatches.toSorted().join(',') };
 }
 

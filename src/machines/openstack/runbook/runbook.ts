@@ -130,6 +130,12 @@ export const runbook: Runbook = {
     docsPage: 'operate/upgrade.md',
     commands: [editSpecCommand],
   },
+  InfrastructureOutdated: {
+    description:
+      'MariaDB, RabbitMQ or OVN uses the images of an older release than OpenStack does. This warning does not affect readiness. To upgrade these servers, take a backup and set the fields that the condition message names.',
+    docsPage: 'operate/upgrade.md',
+    commands: [editSpecCommand],
+  },
   IncompatibleRelease: {
     requiresUserAction: true,
     description:
