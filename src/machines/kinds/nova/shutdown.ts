@@ -10,7 +10,7 @@ export const computeGracePeriodSeconds = 190;
 /**
  * Returns the environment variable that sets how long a Nova 2026.1 service sleeps after SIGTERM. By default, even an
  * idle service sleeps for 160 s. Source: `graceful_shutdown` in `nova/compute/manager.py`. After the sleep,
- * The patch `nova-long-tasks` waits for instance builds and snapshots.
+ * the patch `nova-long-tasks` waits for instance builds and snapshots.
  *
  * Other releases get no variable. In Nova 2026.2, the same option limits the time for running RPC calls, so a low value
  * would abort them.

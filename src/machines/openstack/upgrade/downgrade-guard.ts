@@ -97,7 +97,7 @@ function observeWithDowngradeGuard<Spec>(
   const claimName = claims[0]?.name;
   const createdOrUpdated = live === undefined ? 'created' : 'updated';
   const spec = serverSpecPath(scope);
-  const fields = Number(required) > 2000 ? `${spec}.release or ${spec}.image` : `${spec}.image`;
+  const fields = isReleaseVersion(required) ? `${spec}.release or ${spec}.image` : `${spec}.image`;
   const message =
     `${statefulSet.type.kind}/${name} cannot be ${createdOrUpdated}, because image ${image} is a downgrade to version ${version}. ` +
     `PersistentVolumeClaim/${claimName} may contain data from version ${required}. Older versions cannot read ` +
@@ -158,4 +158,9 @@ export function isOlderVersion(version: string | undefined, otherVersion: string
   ) as [number[], number[]];
   if (major > 2000 !== otherMajor > 2000) return false;
   return major < otherMajor || (major === otherMajor && minor < otherMinor);
+}
+
+/** Returns true for an OpenStack release (2025.1), and false for a server version (11.4). */
+export function isReleaseVersion(version: string | undefined): boolean {
+  return Number(version) > 2000;
 }

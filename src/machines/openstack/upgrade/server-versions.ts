@@ -1,7 +1,7 @@
 /** The versions of the infrastructure servers in each release, and their upgrade paths (ADR 75). */
 
 import type { RenderContext } from '../../engine/render-context.ts';
-import { isOlderVersion, serverSpecPath } from './downgrade-guard.ts';
+import { isOlderVersion, isReleaseVersion, serverSpecPath } from './downgrade-guard.ts';
 import { versionInImageTag } from './releases.ts';
 
 export type Server = 'MariaDB' | 'RabbitMQ' | 'OVN';
@@ -25,7 +25,7 @@ const requiredVersions = { RabbitMQ: ['3.12', '3.13', '4.2'], OVN: ['24.03', '26
 
 /** Converts a release or a server version to a server version. Returns undefined for an unknown release. */
 export function toServerVersion(server: Server, version: string | undefined): string | undefined {
-  return Number(version) > 2000 ? serverVersions[version ?? '']?.[server] : version;
+  return isReleaseVersion(version) ? serverVersions[version ?? '']?.[server] : version;
 }
 
 /** Returns the server version that the tag of an image implies, such as `4.2`, or undefined if it implies none. */
