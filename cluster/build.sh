@@ -84,7 +84,7 @@ build() {
     [ "$attempt" -lt 3 ] || die "could not fetch the modules of $1"
     sleep $((attempt * 5))
   done
-  (cd "$module" && go build -trimpath -gcflags "$gcflags" -ldflags "$flags" -o "$bin/.$1.new" "$package") || die "could not build $1"
+  (cd "$module" && go_build -gcflags "$gcflags" -ldflags "$flags" -o "$bin/.$1.new" "$package") || die "could not build $1"
   mv "$bin/.$1.new" "$bin/$1"
   awk -v n="$1" -v s="$start" -v e="$EPOCHREALTIME" -v b="$(stat -c %s "$bin/$1")" 'BEGIN{printf "built %-24s %6.1f s %6.1f MiB\n", n, e - s, b / 1048576}'
 }

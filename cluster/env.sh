@@ -28,6 +28,8 @@ containerd_sock=$containerd_run/containerd.sock
 image_home=$oso_home/images
 # Each Go tool pins its own version of the Kubernetes client, which takes minutes to compile with optimizations.
 unoptimized_client='k8s.io/...=-N -l -dwarf=false'
+# The Go compiler and the Kubernetes daemons spend much of their CPU time on garbage collection. Let them use more memory.
+export GOGC=${GOGC:-400} GOMEMLIMIT=${GOMEMLIMIT:-3GiB}
 export PATH=$bin:$PATH
 
 start_time=${EPOCHREALTIME/,/.}
@@ -58,6 +60,9 @@ module_dir() (
   for go in "$oso_home"/go-*/bin; do [ ! -d "$go" ] || PATH=$go:$PATH; done
   cd "$here/go/$1" && go mod download -json "$2" | jq -r .Dir
 )
+
+# go_build FLAG... PACKAGE: builds a static binary without debugging information.
+go_build() { CGO_ENABLED=0 go build -trimpath -gcflags all=-dwarf=false "$@"; }
 
 # A PID file contains "PID START_TIME". The start time detects a PID that the kernel has reused for another process.
 process_start_time() { awk '{sub(/^.*\) /, ""); print $20}' "/proc/$1/stat" 2>/dev/null; }

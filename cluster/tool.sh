@@ -24,7 +24,7 @@ flock 9
 if [ ! -x "$cache_dir/$name" ]; then
   for go in "$oso_home"/go-*/bin; do [ ! -d "$go" ] || PATH=$go:$PATH; done   # prefer the toolchain that build.sh downloads if the system Go is too old
   command -v go >/dev/null || "$here/deps.sh" go >&2
-  (cd "$module" && CGO_ENABLED=0 go build -trimpath -gcflags "$unoptimized_client" -ldflags '-s -w' -o "$cache_dir/$name.new" "$package") >&2 || die "could not build $name"
+  (cd "$module" && go_build -gcflags "$unoptimized_client" -ldflags '-s -w' -o "$cache_dir/$name.new" "$package") >&2 || die "could not build $name"
   mv "$cache_dir/$name.new" "$cache_dir/$name"
 fi
 echo "$cache_dir/$name"
