@@ -47,7 +47,7 @@ PLUGINS = {
         catalog_type="dns",
         tests=r"^designate_tempest_plugin\.tests\.api\.v2\.",
         config=lambda interface: {
-            "dns": {"endpoint_type": interface},
+            "dns": {"endpoint_type": interface, "build_timeout": 120},
             "dns_feature_enabled": dict.fromkeys(
                 ["api_v2_root_recordsets", "api_v2_quotas", "enforce_new_defaults"], True
             ),

@@ -12,12 +12,16 @@ import { controlPlaneName, controlPlaneNamespace as namespace } from '../support
 import { runClusterScript } from '../support/node.ts';
 import { connectToReferenceCloud, deployReferenceCloud, type ReferenceCloud } from '../support/reference-cloud.ts';
 import { allTestedReleases } from '../support/releases.ts';
+import { keystoneWithFastHashes } from '../support/tempest.ts';
 import { prepareServiceSettings } from './service-settings.ts';
 
 export interface SiteCloud extends ReferenceCloud {
   /** The ID of the network from which floating IPs are allocated. */
   readonly externalNetworkID: string;
 }
+
+/** With its default CPU request, the operator can lose its Lease while fifty Pods start on two cores. */
+const chartValues = ['clouds.allowPrivileged=true', 'cpuRequest=400m'];
 
 export const vendorData = { 'cloud-init': '#cloud-config\nruncmd: [echo "$HOME" café]\n' };
 
@@ -42,6 +46,7 @@ async function prepareSite(): Promise<object> {
     ],
     ...(await prepareServiceSettings()),
     neutron: { providerNetworks: [{ name: 'physnet1' }] },
+    keystone: keystoneWithFastHashes,
     designate: {},
     octavia: {},
     nova: { virtType: 'qemu', rbd: {}, vendorData },
@@ -59,7 +64,7 @@ export async function ensureSiteCloud(): Promise<SiteCloud> {
   const isDeployed = await getObject(namespace, 'namespace', namespace);
   const cloud = isDeployed
     ? await connectToReferenceCloud(new RealCeph())
-    : await deployReferenceCloud({ chartValues: ['clouds.allowPrivileged=true'], prepare: prepareSite });
+    : await deployReferenceCloud({ chartValues, prepare: prepareSite });
   const [existing] = await cloud.admin.json<OpenStackResource[]>('GET', 'network/v2.0/networks?name=public');
   return { ...cloud, externalNetworkID: existing?.id ?? (await createSharedResources(cloud.admin)) };
 }

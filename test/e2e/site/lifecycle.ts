@@ -1,11 +1,12 @@
 /** An upgrade and a restore of the cloud while a member's web site uses a load balancer and a DNS name. */
 import { randomUUID } from 'node:crypto';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
 import { runKubectlPlugin } from '../../support/plugin.ts';
 import { outside } from '../guest/cloud.ts';
 import { patchControlPlaneSpec } from '../support/control-plane.ts';
 import { waitForStableReady } from '../support/disruption.ts';
+import { beforeFirstTest } from '../support/fixture.ts';
 import { kubectl, readClusterInfo, waitFor } from '../support/kubectl.ts';
 import {
   controlPlaneName,
@@ -40,7 +41,7 @@ export function describeLifecycle(getCloud: () => SiteCloud): void {
     let publish: (label: string) => Promise<WebSite>;
     let site: WebSite;
 
-    beforeAll(async () => {
+    beforeFirstTest(async () => {
       runClusterScript('deps.sh', 'dns');
       const cloud = getCloud();
       const { member } = cloud;

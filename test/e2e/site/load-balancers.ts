@@ -1,9 +1,10 @@
 /** Octavia with the OVN provider, as a project member uses it. */
-import { beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { recordAt, recordsAt } from '../../../src/sandbox/json.ts';
 import { outside } from '../guest/cloud.ts';
 import { openPage, submitPassword } from '../services/browser.ts';
 import { waitForCondition } from '../support/cluster.ts';
+import { beforeFirstTest } from '../support/fixture.ts';
 import type { OpenStackResource } from '../support/gateway.ts';
 import { getObject, kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
 import { controlPlaneName, controlPlaneNamespace as namespace } from '../support/minimal-control-plane.ts';
@@ -55,12 +56,6 @@ with sqlalchemy.create_engine(cfg.CONF.database.connection).begin() as connectio
         tuple(sys.argv[1:]),
     )`;
   return execInApiPod('octavia', '/var/lib/kolla/venv/bin/python3', '-c', script, status, id);
-}
-
-/** Replaces `beforeAll`, which would run before the cloud is deployed. */
-function beforeFirstTest(setUp: () => Promise<void>): void {
-  let result: Promise<void> | undefined;
-  beforeEach(() => (result ??= setUp()));
 }
 
 /** Declares the tests. One of them deletes the volume of the OVN northbound database. */

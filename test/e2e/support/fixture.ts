@@ -33,3 +33,9 @@ export function useDeploymentFixture(namespaces: readonly string[], deploy: () =
     }, 120_000);
   });
 }
+
+/** Replaces `beforeAll`, which would run before `useDeploymentFixture` has deployed the cloud. */
+export function beforeFirstTest(setUp: () => Promise<void>): void {
+  let result: Promise<void> | undefined;
+  beforeEach(() => (result ??= setUp()));
+}
