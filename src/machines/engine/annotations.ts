@@ -100,11 +100,16 @@ export const KubernetesLabel = {
    */
   revision: 'controller-revision-hash',
   job: 'batch.kubernetes.io/controller-uid',
+  /** On a DaemonSet Pod: the value of `templateGenerationAnnotation` when the Pod was created. */
+  templateGeneration: 'pod-template-generation',
   /** On a namespace: the enforced Pod Security level. */
   podSecurity: 'pod-security.kubernetes.io/enforce',
   /** On a Service: the proxy that handles its traffic instead of kube-proxy. */
   serviceProxy: 'service.kubernetes.io/service-proxy-name',
 } as const;
+
+/** On a DaemonSet: a number that the API server increments when the Pod template changes. */
+export const templateGenerationAnnotation = 'deprecated.daemonset.template.generation';
 
 /**
  * Annotations that stop Argo CD and Flux from pruning objects that hold data.

@@ -33,7 +33,7 @@ export class ExternalObjectCache {
 
   /** Returns undefined if the object is not tracked or does not exist. */
   get(type: ResourceType, ref: ObjectRef): KubeObject | undefined {
-    return this.storeOf(type, ref)?.get(ref);
+    return (this.storeOf(type, ref) ?? this.#tracked.get(trackingKey({ type }))?.store)?.get(ref);
   }
 
   storeOf(type: ResourceType, ref: ObjectRef): Store | undefined {
@@ -143,7 +143,9 @@ export class ExternalObjectCache {
     const namespaceCount = this.#count(
       (tracked) => tracked.isWatched && tracked.requesterNamespace === requesterNamespace,
     );
-    const isWatched = this.watchCount < maxWatches.total && namespaceCount < maxWatches.perNamespace;
+    // There is at most one query for each type. Polling it would list thousands of objects repeatedly.
+    const isWatched =
+      !('ref' in watch) || (this.watchCount < maxWatches.total && namespaceCount < maxWatches.perNamespace);
     const store = new Store({ transform: transform(type), onHandlerError: onError });
     const reflector = new Reflector({
       client,

@@ -5,6 +5,7 @@ import {
   pruneProtectionAnnotations,
   Label,
   OMITTED_FINALIZERS_MARKER,
+  templateGenerationAnnotation,
 } from '../../machines/engine/annotations.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 import { memoizeByIdentity } from '../../kube/memoize.ts';
@@ -12,7 +13,11 @@ import { memoizeByIdentity } from '../../kube/memoize.ts';
 /** Returns the metadata keys that an operator reads. */
 const knownKeysOf = memoizeByIdentity(({ labels, annotations, finalizer }: OperatorDefinition) => ({
   labels: [Label, labels, KubernetesLabel].flatMap((keys) => Object.values<string>(keys)),
-  annotations: [...Object.values<string>(annotations), ...Object.keys(pruneProtectionAnnotations)],
+  annotations: [
+    ...Object.values<string>(annotations),
+    ...Object.keys(pruneProtectionAnnotations),
+    templateGenerationAnnotation,
+  ],
   // These annotations request a one-time action, such as a retry, or hold a copy of such a request. The operator copies
   // their values into the status.
   requests: (['reconcileAt', 'retry', 'retriedFor', 'rotate', 'rotatedFor', 'acceptData'] as const).map(

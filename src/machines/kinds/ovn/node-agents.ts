@@ -11,14 +11,14 @@ import {
   type HostMount,
 } from '../../openstack/pods/kolla-pod.ts';
 import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
-import { daemonSetResource } from '../../resources/workloads/daemon-set.ts';
+import { daemonSetResource, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import { chassisSecretName, ovnTlsArgs } from '../../openstack/nodes/ovn-client.ts';
 import { asset, shellCommand } from '../../engine/asset.ts';
-import { getNodeGroup, nodeGroupDaemonSets } from '../../openstack/nodes/node-groups.ts';
+import { getNodeGroup, nodeGroupDaemonSets, nodeGroupOf } from '../../openstack/nodes/node-groups.ts';
 import { withNodeNetworkDiagnosis } from '../../openstack/nodes/node-network-diagnosis.ts';
-import { nodeNetworkSidecar, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
+import { listGatewayPods, nodeNetworkSidecar, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
 import { inactivityProbeMs, type OvnTuningSpec } from './tuning.ts';
 
 const checkNoOtherOvsScript = asset(import.meta.url, 'scripts/check_no_other_ovs.sh');
@@ -78,6 +78,7 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
       daemonSetResource<Spec>({
         id: 'ovs',
         isNodeLocal: true,
+        redundantNodes: (scope) => nodeNamesOf(listGatewayPods(scope)),
         updateStrategy: (spec) => spec.openVSwitchUpdateStrategy,
         image: (scope) => image(scope, 'openvswitch-db-server'),
         config: configSourceFor(openVSwitchContainers),
@@ -117,6 +118,7 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
         image: (scope) => image(scope, 'ovn-controller'),
         config: configSourceFor(controllerContainers),
         blockedBy,
+        redundantNodes: (scope) => nodeNamesOf(listGatewayPods(scope).filter((pod) => nodeGroupOf(pod) === group)),
         pod: (scope) =>
           kollaPodSpec(scope, {
             configId,

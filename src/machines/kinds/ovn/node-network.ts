@@ -158,12 +158,18 @@ export function nodeNetworkSidecar(
  */
 const minGatewaysForFailover = 3;
 
+/** Returns the ovn-controller Pods of the gateway nodes. */
+export function listGatewayPods(scope: RenderContext<NodeNetworkSpec>) {
+  return listComponentPods(scope, ovnControllerId).filter(
+    (pod) => getNodeGroup(scope.cr.spec, nodeGroupOf(pod)).gateway === true,
+  );
+}
+
 /** Returns the `GatewayAvailable` condition, or an empty list if no ovn-controller Pod exists. */
 export function gatewayConditions(scope: RenderContext<NodeNetworkSpec>): ConditionInput[] {
-  const pods = listComponentPods(scope, ovnControllerId);
-  if (pods.length === 0) return [];
+  if (listComponentPods(scope, ovnControllerId).length === 0) return [];
   const type = 'GatewayAvailable';
-  const gateways = pods.filter((pod) => getNodeGroup(scope.cr.spec, nodeGroupOf(pod)).gateway === true);
+  const gateways = listGatewayPods(scope);
   const total = nodeNamesOf(gateways).length;
   const impact = 'Routers and floating IPs carry no external traffic';
   if (total === 0) {

@@ -170,11 +170,12 @@ interface WaitingPod {
 
 function listWaitingPods<Spec>(scope: RenderContext<Spec>, component: string): WaitingPod[] {
   const pods = listComponentPods(scope, component);
+  const podsByNode = Map.groupBy(pods, ({ nodeName }) => nodeName);
   return pods.flatMap((pod) => {
     const { targetNodeName: node, metadata } = pod;
     if (node === undefined || isPodTerminating(pod)) return [];
     const group = nodeGroupOf(pod);
-    const running = pods.find((other) => other.nodeName === node && nodeGroupOf(other) !== group);
+    const running = podsByNode.get(node)?.find((other) => nodeGroupOf(other) !== group);
     if (running === undefined) return [];
     const runningGroup = nodeGroupOf(running);
     const isMoving = isPodTerminating(running) || [group, runningGroup].includes(defaultGroupName);

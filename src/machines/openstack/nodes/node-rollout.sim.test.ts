@@ -133,6 +133,57 @@ it.each([
   expect(await rollOut(change, [compute], nodes)).toBe(2);
 });
 
+describe('a rollout with maxUnavailable 100%', () => {
+  const nodeRollout = { maxUnavailable: '100%' };
+  const listServing = (daemonSet: string) =>
+    cloud.podsOf(daemonSet).filter((pod) => isReady(pod) && pod.metadata.deletionTimestamp === undefined);
+
+  it('takes down only one node with a faulty change, also after an earlier rollout', async () => {
+    cloud = await startComputeCluster();
+    expect(await rollOut(() => cloud.change({ nova: { ...debug, nodeRollout } }), [compute], computeNodeNames)).toBe(3);
+    const faulty = String(Number(generationOf(compute)) + 1);
+    cloud.world.overridePodBehavior(
+      ({ metadata }) => metadata.name.startsWith(compute) && metadata.labels?.['pod-template-generation'] === faulty,
+      { neverReady: true },
+    );
+    await cloud.change({ nova: { extraConfig: null } });
+    await cloud.clock.advance(900_000);
+    expect(listServing(compute)).toHaveLength(3);
+    await cloud.change({ nova: debug });
+    await cloud.waitFor(() => listServing(compute).length === 4 && isReady(nova()));
+  });
+
+  it('is not blocked by a node that was already broken', async () => {
+    cloud = await startComputeCluster();
+    cloud.breakCompute('n4');
+    await cloud.waitFor(() => !isReady(nova()));
+    const before = generationOf(compute);
+    await cloud.change({ nova: { ...debug, nodeRollout } });
+    await cloud.waitFor(() => generationOf(compute) !== before && cloud.updatedNodes(compute).length === 3);
+  });
+
+  it('keeps Open vSwitch and ovn-controller running on one of two gateways', async () => {
+    const gateways = ['n2', 'n3'];
+    const group = {
+      name: 'edge',
+      roles: ['gateway'],
+      selector: { key: 'kubernetes.io/hostname', values: gateways },
+      networkMappings: [{ providerNetwork: 'physnet1', bridge: 'br-ex', interface: 'eth1' }],
+    };
+    cloud = await startComputeCluster();
+    await cloud.change({ nodeGroups: [group], neutron: { providerNetworks: [{ name: 'physnet1' }] } });
+    const daemonSets = ['c-ovn-ovs', 'c-ovn-controller-edge'];
+    const countGateways = (name: string) => listServing(name).filter((pod) => gateways.includes(nodeOf(pod))).length;
+    await cloud.waitFor(() => daemonSets.every((name) => countGateways(name) === 2) && isReady(cloud.controlPlane()));
+    const before = generationOf('c-ovn-ovs');
+    await cloud.change({ ovnNetwork: { nodeRollout, podLabels: { team: 'network' } } });
+    await cloud.waitFor(() => {
+      expect(daemonSets.map(countGateways)).not.toContain(0);
+      return generationOf('c-ovn-ovs') !== before && cloud.updatedNodes('c-ovn-ovs').length === 4;
+    });
+  });
+});
+
 it('stops a rollout while more than half of the nodes are unreachable', async () => {
   cloud = await startComputeCluster();
   const [restore] = ['n2', 'n3', 'n4'].map(cloud.loseNode);

@@ -1,15 +1,11 @@
 import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
 import { Builtin, type DaemonSet } from '../../../kube/object.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { ExternalWatch, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type CachedPod } from '../../engine/render-context.ts';
-import {
-  rollingDaemonSetStatus,
-  hasTooManyUnreachableNodes,
-  onDeleteDaemonSetStatus,
-  type DaemonSetPods,
-} from './daemon-set-rollout.ts';
+import { rollingDaemonSetStatus, onDeleteDaemonSetStatus, type DaemonSetPods } from './daemon-set-rollout.ts';
 import { isPodReady, isNodeUnreachable, findUnreadyPod, listWorkloadPods, findPodFailure } from '../pods/pods.ts';
 import { compareNodeSet } from './node-set.ts';
+import { computeRolloutBudget, readRolloutBudget } from './rollout-budget.ts';
 import { workloadResource, type WorkloadOptions } from './workload.ts';
 
 /** The fields of a custom resource that apply to all of its DaemonSets. */
@@ -23,39 +19,49 @@ export interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
   readonly isNodeLocal?: true;
   /** With `OnDelete`, outdated Pods run until a user deletes them. Defaults to `RollingUpdate`. */
   readonly updateStrategy?: (spec: Spec) => 'RollingUpdate' | 'OnDelete';
+  /** Returns nodes that take over from each other, such as gateways. A rollout does not stop all of them at once. */
+  readonly redundantNodes?: (scope: RenderContext<Spec>) => readonly string[];
 }
 
-/**
- * Declares a DaemonSet that counts as ready once it is rolled out on all reachable nodes (ADR 32).
- *
- * The operator raises `maxUnavailable` by one for each unreachable node, because the Pod on that node counts as
- * unavailable and would block the rollout. Kubernetes updates that Pod when the node returns.
- */
+/** Declares a DaemonSet that counts as ready once it is rolled out on all reachable nodes (ADR 32). */
 export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): ManagedResource<Spec> {
   const isOnDelete = (scope: RenderContext<Spec>): boolean => options.updateStrategy?.(scope.cr.spec) === 'OnDelete';
-  const resource = workloadResource(
-    { ...options, pod: (scope) => withLostNodeTolerations(options.pod(scope)) },
-    Builtin.DaemonSet,
-    (live, _, scope) => {
-      const pods = getDaemonSetPods(scope, options.id, live);
-      return {
-        ...(isOnDelete(scope) ? onDeleteDaemonSetStatus : rollingDaemonSetStatus)(live, pods),
-        ...compareNodeSet(scope.checkpoint, options.id, live, pods),
-      };
-    },
-    (scope) => {
-      if (isOnDelete(scope)) return { updateStrategy: { type: 'OnDelete' } };
-      const name = managedResourceName(scope, options.suffix ?? options.id);
-      const live = scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name });
-      const maxUnavailable = rolloutBudget(scope.cr.spec as DaemonSpec, getDaemonSetPods(scope, options.id, live));
-      return { updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable, maxSurge: 0 } } };
-    },
+  const getLive = (scope: RenderContext<Spec>) =>
+    scope.lookup.get(Builtin.DaemonSet, {
+      namespace: scope.namespace,
+      name: managedResourceName(scope, options.suffix ?? options.id),
+    });
+  const withBudget = (budget: (scope: RenderContext<Spec>) => number | string | undefined) =>
+    workloadResource(
+      { ...options, pod: (scope) => withLostNodeTolerations(options.pod(scope)) },
+      Builtin.DaemonSet,
+      (live, _, scope) => {
+        const pods = getDaemonSetPods(scope, options.id, live);
+        return {
+          ...(isOnDelete(scope) ? onDeleteDaemonSetStatus : rollingDaemonSetStatus)(live, pods),
+          ...compareNodeSet(scope.checkpoint, options.id, live, pods),
+        };
+      },
+      (scope) => ({
+        updateStrategy: isOnDelete(scope)
+          ? { type: 'OnDelete' }
+          : { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: budget(scope), maxSurge: 0 } },
+      }),
+    );
+  const withLiveBudget = withBudget((scope) => readRolloutBudget(getLive(scope)));
+  const resource = withBudget((scope) =>
+    computeRolloutBudget({
+      live: getLive(scope),
+      pods: getDaemonSetPods(scope, options.id, getLive(scope)),
+      maxUnavailable: (scope.cr.spec as DaemonSpec).nodeRollout?.maxUnavailable ?? 1,
+      listRedundantNodes: () => options.redundantNodes?.(scope) ?? [],
+      hasPendingChange: () => withLiveBudget.observe(scope).action !== undefined,
+    }),
   );
   return {
     ...resource,
     observe: (scope) => withNodeDiagnosis(scope, options, resource.observe(scope)),
-    watches: (scope) =>
-      suspectNodes(listOwnPods(scope, options)).map((name) => ({ type: Builtin.Node, ref: { name } })),
+    watches: (scope) => listNodeWatches(listOwnPods(scope, options)),
   };
 }
 
@@ -101,18 +107,17 @@ export function isPodNodeDown<Spec>({ lookup }: RenderContext<Spec>, pod: Cached
   return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status !== 'True') === true;
 }
 
-/**
- * The operator watches the Nodes of unready Pods, up to this many. The limit matters while many Pods are starting or
- * failing.
- */
-const MAX_WATCHED_NODES = 16;
+/** A DaemonSet with more Pods shares one watch of all Nodes, instead of opening a watch for each unready Pod. */
+const maxPodsForSingleWatches = 16;
 
 /**
- * Returns the nodes that have unready Pods and may be down. The status of an already unready Pod does not show the loss
- * of its node. The operator must therefore check the Node object.
+ * Returns watches for the nodes that have unready Pods and may be down. The status of an already unready Pod does not
+ * show the loss of its node. The operator must therefore check the Node object.
  */
-function suspectNodes(pods: readonly CachedPod[]): string[] {
-  return nodeNamesOf(pods.filter((pod) => !isPodReady(pod) && !isNodeUnreachable(pod))).slice(0, MAX_WATCHED_NODES);
+function listNodeWatches(pods: readonly CachedPod[]): ExternalWatch[] {
+  if (pods.length > maxPodsForSingleWatches) return [{ type: Builtin.Node }];
+  const suspects = nodeNamesOf(pods.filter((pod) => !isPodReady(pod) && !isNodeUnreachable(pod)));
+  return suspects.map((name) => ({ type: Builtin.Node, ref: { name } }));
 }
 
 /**
@@ -126,14 +131,6 @@ function withLostNodeTolerations(pod: V1PodSpec): V1PodSpec {
     effect: 'NoSchedule',
   }));
   return { ...pod, tolerations: [...(pod.tolerations ?? []), ...tolerations] };
-}
-
-function rolloutBudget({ nodeRollout }: DaemonSpec, pods: DaemonSetPods): number | string {
-  const configured = String(nodeRollout?.maxUnavailable ?? 1);
-  const skipped = hasTooManyUnreachableNodes(pods) ? 0 : pods.unreachableNodes.length;
-  if (!configured.endsWith('%')) return Number(configured) + skipped;
-  // Convert the percentage to a Pod count, rounding up as Kubernetes does, so that the unreachable nodes can be added.
-  return skipped === 0 ? configured : Math.ceil((pods.total * Number.parseInt(configured)) / 100) + skipped;
 }
 
 /**
