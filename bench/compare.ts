@@ -4,8 +4,8 @@
  * commits equally.
  *
  * Options: `--rounds 3`, `--clouds 20` and `--on`, which is `api` (a real API server with simulated nodes), `sandbox`
- * (as in `npm start`), `node` (a real node, which requires root), `web` (the web UI in Chromium) or `startup` (the
- * start of the operator and of the kubectl plugin).
+ * (as in `npm start`), `node` (a real node, which requires root), `nodes` (300 simulated compute nodes),
+ * `web` (the web UI in Chromium) or `startup` (the start of the operator and of the kubectl plugin).
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
@@ -47,6 +47,14 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
       'concurrent: Kubernetes, CPU-s each': /([\d.]+) together/,
       'requests dispatched': /(\d+) dispatched/,
       'requests rejected': /(\d+) rejected/,
+    },
+  },
+  nodes: {
+    args: (folder) => ['bench/node-scale.ts', '--checkout', folder, '100', '300'],
+    metrics: {
+      'grow from 100 to 300 nodes: CPU-s': /^300 nodes, join: ([\d.]+)/m,
+      'add one node at 300: CPU-s': /^300 nodes, add one: ([\d.]+)/m,
+      'peak MiB': /^300 nodes, add one: .*peak (\d+)/m,
     },
   },
   sandbox: {

@@ -23,14 +23,14 @@ const settings = { ...defaultOperatorConfig, allowPrivileged: true };
 export type ComputeCluster = Awaited<ReturnType<typeof startComputeCluster>>;
 
 /**
- * Starts a simulated cluster with a Ready control plane named `c` and four compute nodes. Only DaemonSet Pods run on
- * the compute nodes, so losing one affects nothing else. All other Pods run on a fifth node.
+ * Starts a simulated cluster with a Ready control plane named `c` and four compute nodes by default.
+ * Only DaemonSet Pods run on the compute nodes, so losing one affects nothing else.
  */
-export async function startComputeCluster(spec: object = {}) {
+export async function startComputeCluster(spec: object = {}, nodeNames = computeNodeNames) {
   const scheduling = pinToNode('control');
   const sections = { ovnNetwork: scheduling, neutron: scheduling, nova: scheduling };
   const cluster = await createReadyCluster([['OpenStackControlPlane', 'c', { ...sections, ...spec }]], {
-    nodes: [{ name: 'control' }, ...computeNodeNames.map((name) => ({ name, labels, taints: [computeNodeTaint] }))],
+    nodes: [{ name: 'control' }, ...nodeNames.map((name) => ({ name, labels, taints: [computeNodeTaint] }))],
     namespaceLabels: { 'pod-security.kubernetes.io/enforce': 'privileged' },
     settings,
   });

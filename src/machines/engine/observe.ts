@@ -450,7 +450,8 @@ function updateAttempts(
  */
 function patchForRestoredSecrets(kind: KindDefinition, scope: RenderContext<unknown>): CheckpointPatch | undefined {
   const { cr, namespace, lookup, checkpoint, statusCheckpoint } = scope;
-  const writes = expandInstances(kind.managedResources, scope).flatMap((managed) => {
+  const secrets = kind.managedResources.filter(({ type }) => type === Builtin.Secret);
+  const writes = expandInstances(secrets, scope).flatMap((managed) => {
     if (managed.verb !== 'generate') return [];
     const name = managed.name(scope);
     const secret = lookup.get(Builtin.Secret, { namespace, name });

@@ -35,6 +35,11 @@ export interface AppliedResourceOptions<Spec, T extends KubeObject = KubeObject>
   readonly withDefaults?: SpecDefaulter;
   /** Assesses the health of the live object. If omitted, the object is ready as soon as it exists. */
   readonly assessHealth?: (scope: RenderContext<Spec>, live: Cached<T>, desired: DesiredObject) => HealthResult;
+  /**
+   * Returns a value that changes whenever the result of `desired` changes. An object that matched its desired state is
+   * not rendered again until this value or the object changes. Do not combine it with `assessHealth`.
+   */
+  readonly fingerprint?: (scope: RenderContext<Spec>) => string;
 }
 
 /** The desired state of one Kubernetes object. */
@@ -88,9 +93,29 @@ export function serverSideAppliedResource<Spec, T extends KubeObject = KubeObjec
     verb: options.verb ?? 'apply',
     retain: options.retain ?? false,
     name: (scope) => managedResourceName(scope, options.suffix ?? options.id),
-    observe: (scope) => observeAppliedResource(scope, options, resource),
+    observe: (scope) => observeIfChanged(scope, options, resource),
   };
   return resource;
+}
+
+/** The cached objects that needed no action. The cache replaces an object when it changes. */
+const settledObjects = new WeakMap<KubeObject, { readonly fingerprint: string; readonly observation: Observation }>();
+
+function observeIfChanged<Spec, T extends KubeObject>(
+  scope: RenderContext<Spec>,
+  options: AppliedResourceOptions<Spec, T>,
+  resource: ManagedResource<Spec>,
+): Observation {
+  const fingerprint = options.fingerprint?.(scope);
+  const live =
+    fingerprint && scope.lookup.get(options.type, { namespace: scope.namespace, name: resource.name(scope) });
+  if (!fingerprint || !live) return observeAppliedResource(scope, options, resource);
+  const settled = settledObjects.get(live);
+  if (settled?.fingerprint === fingerprint) return settled.observation;
+  const observation = observeAppliedResource(scope, options, resource);
+  if (observation.health === 'ready' && observation.action === undefined && observation.requeueAt === undefined)
+    settledObjects.set(live, { fingerprint, observation });
+  return observation;
 }
 
 function observeAppliedResource<Spec, T extends KubeObject>(

@@ -25,7 +25,8 @@ export function resourcePerName<Spec>(options: {
       const existing = components
         .filter((component) => component.startsWith(prefix))
         .map((component) => component.slice(prefix.length));
-      const removed = [...new Set(existing)].filter((name) => !names.includes(name)).sort();
+      const desired = new Set(names);
+      const removed = [...new Set(existing.filter((name) => !desired.has(name)))].sort();
       const removedReason = (name: string) => () => ({
         ...unneeded,
         message: `The entry '${name}' was removed from the spec of ${scope.kind}/${scope.name}, so its ${template.type.kind} is no longer needed`,

@@ -135,6 +135,11 @@ export class Caches {
     return (this.#store(type)?.byIndex('owner', `${namespace}/${kind.toLowerCase()}/${name}`) ?? []) as Cached<T>[];
   }
 
+  /** Returns the length of `listByOwner` in constant time. */
+  countByOwner(type: ResourceType, namespace: string, kind: string, name: string): number {
+    return this.#store(type)?.countByIndex('owner', `${namespace}/${kind.toLowerCase()}/${name}`) ?? 0;
+  }
+
   /** Returns the objects with the same owner and component labels as `object`, for example the Pods of a Job. */
   listByComponent(type: ResourceType, object: KubeObject): KubeObject[] {
     const componentOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[Label.component];
@@ -231,7 +236,7 @@ export class Caches {
     const unsigned = (object: KubeObject): readonly string[] =>
       type === Builtin.Pod || hasValidSignature(object) ? [] : [object.metadata.namespace ?? ''];
     const hasCapacity = (object: KubeObject): boolean =>
-      unsigned(object).every((namespace) => store.byIndex('unsigned', namespace).length < maxUnsignedObjects);
+      unsigned(object).every((namespace) => store.countByIndex('unsigned', namespace) < maxUnsignedObjects);
     const transformIfManaged = (object: KubeObject): KubeObject | undefined =>
       isPossiblyOwned(object) ? trim(object) : undefined;
     const store: Store =

@@ -18,6 +18,11 @@ export class StoreIndex<T extends KubeObject> {
     return entry === undefined ? [] : entry instanceof Set ? [...entry] : [entry];
   }
 
+  count(value: string): number {
+    const entry = this.#entries.get(value);
+    return entry instanceof Set ? entry.size : this.get(value).length;
+  }
+
   /**
    * Replaces `old` with `updated` in the index. `old` must be the same instance that was added. Pass undefined as `old`
    * to add an object, or as `updated` to remove one.

@@ -78,9 +78,17 @@ export class Store<T extends KubeObject = KubeObject> {
 
   /** Returns the objects for which the indexer `name` returns `value`, in no particular order. */
   byIndex(name: string, value: string): T[] {
+    return this.#getIndex(name).get(value);
+  }
+
+  countByIndex(name: string, value: string): number {
+    return this.#getIndex(name).count(value);
+  }
+
+  #getIndex(name: string): StoreIndex<T> {
     const index = this.#indexes.get(name);
     if (index === undefined) throw new Error(`Bug in the operator: its object cache has no index named ${name}`);
-    return index.get(value);
+    return index;
   }
 
   /**

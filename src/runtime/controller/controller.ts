@@ -27,6 +27,9 @@ import { parseCustomResource, declaredSecretNames, dependentsOf } from './snapsh
 /** How often a custom resource with a terminal error is retried when no watch event arrives. */
 const terminalErrorRetryMs = 60_000;
 
+/** The cost of a reconcile and the rate of events both grow with the Pods of a custom resource (ADR 85). */
+const eventBatching = { minPods: 100, msPerPod: 5, maxMs: 5000 };
+
 /** A custom resource that a change affects: its work queue key (if any) and the significance of the change. */
 type AffectedResource = readonly [string | undefined, ChangeSignificance];
 
@@ -51,12 +54,22 @@ export class Controller {
       ? this.#affectedByManagedResource(type, change)
       : this.#affectedByCustomResource(kind, change)) {
       if (key === undefined || significance === 'none') continue;
+      const isOwnChange =
+        kind !== undefined && key === reconcileKey(kind.declaration.kind, (change.new ?? change.old)!);
+      const batchMs = isOwnChange ? 0 : this.#batchIntervalMs(key);
       this.#enqueueFilter.add(key, change.new, {
         priority,
         trigger: triggerFor(change),
-        afterMs: significance === 'messageOnly' ? statusMessageIntervalMs : 0,
+        afterMs: batchMs + (significance === 'messageOnly' ? statusMessageIntervalMs : 0),
       });
     }
+  }
+
+  /** Returns how long to collect the watch events of other objects before a custom resource is reconciled. */
+  #batchIntervalMs(key: string): number {
+    const { namespace, name } = parseReconcileKey(key);
+    const pods = this.#options.caches.countByOwner(Builtin.Pod, namespace, key.slice(0, key.indexOf('/')), name);
+    return pods < eventBatching.minPods ? 0 : Math.min(pods * eventBatching.msPerPod, eventBatching.maxMs);
   }
 
   *#affectedByManagedResource(type: ResourceType, { old, new: updated }: StoreChange): Iterable<AffectedResource> {
@@ -88,9 +101,10 @@ export class Controller {
         for (const key of this.#dependencies(kind, version)) if (this.#isTerminating(key)) yield [key, 'significant'];
   }
 
-  /** Enqueues a custom resource immediately. */
+  /** Enqueues a custom resource. Only a watch event can be delayed. */
   enqueue(key: string, trigger: ReconcileTrigger, priority: QueuePriority = 'normal'): void {
-    this.#enqueueFilter.add(key, undefined, { priority, afterMs: 0, trigger });
+    const afterMs = trigger.type === 'Watch' ? this.#batchIntervalMs(key) : 0;
+    this.#enqueueFilter.add(key, undefined, { priority, afterMs, trigger });
   }
 
   /** Enqueues every custom resource immediately and resets its failure backoff. */

@@ -7,6 +7,11 @@ import type { ReconcileEvaluation } from './evaluate.ts';
 import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
 import type { PlannedAction } from './actions.ts';
 
+/** Fewer than the connections of the API client, so that a Lease renewal never waits behind thousands of writes. */
+const maxConcurrentActions = 24;
+/** The most Normal Events for the actions of one pass. A change can update an object for each of a thousand nodes. */
+const maxNormalEvents = 50;
+
 /**
  * Runs the actors concurrently and records their results and errors on `state`. Returns a result only if the
  * reconcile must stop here.
@@ -29,10 +34,13 @@ export async function executeActions(
     if (!isUnchanged) return { result: 'requeue' };
     state.liveReadDone = true;
   }
-  const results = await Promise.allSettled(
-    actions.map(({ invocation }) => invokeActor(context.machineFor(kind), invocation, effectContext)),
-  );
-  signal.throwIfAborted();
+  const results: PromiseSettledResult<unknown>[] = [];
+  while (results.length < actions.length) {
+    const batch = actions.slice(results.length, results.length + maxConcurrentActions);
+    const running = batch.map(({ invocation }) => invokeActor(context.machineFor(kind), invocation, effectContext));
+    results.push(...(await Promise.allSettled(running)));
+    signal.throwIfAborted();
+  }
   const isRejected = (index: number): boolean => results[index]?.status === 'rejected';
   state.hasTrustedCheckpoint ||= actions.some(({ invocation }) => invocation.verb === 'saveCheckpoint');
   // Skip the later re-read of the custom resource if adding the finalizer succeeded. That write already returned the
@@ -56,11 +64,13 @@ export async function executeActions(
   // triggers a reconcile.
   for (const error of errors)
     if (error instanceof NameConflictError) context.caches.trackNameConflict(key, error.object);
+  let normalEvents = 0;
   actions.forEach(({ event, dedupeKey }, index) => {
     if (dedupeKey !== undefined) state.executedKeys.add(dedupeKey);
     const result = results[index];
     const isDone = result?.status === 'fulfilled' && result.value !== 'skipped';
-    if (event !== undefined && isDone) context.recorder.record(cr, event, 'Reconcile');
+    if (event === undefined || !isDone) return;
+    if (event.type === 'Warning' || ++normalEvents <= maxNormalEvents) context.recorder.record(cr, event, 'Reconcile');
   });
   // The finalizer was removed, so no status update follows. Report transitions and Events now.
   if (decision.effects.some((effect) => effect.verb === 'removeFinalizer') && state.lastError === undefined) {

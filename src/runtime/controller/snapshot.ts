@@ -1,3 +1,4 @@
+import { memoizeByIdentity } from '../../kube/memoize.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { Label } from '../../machines/engine/annotations.ts';
 import { expandInstances, type EventSpec } from '../../machines/engine/managed-resource.ts';
@@ -166,8 +167,8 @@ export async function buildClusterSnapshot(
     namespacePods: () => caches.inNamespace(Builtin.Pod, namespace),
     pods: (_, labels) => {
       const candidates = Label.component in labels ? (podsByComponent.get(labels[Label.component]) ?? []) : pods;
-      const required = Object.entries(labels);
-      return candidates.filter((pod) => required.every(([name, value]) => pod.metadata.labels?.[name] === value));
+      const names = Object.keys(labels);
+      return candidates.filter((pod) => names.every((name) => pod.metadata.labels?.[name] === labels[name]));
     },
   };
   const durable = isSupersededByStatus(kind, cr, checkpointSource) ? undefined : checkpointSource.durable;
@@ -220,10 +221,14 @@ function isSupersededByStatus(kind: KindDefinition, cr: KubeObject, { secret }: 
   );
 }
 
-function isComponent({ managedResources }: KindDefinition, name: string): boolean {
-  return managedResources.some(
-    ({ id, instances }) => name === id || (instances !== undefined && name.startsWith(`${id}-`)),
-  );
+const componentNamesOf = memoizeByIdentity(({ managedResources }: KindDefinition) => ({
+  ids: new Set(managedResources.map(({ id }) => id)),
+  prefixes: managedResources.flatMap(({ id, instances }) => (instances === undefined ? [] : `${id}-`)),
+}));
+
+function isComponent(kind: KindDefinition, name: string): boolean {
+  const { ids, prefixes } = componentNamesOf(kind);
+  return ids.has(name) || prefixes.some((prefix) => name.startsWith(prefix));
 }
 
 function invalidSignatureEvent(kind: KindDefinition, cr: KubeObject): EventSpec {

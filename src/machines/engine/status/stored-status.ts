@@ -1,3 +1,4 @@
+import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import type { CommonSpec } from '../custom-resource.ts';
 import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { readCheckpoint, type Checkpoint } from '../checkpoint.ts';
@@ -141,9 +142,15 @@ export interface NotReadyCause {
  * missing or invalid.
  */
 export function readStatusCheckpoint(cr: KubeObject): Checkpoint | undefined {
-  const stored = readStoredStatus(cr);
-  return stored === undefined ? undefined : readCheckpoint(undefined, stored.machine.checkpoint);
+  const { status }: StoredResource = cr;
+  const machine = status?.machine;
+  const isValid = provisioningState(machine?.value) !== undefined && typeof machine?.version === 'number';
+  return isValid ? checkpointOf(machine) : undefined;
 }
+
+const checkpointOf = memoizeByIdentity((machine: { checkpoint?: unknown }) =>
+  readCheckpoint(undefined, machine.checkpoint),
+);
 
 /**
  * Returns the stored status with defaults for invalid fields. Returns undefined if it has no valid machine state and

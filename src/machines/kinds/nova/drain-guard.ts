@@ -8,6 +8,7 @@
  */
 
 import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
+import { memoizeRecent } from '../../../kube/memoize.ts';
 import { Builtin, type ResourceType } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
@@ -26,7 +27,13 @@ import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 import { resourcePerName } from '../../resources/for-each.ts';
 import { podMetadata, restrictedPodSpec } from '../../resources/pods/pod-spec.ts';
 import { hasPodFinished, isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
-import { isWildcardToleration, listCustomTaints, withoutDrainOptOuts, withoutDrainTolerations } from './drain-tools.ts';
+import {
+  allNodes,
+  isWildcardToleration,
+  listCustomTaints,
+  withoutDrainOptOuts,
+  withoutDrainTolerations,
+} from './drain-tools.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 import { MANAGED_BY } from '../../openstack/operator.ts';
 
@@ -41,6 +48,15 @@ const guardComponent = (host: string): string => `${guardId}-${shortHostName(hos
 function getGuardDeployment<Spec>(scope: RenderContext<Spec>, host: string) {
   const name = managedResourceName(scope, guardComponent(host));
   return scope.lookup.get(Builtin.Deployment, { namespace: scope.namespace, name });
+}
+
+/** Returns the hosts that have a guard Deployment. */
+export function listHostsWithGuard<Spec>(scope: RenderContext<Spec>): string[] {
+  return scope.lookup.listLabeled(Builtin.Deployment).flatMap(({ metadata, spec }) => {
+    const required = spec?.template.spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+    const host = required?.nodeSelectorTerms[0]?.matchFields?.[0]?.values?.[0];
+    return host !== undefined && metadata.labels?.[Label.component] === guardComponent(host) ? host : [];
+  });
 }
 
 /** The Eviction API applies a PodDisruptionBudget only to Pods in the phase `Running`. */
@@ -103,11 +119,20 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
   readonly user: number;
 }): ManagedResource<Spec>[] {
   const perHost = (id: string, type: ResourceType, spec: (scope: RenderContext<Spec>, host: string) => object) => {
+    // The objects of two hosts differ only in the name of the host and in the expansion of a wildcard toleration.
+    const sharedDigest = cachedPerContext((scope: RenderContext<Spec>) =>
+      scope.sign(JSON.stringify([scope.cr.metadata.uid, spec(scope, ''), scope.lookup.query(allNodes) === undefined])),
+    );
+    const fingerprint = (scope: RenderContext<Spec>, host: string): string =>
+      scope.cr.spec.tolerations?.some(isWildcardToleration) === true
+        ? sharedDigest(scope) + JSON.stringify(guardTolerations(scope, host))
+        : sharedDigest(scope);
     const resourceFor = (hosts: ReadonlyMap<string, string>) => (instanceId: string, name: string) =>
       serverSideAppliedResource<Spec>({
         id: instanceId,
         suffix: `${guardId}-${name}`,
         type,
+        fingerprint: (scope) => fingerprint(scope, hosts.get(name) ?? name),
         desired: (scope, self) => ({
           object: { ...buildManagedObject(scope, self, instanceId), spec: spec(scope, hosts.get(name) ?? name) },
         }),
@@ -211,7 +236,6 @@ function guardPodSpec(scope: RenderContext<LibvirtSpec>, host: string, user: num
 }
 
 /** Returns a unique form of a node name that fits into a label value and has no dots. */
-function shortHostName(host: string): string {
-  if (/^[^.]{1,40}$/.test(host)) return host;
-  return `${host.slice(0, 31).replaceAll('.', '-')}-${unkeyedHash(host)}`;
-}
+const shortHostName = memoizeRecent(5000, (host) =>
+  /^[^.]{1,40}$/.test(host) ? host : `${host.slice(0, 31).replaceAll('.', '-')}-${unkeyedHash(host)}`,
+);

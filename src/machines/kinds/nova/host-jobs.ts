@@ -1,9 +1,10 @@
 import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
+import { unkeyedHash } from '../../engine/digest.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyApiRef, internalApiUrl } from '../../openstack/service/api.ts';
 import { databaseJobMutex } from '../../openstack/database/database.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
@@ -15,7 +16,11 @@ import { jobResource, getLiveJob } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from '../../openstack/service/service-container.ts';
 import { placementApiPort } from '../placement.ts';
+import { listReadyComputeHosts } from './compute-node.ts';
+import { listHostsWithGuard } from './drain-guard.ts';
 import { Annotation } from '../../openstack/operator.ts';
+
+export const nodeMaintenanceJobId = 'node-maintenance';
 
 /** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
 interface ComputeHostJobOptions<Spec> {
@@ -96,7 +101,7 @@ interface HostMappingState {
   readonly lastDeregistration: JobInputs | undefined;
 }
 
-function readHostMappingState<Spec>(scope: RenderContext<Spec>): HostMappingState {
+const readHostMappingState = cachedPerContext((scope: RenderContext<unknown>): HostMappingState => {
   const { checkpoint } = scope;
   const cell = getCellUuid(scope);
   const [discoveryInputs = {}, deregistrationInputs = {}] = [
@@ -112,13 +117,32 @@ function readHostMappingState<Spec>(scope: RenderContext<Spec>): HostMappingStat
     ? parseRetainedHosts(checkpoint.jobOutputs['deregister-hosts'])
     : new Map<string, string>();
   return {
-    mapped: isSameCell ? splitHostList(discoveryInputs['hosts']) : [],
+    mapped: isSameCell ? listMappedHosts(scope, discoveryInputs['hosts'] ?? '', deregistrationRequested) : [],
     deregistrationRequested,
     deregistered: isResultValid ? deregistrationRequested.filter((host) => !retained.has(host)) : [],
     retained,
     round: isSameCell ? Number(discoveryInputs['round'] ?? 0) : 0,
     lastDeregistration: isSameRound ? deregistrationInputs : undefined,
   };
+});
+
+/** The checkpoint stores only a digest of a longer list of mapped hosts, so that its size is bounded (ADR 85). */
+const maxHostListLength = 2048;
+const digestPrefix = 'hash:';
+
+const joinHostList = (hosts: readonly string[]): string => [...new Set(hosts)].sort().join(',');
+const digestHostList = (text: string): string => `${digestPrefix}${text.length}/${unkeyedHash(text)}`;
+
+/**
+ * Returns the hosts that the input `recorded` of the last discovery stands for. For a digest, they are derived from
+ * the cluster: a mapped host has a drain guard, unless it is drained, deregistered or was mapped a moment ago.
+ */
+function listMappedHosts(scope: RenderContext<unknown>, recorded: string, deregistering: readonly string[]): string[] {
+  if (!recorded.startsWith(digestPrefix)) return splitHostList(recorded);
+  const cordoned = splitHostList(scope.checkpoint.jobs[nodeMaintenanceJobId]?.['cordoned']);
+  const known = [...listHostsWithGuard(scope), ...cordoned, ...deregistering];
+  const withNewHosts = joinHostList([...known, ...listReadyComputeHosts(scope)]);
+  return splitHostList(digestHostList(withNewHosts) === recorded ? withNewHosts : joinHostList(known));
 }
 
 /**
@@ -135,8 +159,8 @@ export function splitHostList(text = ''): string[] {
   return text.split(',').filter((name) => name !== '');
 }
 
-function buildJobInputs(cell: string, hosts: readonly string[], round: number): JobInputs {
-  return { cell, hosts: [...new Set(hosts)].sort().join(','), ...(round === 0 ? {} : { round: String(round) }) };
+function buildJobInputs(cell: string, hosts: string, round: number): JobInputs {
+  return { cell, hosts, ...(round === 0 ? {} : { round: String(round) }) };
 }
 
 /**
@@ -145,13 +169,18 @@ function buildJobInputs(cell: string, hosts: readonly string[], round: number): 
  */
 function discoveryJobInputs<Spec>(scope: RenderContext<Spec>, desiredHosts: readonly string[]): JobInputs {
   const cell = getCellUuid(scope);
-  const { mapped, deregistrationRequested, deregistered, round } = readHostMappingState(scope);
-  if (desiredHosts.every((host) => mapped.includes(host) && !deregistrationRequested.includes(host)))
-    return buildJobInputs(cell, mapped, round);
-  const stillMapped = mapped.filter((host) => !deregistered.includes(host));
+  const { mapped, deregistrationRequested, round } = readHostMappingState(scope);
+  const mappedSet = new Set(mapped);
+  if (desiredHosts.every((host) => mappedSet.has(host) && !deregistrationRequested.includes(host))) {
+    const recorded = mapped.length === 0 ? undefined : scope.checkpoint.jobs['discover-hosts']?.['hosts'];
+    return buildJobInputs(cell, recorded ?? '', round);
+  }
+  const hosts = joinHostList([...listRegisteredHosts(scope), ...desiredHosts]);
+  // Hosts of the fake driver have no drain guards.
+  const isListed = hosts.length <= maxHostListLength || listReadyComputeHosts(scope).length === 0;
   return buildJobInputs(
     cell,
-    [...stillMapped, ...desiredHosts],
+    isListed ? hosts : digestHostList(hosts),
     deregistrationRequested.length === 0 ? round : round + 1,
   );
 }
@@ -168,8 +197,8 @@ function deregistrationJob<Spec>(
   discoveryJob: ManagedResource<Spec>,
 ): ManagedResource<Spec> {
   const removedHosts = (scope: RenderContext<Spec>): readonly string[] => {
-    const presentHosts = options.presentHosts(scope);
-    return readHostMappingState(scope).mapped.filter((host) => !presentHosts.includes(host));
+    const presentHosts = new Set(options.presentHosts(scope));
+    return readHostMappingState(scope).mapped.filter((host) => !presentHosts.has(host));
   };
   const baseJob = jobResource<Spec>({
     id: 'deregister-hosts',
@@ -182,7 +211,7 @@ function deregistrationJob<Spec>(
       const canRetry = lastDeregistration === undefined || retained.size > 0;
       const retry = canRetry ? scope.cr.metadata.annotations?.[Annotation.retry] : lastDeregistration['retry'];
       return {
-        ...buildJobInputs(getCellUuid(scope), removedHosts(scope), round),
+        ...buildJobInputs(getCellUuid(scope), joinHostList(removedHosts(scope)), round),
         ...(retry === undefined ? {} : { retry }),
       };
     },

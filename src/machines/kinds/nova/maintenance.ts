@@ -24,13 +24,11 @@ import { restoreLockModule } from '../../openstack/backup/restore-lock.ts';
 import { auditJobId } from '../../openstack/service/audit.ts';
 import { describeBlockedInstances, formatDrainReport, parseDrainReport } from './drain-report.ts';
 import { allNodes, isNodeCordoned } from './drain-tools.ts';
-import { listRegisteredHosts, splitHostList } from './host-jobs.ts';
+import { listRegisteredHosts, nodeMaintenanceJobId as jobId, splitHostList } from './host-jobs.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 import { Annotation } from '../../openstack/operator.ts';
 
 type Scope = RenderContext<LibvirtSpec>;
-
-const jobId = 'node-maintenance';
 
 /** The Python program of the maintenance Job. */
 export const nodeMaintenanceScript = withKeystoneClient(

@@ -1,5 +1,7 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import type { TlsSpec } from '../../tls/tls-spec.ts';
+import { memoizeByIdentity, memoizeRecent } from '../../../kube/memoize.ts';
+import type { KeyedDigestFn } from '../../engine/digest.ts';
 import { Builtin, type Secret } from '../../../kube/object.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
@@ -125,12 +127,22 @@ export function configSourceDigest<Spec>(
       spec.tls?.mode === undefined
         ? []
         : [callsApis && catalogCacheKey(spec), servesApi && secretDigest(scope, certificate)];
-    source = scope.digest(
-      JSON.stringify([...includedFiles.map(([name, text]) => [name, text.map(withDigest)]), ...tlsInputs]),
-    );
-    sourceDigests.set(cacheKey, source);
+    const inputs = [...includedFiles.map(([name, text]) => [name, text.map(withDigest)]), ...tlsInputs];
+    const last = lastDigestOf(scope.sign)([scope.namespace, scope.name, ...includedFiles.map(([name]) => name)].join());
+    if (!hasSameItems(last.inputs, inputs))
+      Object.assign(last, { inputs, digest: scope.digest(JSON.stringify(inputs)) });
+    sourceDigests.set(cacheKey, (source = last.digest));
   }
   return source;
+}
+
+/** Remembers the last inputs of each set of files. Comparing them is much cheaper than hashing the scripts again. */
+const lastDigestOf = memoizeByIdentity((_: KeyedDigestFn) => memoizeRecent(64, () => ({ inputs: {}, digest: '' })));
+
+/** Compares nested arrays of primitive values. */
+function hasSameItems(a: unknown, b: unknown): boolean {
+  if (!Array.isArray(a) || !Array.isArray(b)) return a === b;
+  return a.length === b.length && a.every((item, index) => hasSameItems(item, b[index]));
 }
 
 interface CachedConfig {

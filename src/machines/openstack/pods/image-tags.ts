@@ -86,6 +86,10 @@ export function explainMissingPin(image: string): string | undefined {
   );
 }
 
+const allBases = Object.entries(supportedReleases).flatMap(([since, { baseDistros = [] }]) =>
+  baseDistros.map((name) => ({ since, name })),
+);
+
 /**
  * Returns the part of Kolla's tag that follows the release. A base that Kolla has used, such as `debian-bookworm`,
  * stands for its family. Any other value is the suffix of a custom build, and is returned unchanged.
@@ -93,9 +97,7 @@ export function explainMissingPin(image: string): string | undefined {
 function resolveDistro(distro: string, release: string): string {
   const base = distro.replace(/-aarch64$/, '');
   const [family] = base.split('-');
-  const bases = Object.entries(supportedReleases).flatMap(([since, { baseDistros = [] }]) =>
-    baseDistros.filter((name) => name.startsWith(`${family}-`)).map((name) => ({ since, name })),
-  );
+  const bases = allBases.filter(({ name }) => name.startsWith(`${family}-`));
   if (base !== family && !bases.some(({ name }) => name === base)) return distro;
   const current = bases.findLast(({ since }) => since <= release) ?? bases[0];
   return distro.replace(base, current?.name ?? base);

@@ -12,7 +12,7 @@ import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { isProvisioned, isSameInputValue } from '../../engine/checkpoint.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
-import type { RenderContext, CachedPod, Cached } from '../../engine/render-context.ts';
+import { cachedPerContext, type RenderContext, type CachedPod, type Cached } from '../../engine/render-context.ts';
 import {
   serverSideAppliedResource,
   isLastApplied,
@@ -145,7 +145,8 @@ export function workloadResource<Spec, T extends Workload>(
     const { containers, initContainers = [] } = options.pod(scope);
     return [...containers, ...initContainers].flatMap(({ image }) => image ?? []);
   };
-  const resource = { ...applied, desiredImage: options.image, podImages };
+  // Workflow guards and holds also observe a workload.
+  const resource = { ...applied, observe: cachedPerContext(applied.observe), desiredImage: options.image, podImages };
   if (options.isAuxiliary === true || type === Builtin.DaemonSet) return resource;
   return {
     ...resource,
