@@ -53,7 +53,9 @@ export async function signIn(page: Page, user: string, password: string, domain 
 export async function submitPassword(page: Page, user: string, password: string, domain = 'Default'): Promise<void> {
   await page.locator('#id_username').fill(user);
   await page.locator('#id_password').fill(password);
-  await page.locator('#id_domain').fill(domain);
+  // With `signInDomains`, the field is a list.
+  const domains = page.locator('select#id_domain');
+  await ((await domains.count()) > 0 ? domains.selectOption(domain) : page.locator('#id_domain').fill(domain));
   await page.locator('#loginBtn').click();
   await waitForSession(page);
 }

@@ -47,7 +47,7 @@ async function prepareSite(): Promise<object> {
     ...(await prepareServiceSettings()),
     neutron: { providerNetworks: [{ name: 'physnet1' }] },
     keystone: keystoneWithFastHashes,
-    designate: {},
+    designate: { componentReplicas: { dns: 2 } },
     octavia: {},
     nova: { virtType: 'qemu', rbd: {}, vendorData },
     horizon: {

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { promisify } from 'node:util';
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { findFirstDifference } from '../../../src/kube/difference.ts';
 import { conditionOf, isReady } from '../../support/test-cluster.ts';
 import { openPage, submitPassword } from '../services/browser.ts';
@@ -9,6 +9,7 @@ import { getRunningContainerId } from '../support/cluster.ts';
 import { freezeContainer, thawContainer } from '../support/containers.ts';
 import { patchControlPlaneSpec } from '../support/control-plane.ts';
 import { killComponentPods, listComponentPods } from '../support/disruption.ts';
+import { beforeFirstTest } from '../support/fixture.ts';
 import type { OpenStackResource } from '../support/gateway.ts';
 import { getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
 import { controlPlaneName, controlPlaneNamespace as namespace } from '../support/minimal-control-plane.ts';
@@ -67,15 +68,13 @@ export function describeDns(getCloud: () => SiteCloud): void {
       return `${zonePath}/recordsets/${(await getCloud().member.json('POST', `${zonePath}/recordsets`, record)).id}`;
     }
 
-    beforeEach(async () => {
-      if (zonePath !== '') return;
+    beforeFirstTest(async () => {
       runClusterScript('deps.sh', 'dns');
-      await configureDesignate({ componentReplicas: { dns: 2 } });
       const { member } = getCloud();
       const { id } = await member.json('POST', 'dns/v2/zones', { name: zoneName, email: 'hostmaster@example.org' });
       zonePath = `dns/v2/zones/${id}`;
       await member.waitForStatus(zonePath, 'ACTIVE');
-    }, 1_500_000);
+    });
 
     it('resolves the name and the address of a floating IP, also after all Pods are replaced', async () => {
       const cloud = getCloud();
@@ -152,6 +151,15 @@ export function describeDns(getCloud: () => SiteCloud): void {
       await member.request('DELETE', path);
       await member.waitForDeletion(path);
       expect(await dig(zone.name, 'SOA')).toContain('status: REFUSED');
+    });
+
+    it('refuses to share a zone with a project that does not exist', async () => {
+      const share = { target_project_id: '0'.repeat(32) };
+      const { admin } = getCloud();
+      const zone = { name: `shared.${zoneName.slice(2)}`, email: 'hostmaster@example.org' };
+      const path = `dns/v2/zones/${(await admin.json('POST', 'dns/v2/zones', zone)).id}`;
+      await expect(admin.json('POST', `${path}/shares`, share)).rejects.toThrow('invalid_project');
+      await admin.request('DELETE', path);
     });
 
     it('lists the zones of a member in Horizon', async () => {

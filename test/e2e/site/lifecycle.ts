@@ -83,11 +83,11 @@ export function describeLifecycle(getCloud: () => SiteCloud): void {
       await publish('upgraded');
     });
 
-    it('is served after a restore, unlike a site that is newer than the backup', async () => {
+    it('is served after a restore, unlike a site that is newer than the backup', { timeout: 3_600_000 }, async () => {
       const { admin, member } = getCloud();
       const { backupID } = JSON.parse(await runPlugin('backup', '-o', 'json')) as { backupID: string };
       const later = await publish('later');
-      await runPlugin('restore', '--yes', backupID);
+      expect(await runPlugin('restore', '--yes', '--timeout=45m', backupID)).toContain('Restored backup');
       await Promise.all([admin.logInAgain(), member.logInAgain()]);
       await waitForStableReady(300);
       await waitUntilServed(site);

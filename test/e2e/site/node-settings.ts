@@ -126,7 +126,7 @@ export function describeNodeSettings(getCloud: () => SiteCloud): void {
       const get = (path: string, result: string) =>
         page.evaluate(`fetch('${path}', { headers: { 'X-Requested-With': 'XMLHttpRequest' } }).then(${result})`);
 
-      await page.goto(`${dashboardUrl}/auth/login/?next=/settings/user/`);
+      await page.goto(`${dashboardUrl}/auth/login/?next=/settings/`);
       expect(await page.title()).toBe(`Login - ${testBranding.siteName}`);
       expect(await sizeOf('.splash-logo')).toEqual([240, 80]);
       const favicon = (await page.locator('link[rel="shortcut icon"]').getAttribute('href')) ?? '';

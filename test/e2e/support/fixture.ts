@@ -1,7 +1,10 @@
 import { beforeEach } from 'vitest';
 import { dumpClusterState } from './dump.ts';
-import { startNode } from './node.ts';
+import { shouldKeepNode, startNode } from './node.ts';
 import { allTestedReleases } from './releases.ts';
+
+/** Counts the clusters that `useDeploymentFixture` has replaced. */
+let replacements = 0;
 
 /**
  * Shares an expensive deployment between the tests of a file. Call it once, at the top level of the file.
@@ -19,6 +22,7 @@ export function useDeploymentFixture(namespaces: readonly string[], deploy: () =
   beforeEach(async ({ onTestFailed }) => {
     if (isDeployed && isDiscarded) {
       startNode(allTestedReleases);
+      replacements++;
       [deployment, isDeployed, isDiscarded] = [undefined, false, false];
     }
     deployment ??= deploy().catch(async (error: unknown) => {
@@ -28,14 +32,14 @@ export function useDeploymentFixture(namespaces: readonly string[], deploy: () =
     await deployment;
     isDeployed = true;
     onTestFailed(async () => {
-      isDiscarded = true;
+      isDiscarded = !shouldKeepNode;
       await printState();
     }, 120_000);
   });
 }
 
-/** Replaces `beforeAll`, which would run before `useDeploymentFixture` has deployed the cloud. */
+/** Runs `setUp` once for each cluster of `useDeploymentFixture`. `beforeAll` would run before the deployment. */
 export function beforeFirstTest(setUp: () => Promise<void>): void {
-  let result: Promise<void> | undefined;
-  beforeEach(() => (result ??= setUp()));
+  const results: Promise<void>[] = [];
+  beforeEach(() => (results[replacements] ??= setUp()));
 }

@@ -7,6 +7,7 @@ import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { middlewareSections } from '../../openstack/config/component-config.ts';
 import type { IniSections } from '../../openstack/config/secret-encodings.ts';
+import { apiCallTimeoutOptions } from '../../openstack/config/timeouts.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database/database.ts';
 import { patchScript } from '../../openstack/patches/load.ts';
 import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
@@ -54,6 +55,7 @@ function designateSections(scope: Scope): IniSections {
   const process = { workers: 1 };
   return {
     DEFAULT: { state_path: '/tmp', control_exchange: 'designate' },
+    'service:api': { allow_empty_secrets_for_tsig: false },
     'service:central': process,
     'service:producer': process,
     // mdns transfers every zone to any client, so it listens only for the BIND of its own Pod.
@@ -61,6 +63,8 @@ function designateSections(scope: Scope): IniSections {
     // Poll more often than by default, but for equally long.
     'service:worker': { ...process, poll_delay: 2, poll_retry_interval: 3, poll_max_retries: 50 },
     'network_api:neutron': { endpoint_type: 'internalURL', ...(cafile && { ca_certificates_file: cafile }) },
+    // The API looks up the project with which a zone is shared.
+    keystone: { valid_interfaces: 'internal', ...apiCAFileOption(scope), ...apiCallTimeoutOptions(scope, 15) },
     // Send no heartbeats. Each replaced Pod would leave a service record that stays UP.
     heartbeat_emitter: { emitter_type: 'noop', heartbeat_interval: 86_400 },
   };

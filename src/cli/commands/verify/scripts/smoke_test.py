@@ -461,7 +461,7 @@ def delete_container(cloud: Any, container: Any) -> None:
 
 def check_zone() -> str:
     """Designate reports a record as ACTIVE only after the DNS servers serve it."""
-    zone = {"name": f"{name}.{PROJECT_TAG}.test.", "email": "hostmaster@example.org", "description": name}
+    zone = {"name": f"{name}.{PROJECT_TAG}.invalid.", "email": "hostmaster@example.org", "description": name}
     response = call_api(member, "dns", "POST", "/v2/zones", json=zone, raise_exc=False)
     if response.status_code == 400 and response.json()["type"] == "invalid_zone_name":
         return f"Skipped, because Designate does not allow the zone {zone['name']}"

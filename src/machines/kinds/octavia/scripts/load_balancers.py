@@ -69,6 +69,8 @@ class Repairer:
     def __init__(self) -> None:
         self.driver = OvnProviderDriver()
         self.helper = self.driver._ovn_helper
+        # Stop the request thread of the helper. It is unused, and would keep this object in memory.
+        self.helper.shutdown()
         self.neutron = clients.get_neutron_client()
         self.final_status: dict[str, str] = {}
         self.has_errors = False
