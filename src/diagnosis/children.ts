@@ -115,3 +115,8 @@ function summarizeReplicas({ spec }: Deployment | StatefulSet, adjective: string
 function summarizeDaemonSet({ numberReady = 0, desiredNumberScheduled: desired = 0 } = {}): HealthAndMessage {
   return [numberReady >= desired ? 'done' : 'active', `${numberReady} of ${desired} Pods ready`];
 }
+
+/** Replaces the node in the name of a per-node object with `*`. Returns other names unchanged. */
+export function withoutNodeName(name: string): string {
+  return name.replace(/-drain-guard-.+/, '-drain-guard-*');
+}

@@ -1,5 +1,6 @@
 /** The wording and the order of a plan. The terminal, Markdown and the web UI all render these sections. */
 import { formatDuration } from '../diagnosis/duration.ts';
+import { withoutNodeName } from '../diagnosis/children.ts';
 import type { Finding, Plan } from './schema.ts';
 
 export type PlanSection = { readonly title: string } & (
@@ -76,12 +77,14 @@ export function listPlanSections(plan: Plan): PlanSection[] {
     table(
       'Workloads',
       ['Action', 'Workload', 'Pods', 'Reason'],
-      plan.workloads.map(({ action, object, pods, message }) => [action, object, String(pods), message]),
+      collapsePerNodeRows(
+        plan.workloads.map(({ action, object, pods, message }) => [action, object, String(pods), message]),
+      ),
     ),
     table(
       'Other objects',
       ['Action', 'Object'],
-      plan.otherObjects.map(({ action, object }) => [action, object]),
+      collapsePerNodeRows(plan.otherObjects.map(({ action, object }) => [action, object])),
     ),
     table(
       'States',
@@ -93,6 +96,18 @@ export function listPlanSections(plan: Plan): PlanSection[] {
     list('Assumptions', plan.result === 'NoChange' ? [] : plan.assumptions),
   ];
   return sections.filter(({ rows }) => rows.length > 0);
+}
+
+/** Merges the rows of drain guards that differ only in their node. The second column names the object. */
+function collapsePerNodeRows(rows: readonly string[][]): string[][] {
+  const generalize = (row: string[]) => row.with(1, withoutNodeName(row[1] ?? ''));
+  const groups = Map.groupBy(rows, (row) => generalize(row).join('\n'));
+  return rows.flatMap((row) => {
+    const general = generalize(row);
+    const group = groups.get(general.join('\n')) ?? [];
+    if (group.length <= 5) return [row];
+    return row === group[0] ? [general.with(1, `${general[1]} (on each of ${group.length} nodes)`)] : [];
+  });
 }
 
 function formatChange({ object, action, fields }: Plan['changes'][number]): string[] {

@@ -134,6 +134,12 @@ describe('the Job that deregisters Nova compute services', () => {
     expect(remainingHosts()).toEqual(['one', 'two.example']);
   });
 
+  it('fails instead of omitting hosts with instances from a report that is too long', async () => {
+    const hosts = Array.from({ length: 20 }, (_, index) => `${index}`.padStart(200, 'h'));
+    services = hosts.map((host) => ({ id: host, host, states: ['down'], hasServers: true }));
+    expect(await runDeregisterJob(...hosts)).toMatchObject({ code: 1, terminationMessage: '' });
+  });
+
   it('fails when the state of a service is unknown', async () => {
     services = [{ id: '1', host: 'compute-1', states: ['unknown'] }];
     const { code, stderr } = await runDeregisterJob('compute-1');

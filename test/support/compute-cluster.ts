@@ -50,6 +50,7 @@ export async function startComputeCluster(spec: object = {}, nodeNames = compute
   return {
     ...cluster,
     controlPlane,
+    getView: () => operator.view,
     waitFor,
     patch,
     podsOf,

@@ -7,7 +7,7 @@ import type { ReconcileEvaluation } from './evaluate.ts';
 import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
 import type { PlannedAction } from './actions.ts';
 
-/** Fewer than the connections of the API client, so that a Lease renewal never waits behind thousands of writes. */
+/** All requests share one connection pool. A Lease renewal must not wait behind thousands of writes. */
 const maxConcurrentActions = 24;
 /** The most Normal Events for the actions of one pass. A change can update an object for each of a thousand nodes. */
 const maxNormalEvents = 50;

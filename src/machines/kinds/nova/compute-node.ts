@@ -4,8 +4,6 @@ import { configSourceDigest } from '../../openstack/config/config-secret.ts';
 import { caFilesByMountPath } from '../../tls/server-tls.ts';
 import { qemuVncCertificate, type VncConsoleSpec } from './consoles.ts';
 import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '../../openstack/pods/kolla-pod.ts';
-import { nodesWithReadyPods, listComponentPods } from '../../resources/pods/pods.ts';
-import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 import { privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import { getNodeGroup, defaultGroupName, nodeGroupDaemonSets } from '../../openstack/nodes/node-groups.ts';
@@ -16,9 +14,10 @@ import { computeLauncher } from './compute-launcher.ts';
 import { computeGracePeriodSeconds, shutdownEnv } from './shutdown.ts';
 import { computeNodeSelector, hypervisorInitContainers, hypervisorMounts, sshClientConfig } from './libvirt.ts';
 import { migrationAddressWrapper } from './migration-network.ts';
-import { computeConfigKey, computeNodeId, type ComputeGroupsSpec } from './node-groups.ts';
+import { computeConfigKey, type ComputeGroupsSpec } from './node-groups.ts';
 import { novaCeph, type StorageSpec } from './storage.ts';
 import { vendorDataConfig, type VendorDataSpec } from './vendor-data.ts';
+import { computeNodeId } from './compute-hosts.ts';
 
 /** The fields of the Nova spec that the compute nodes depend on. */
 export interface ComputeNodeSpec extends StorageSpec, VncConsoleSpec, ComputeGroupsSpec, PolicySpec, VendorDataSpec {}
@@ -78,18 +77,6 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
         }),
     }),
   });
-}
-
-/** Returns the reachable nodes whose compute Pod is ready. Nova uses the node name as the host name. */
-export function listReadyComputeHosts<Spec>(scope: RenderContext<Spec>): string[] {
-  return nodesWithReadyPods(listComponentPods(scope, computeNodeId).filter((pod) => !isPodNodeDown(scope, pod)));
-}
-
-/** Returns the nodes that have a compute Pod in any state. */
-export function listNodesWithComputePod<Spec>(scope: RenderContext<Spec>): string[] {
-  return listComponentPods(scope, computeNodeId).flatMap((pod) =>
-    typeof pod['nodeName'] === 'string' ? pod['nodeName'] : [],
-  );
 }
 
 function novaComputeContainer(

@@ -16,9 +16,9 @@ import { jobResource, getLiveJob } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from '../../openstack/service/service-container.ts';
 import { placementApiPort } from '../placement.ts';
-import { listReadyComputeHosts } from './compute-node.ts';
 import { listHostsWithGuard } from './drain-guard.ts';
 import { Annotation } from '../../openstack/operator.ts';
+import { listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
 
 export const nodeMaintenanceJobId = 'node-maintenance';
 
@@ -141,8 +141,10 @@ function listMappedHosts(scope: RenderContext<unknown>, recorded: string, deregi
   if (!recorded.startsWith(digestPrefix)) return splitHostList(recorded);
   const cordoned = splitHostList(scope.checkpoint.jobs[nodeMaintenanceJobId]?.['cordoned']);
   const known = [...listHostsWithGuard(scope), ...cordoned, ...deregistering];
-  const withNewHosts = joinHostList([...known, ...listReadyComputeHosts(scope)]);
-  return splitHostList(digestHostList(withNewHosts) === recorded ? withNewHosts : joinHostList(known));
+  const candidates = [listReadyComputeHosts, listNodesWithComputePod].map((list) =>
+    joinHostList([...known, ...list(scope)]),
+  );
+  return splitHostList(candidates.find((hosts) => digestHostList(hosts) === recorded) ?? joinHostList(known));
 }
 
 /**
@@ -237,8 +239,9 @@ function deregistrationJob<Spec>(
     const live = getLiveJob(scope, baseJob.id);
     const runningJobHosts = parseJobInputs(live?.metadata.annotations?.[Annotation.key])?.['hosts'];
     const { deregistrationRequested, lastDeregistration } = readHostMappingState(scope);
+    const presentHosts = new Set(options.presentHosts(scope));
     const returnedHost = [...deregistrationRequested, ...splitHostList(runningJobHosts)].find((host) =>
-      options.presentHosts(scope).includes(host),
+      presentHosts.has(host),
     );
     if (returnedHost !== undefined) {
       const invalidation =

@@ -38,13 +38,7 @@ import { perReplicaVolumes } from '../../resources/data/volume.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { novaAudit } from './audit.ts';
 import { novaBrokerAccess } from './broker-access.ts';
-import {
-  computeNodeDaemonSet,
-  computePolicyMounts,
-  listNodesWithComputePod,
-  listReadyComputeHosts,
-  withComputePolicyDigest,
-} from './compute-node.ts';
+import { computeNodeDaemonSet, computePolicyMounts, withComputePolicyDigest } from './compute-node.ts';
 import {
   cell0DatabaseName,
   novaApiPorts,
@@ -71,7 +65,7 @@ import { shutdownEnv } from './shutdown.ts';
 import { nodeMaintenance, nodeMaintenanceResources } from './maintenance.ts';
 import { migrationCARollovers, migrationSecrets } from './migration-credentials.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
-import { availabilityZonesJob, computeNodeId } from './node-groups.ts';
+import { availabilityZonesJob } from './node-groups.ts';
 import { novaControlComponents } from './option-readers.ts';
 import { novaRestrictedOptions } from './restricted-options.ts';
 import { novaFields, novaStatusFields, novaValidationRules } from './spec.ts';
@@ -90,6 +84,7 @@ import {
 import { vendorDataConfig } from './vendor-data.ts';
 import { dependencyServers } from '../../openstack/pods/server-addresses.ts';
 import { replicasOfComponent } from '../../openstack/service/component-replicas.ts';
+import { computeNodeId, listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
 
 type Spec = ServiceSpec<typeof novaFields>;
 

@@ -12,7 +12,6 @@ import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts'
 import { deleteJobForRerun } from '../../resources/jobs/job-failure.ts';
 import { getLiveJob, jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { listReadyComputeHosts } from './compute-node.ts';
 import {
   drainGuards,
   findUnguardedHosts,
@@ -27,6 +26,7 @@ import { allNodes, isNodeCordoned } from './drain-tools.ts';
 import { listRegisteredHosts, nodeMaintenanceJobId as jobId, splitHostList } from './host-jobs.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 import { Annotation } from '../../openstack/operator.ts';
+import { listReadyComputeHosts } from './compute-hosts.ts';
 
 type Scope = RenderContext<LibvirtSpec>;
 

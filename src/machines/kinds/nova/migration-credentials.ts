@@ -9,7 +9,7 @@ import { generatedSecret } from '../../resources/data/secret.ts';
 import { certificateWithDedicatedCA } from '../../tls/internal-certificate.ts';
 import { CertificateSecretID, maxCertificateAddresses } from '../../tls/certificate-secrets.ts';
 import { migrationAddressOf } from './migration-network.ts';
-import { computeNodeId } from './node-groups.ts';
+import { computeNodeId } from './compute-hosts.ts';
 
 interface HypervisorSpec {
   readonly virtType: string;

@@ -4,8 +4,8 @@ import { managedResourceName, type RenderContext, type ResolvedDependency } from
 import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
 import type { UnusableNodes } from '../../openstack/nodes/node-availability.ts';
 import { metadataAgentId } from '../neutron/metadata-agent.ts';
-import { listReadyComputeHosts } from './compute-node.ts';
 import { API_GROUP } from '../../openstack/operator.ts';
+import { listReadyComputeHosts } from './compute-hosts.ts';
 
 /**
  * Returns the ready compute hosts that are not also network nodes. Neutron cannot bind a port on such a host.

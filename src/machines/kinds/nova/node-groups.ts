@@ -28,9 +28,7 @@ import { parseRetainedHosts, placementApiUrl } from './host-jobs.ts';
 import { migrationCIDRField } from './migration-network.ts';
 import { nodeGroupRestrictedOptions } from './restricted-options.ts';
 import { Annotation } from '../../openstack/operator.ts';
-
-/** The component name of the nova-compute Pods on real hypervisors. */
-export const computeNodeId = 'compute-node';
+import { computeNodeId } from './compute-hosts.ts';
 
 export const computeExtraConfigField = extraConfigList(['nova.conf'], 16, [
   nodeGroupRestrictedOptions,

@@ -64,6 +64,13 @@ describe('Nova with too many compute hosts to list in its checkpoint', () => {
     expect(getJob('discover-hosts')?.metadata.uid).not.toBe(discovery);
   });
 
+  it('recreates the deleted guard of an unreachable host', async () => {
+    cloud.loseNode(first);
+    await cloud.waitFor(() => 'unreachable' in recordAt(nova(), 'status', 'nodes'));
+    await cloud.admin.delete(Builtin.Deployment, refOf(getGuard(first)!));
+    await cloud.waitFor(() => getGuard(first) !== undefined);
+  });
+
   it('repairs a deleted and an edited guard, and updates all guards after a change of the spec', async () => {
     await cloud.admin.delete(Builtin.Deployment, refOf(getGuard(first)!));
     await cloud.admin.mergePatch(Builtin.Deployment, refOf(getGuard(second)!), { spec: { replicas: 1 } });

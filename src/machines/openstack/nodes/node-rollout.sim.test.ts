@@ -153,11 +153,15 @@ describe('a rollout with maxUnavailable 100%', () => {
     await cloud.waitFor(() => listServing(compute).length === 4 && isReady(nova()));
   });
 
-  it('is not blocked by a node that was already broken', async () => {
+  it.each([false, true])('passes a node that was already broken (stuck at the default limit: %s)', async (isStuck) => {
     cloud = await startComputeCluster();
     cloud.breakCompute('n4');
     await cloud.waitFor(() => !isReady(nova()));
     const before = generationOf(compute);
+    if (isStuck) {
+      await cloud.change({ nova: debug });
+      await cloud.clock.advance(120_000);
+    }
     await cloud.change({ nova: { ...debug, nodeRollout } });
     await cloud.waitFor(() => generationOf(compute) !== before && cloud.updatedNodes(compute).length === 3);
   });

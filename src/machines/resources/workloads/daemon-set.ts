@@ -33,7 +33,7 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
     });
   const withBudget = (budget: (scope: RenderContext<Spec>) => number | string | undefined) =>
     workloadResource(
-      { ...options, pod: (scope) => withLostNodeTolerations(options.pod(scope)) },
+      { ...options, pod: (scope) => withLostNodeTolerations(options.pod(scope)), extraAnnotations: describeLimit },
       Builtin.DaemonSet,
       (live, _, scope) => {
         const pods = getDaemonSetPods(scope, options.id, live);
@@ -65,6 +65,12 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
   };
 }
 
+/** Records the user's limit on the DaemonSet. A new limit is then a change, so it allows another canary. */
+function describeLimit<Spec>({ cr, operator }: RenderContext<Spec>): Record<string, string> | undefined {
+  const limit = (cr.spec as DaemonSpec).nodeRollout?.maxUnavailable;
+  return limit === undefined ? undefined : { [`${operator.group}/max-unavailable`]: String(limit) };
+}
+
 function listOwnPods<Spec>(scope: RenderContext<Spec>, { id, podLabels = {} }: DaemonSetOptions<Spec>) {
   return listWorkloadPods(scope, id, { spec: { selector: { matchLabels: podLabels } } });
 }
@@ -77,7 +83,7 @@ export function getDaemonSetPods<Spec>(
 ): DaemonSetPods {
   const pods = listWorkloadPods(scope, id, live);
   const unreachable = pods.filter((pod) => isPodNodeDown(scope, pod));
-  const reachable = pods.filter((pod) => !unreachable.includes(pod));
+  const reachable = pods.filter((pod) => !isPodNodeDown(scope, pod));
   const { desiredNumberScheduled = 0 } = live?.status ?? {};
   // Also count the nodes that have a Pod. `desiredNumberScheduled` omits a node with an untolerated NoSchedule taint,
   // although the Pod remains there.

@@ -59,6 +59,8 @@ export interface WorkloadOptions<Spec> {
   readonly config?: (scope: RenderContext<Spec>, pod: V1PodSpec) => string | undefined;
   /** Labels that extend or override the standard labels of the Pods and of the selector. */
   readonly podLabels?: Readonly<Record<string, string>>;
+  /** Annotations of the workload itself, which restart no Pod. */
+  readonly extraAnnotations?: (scope: RenderContext<Spec>) => DesiredObject['extraAnnotations'];
   /** Set if the custom resource stays available while this workload is down. */
   readonly isAuxiliary?: true;
 }
@@ -130,7 +132,10 @@ export function workloadResource<Spec, T extends Workload>(
     ...(options.suffix === undefined ? {} : { suffix: options.suffix }),
     type,
     desired: (scope, self) =>
-      options.blockedBy?.(scope) ?? { object: buildWorkloadManifest(scope, self, options, spec(scope)) },
+      options.blockedBy?.(scope) ?? {
+        object: buildWorkloadManifest(scope, self, options, spec(scope)),
+        extraAnnotations: options.extraAnnotations?.(scope),
+      },
     assessHealth: (scope, live, desired) => {
       const isUnchanged = isLastApplied(scope.operator, live, desired);
       return {

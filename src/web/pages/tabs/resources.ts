@@ -17,12 +17,19 @@ import { buildObjectTree } from '../../object-tree.ts';
 import { findDefaultLog } from './logs.ts';
 import type { ResourceTabContext } from './tab.ts';
 
+/** Nova has six objects for each compute node. */
+const maxSiblings = 10;
+
 /** Renders the tree of objects that a resource owns as a table. */
 export async function renderResourcesTab(tab: ResourceTabContext): Promise<Html> {
   const { context, authorizer, cr, summary } = tab;
   const { view } = context;
   const { namespace } = summary;
-  const { rows: objects, hidden } = await buildObjectTree(tab);
+  const {
+    rows: objects,
+    hidden,
+    omitted,
+  } = await buildObjectTree(tab, tab.query['all'] === undefined ? maxSiblings : Infinity);
   const rows = objects.map(({ object, depth, kind, name, health, message = '' }) => {
     const definition = view.kinds.find(({ declaration }) => declaration.kind === kind);
     return [
@@ -40,6 +47,7 @@ export async function renderResourcesTab(tab: ResourceTabContext): Promise<Html>
   });
   return html`<div class="card">
     ${hidden.length > 0 && html`<p class="callout">${renderIcon('lock')} These kinds are hidden because you do not have permission to list them in namespace ${namespace}: ${hidden.join(', ')}.</p>`}
+    ${omitted > 0 && html`<p class="callout">Long lists are shortened, with unhealthy objects first. <a href="${withQuery(tab.href, { all: 'true' })}">Show ${omitted} more</a></p>`}
     ${
       rows.length === 0
         ? renderEmptyState('inbox', 'No objects to show', 'This resource does not own any object that you may list.')

@@ -98,10 +98,12 @@ for host in sorted(set(os.environ["HOSTS"].split()) - retained.keys()):
 if errors:
     sys.exit("\n".join(errors))
 
-message = ""
-for host, reason in retained.items():
-    # Kubernetes truncates a termination message to 4096 bytes.
-    if len(message) < 3800:
-        message += f",{host}={reason}"
+message = ",".join(f"{host}={reason}" for host, reason in retained.items())
+# Kubernetes truncates a termination message to 4096 bytes. An omitted host would count as deregistered.
+if len(message) > 4000:
+    sys.exit(
+        f"Cannot deregister {len(retained)} removed compute hosts, because they have instances or are still up. "
+        "Add them to the cloud again, or evacuate their instances, and then retry this Job"
+    )
 with open("/dev/termination-log", "w", encoding="utf-8") as file:
-    file.write(message[1:] or "none")
+    file.write(message or "none")
