@@ -7,6 +7,9 @@ logs=${CI_LOG_DIR:-$(mktemp -d)}
 mkdir -p "$logs"
 : >"$logs/steps"
 export NO_COLOR=1 CI=${CI:-true}
+# Hundreds of processes run the same TypeScript files. With this cache, Node.js strips and compiles each file once.
+NODE_COMPILE_CACHE=$(mktemp -d)
+export NODE_COMPILE_CACHE
 commit=$(git describe --always --dirty --exclude='*' 2>/dev/null)
 
 launcher=()
@@ -59,6 +62,7 @@ finish() {
     total_passed=$((total_passed + passed)) total_failed=$((total_failed + failed))
   done <"$logs/steps"
   printf '%-24s %8s\nLogs: %s\n' 'total (steps overlap)' $SECONDS "$logs"
+  rm -rf "$NODE_COMPILE_CACHE"
   # scripts/test-results.ts reads this file.
   echo "$commit $TEST_TIER $TEST_SEED $(date +%F) $(nproc) $SECONDS" >"$logs/summary"
   echo "$total_passed passed, $total_failed failed"

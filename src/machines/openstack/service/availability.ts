@@ -54,5 +54,5 @@ export function apiCpuRequest<Spec>(
 /** Returns the spec of a custom resource of any kind, or an empty object if the resource does not exist. */
 export function specFields(object: KubeObject | undefined): Readonly<Record<string, unknown>> {
   const resource: StoredResource | undefined = object;
-  return (resource?.spec ?? {}) as Record<string, unknown>;
+  return { ...resource?.spec };
 }
