@@ -65,6 +65,7 @@ export default defineConfig({
         collapsed: false,
         items: [
           page('Prerequisites and supported versions', '/installation/prerequisites'),
+          page('Size a cloud', '/installation/sizing'),
           page('Run preflight checks', '/installation/preflight'),
           page('Install with Helm or Kustomize', '/installation/install'),
           page('Plan a change', '/operate/plan'),

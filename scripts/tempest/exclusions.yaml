@@ -51,3 +51,11 @@
 - reason: The operator disables the heartbeats of Designate, because a killed process would stay UP.
   tests:
     - test_service_statuses\.ServiceStatusAdmin\.
+
+- reason: The test expects an administrator to see no zone, but Designate shows the catalog zone to every administrator.
+  tests:
+    - test_zones\.ZonesTest\.test_list_zones\[
+
+- reason: The OVN provider of Octavia reports ACTIVE before it has removed the old members of a batch update.
+  tests:
+    - octavia_tempest_plugin\..*_member_batch_update

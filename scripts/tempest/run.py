@@ -47,7 +47,7 @@ PLUGINS = {
         catalog_type="dns",
         tests=r"^designate_tempest_plugin\.tests\.api\.v2\.",
         config=lambda interface: {
-            "dns": {"endpoint_type": interface, "build_timeout": 120},
+            "dns": {"endpoint_type": interface, "build_interval": 3},
             "dns_feature_enabled": dict.fromkeys(
                 ["api_v2_root_recordsets", "api_v2_quotas", "enforce_new_defaults"], True
             ),
@@ -60,6 +60,8 @@ PLUGINS = {
             "load_balancer": {
                 "endpoint_type": interface,
                 "provider": "ovn",
+                # Otherwise, the member tests add IPv6 members to an IPv4 load balancer, and are skipped.
+                "test_with_ipv6": False,
                 "enabled_provider_drivers": "ovn:OVN",
                 # The provider completes a change within seconds. The defaults suit virtual machines.
                 **dict.fromkeys(["build_interval", "check_interval", "lb_build_interval"], 0.5),
@@ -196,6 +198,8 @@ def build_config(cloud: Cloud, fixtures: Fixtures, args: argparse.Namespace) -> 
             "admin_username": auth["username"],
             "admin_project_name": auth["project_name"],
             "admin_domain_name": auth.get("user_domain_name", "Default"),
+            # The plugins create the networks that they use.
+            "create_isolated_networks": args.set not in PLUGINS,
         },
         "identity": {
             "uri_v3": auth["auth_url"].removesuffix("/").removesuffix("/v3") + "/v3",

@@ -82,6 +82,7 @@ async function enqueuedBy(
     inNamespace: (requestedType: unknown) => (requestedType === type('Glance') ? [glance] : []),
     get: (_: unknown, { name }: ObjectRef) => cached.find(({ metadata }) => metadata.name === name),
     listByComponent: () => cached,
+    countByOwner: () => cached.length,
   } as unknown as Caches;
   const context = {} as ReconcileContext;
   const waitUntilCacheTrusted = async (): Promise<boolean> => true;
@@ -284,6 +285,12 @@ describe('A change to a managed resource', () => {
     ]);
     expect(await enqueuedBy(Builtin.Pod, { old: newPod, origin: 'watch' })).toEqual([[keystoneKey], []]);
   });
+});
+
+it('collects the events for a resource with 100 Pods, unless the resource itself changes', async () => {
+  const pods = Array.from({ length: 100 }, () => ({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'pod' } }));
+  const change = { old: keystone({}), new: keystone({ ready: true }), origin: 'watch' } as const;
+  expect(await enqueuedBy(type('Keystone'), change, ...pods)).toEqual([[keystoneKey], dependentKeys]);
 });
 
 describe('a worker', () => {

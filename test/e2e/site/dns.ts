@@ -171,7 +171,8 @@ export function describeDns(getCloud: () => SiteCloud): void {
     });
 
     it('passes the API tests of designate-tempest-plugin', { timeout: 3_600_000 }, async () => {
-      const { passed, failed } = await runTempest(namespace, 'designate');
+      // Most of these tests wait for the periodic tasks of Designate.
+      const { passed, failed } = await runTempest(namespace, 'designate', '--concurrency', '8');
       expect(failed).toEqual([]);
       expect(passed.length).toBeGreaterThan(200);
     });

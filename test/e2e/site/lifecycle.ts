@@ -49,8 +49,8 @@ export function describeLifecycle(getCloud: () => SiteCloud): void {
       await member.json('POST', 'dns/v2/zones', zone);
       const network = await createRoutedNetwork(cloud);
       const members = [{ address: (await bootGuest(cloud, network)).address, protocol_port: 80 }];
-      const pool = { protocol: 'TCP', lb_algorithm: 'SOURCE_IP_PORT', members };
-      const listeners = [{ protocol: 'TCP', protocol_port: 80, default_pool: pool }];
+      const pool = { name: 'web', protocol: 'TCP', lb_algorithm: 'SOURCE_IP_PORT', members };
+      const listeners = [{ name: 'web', protocol: 'TCP', protocol_port: 80, default_pool: pool }];
       publish = async (label) => {
         const loadbalancer = { vip_subnet_id: network.subnetID, listeners };
         const { id, vip_port_id: portID } = await member.json('POST', balancers, { loadbalancer });

@@ -1,4 +1,5 @@
 # The Pods of the site request more than the two CPUs of a small host. This policy lowers the requests of new Pods.
+# A request is also a CPU weight, so the servers that all others wait for get more.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata: { name: small-requests }
@@ -14,7 +15,8 @@ spec:
         expression: >
           Object{spec: Object.spec{
             containers: object.spec.containers.map(c, Object.spec.containers{
-              name: c.name, resources: Object.spec.containers.resources{requests: {'cpu': '10m'}}}),
+              name: c.name, resources: Object.spec.containers.resources{requests: {
+                'cpu': c.name in ['keystone', 'mariadb', 'neutron', 'rabbitmq'] ? '50m' : '10m'}}}),
             initContainers: object.spec.?initContainers.orValue([]).map(c, Object.spec.initContainers{
               name: c.name, resources: Object.spec.initContainers.resources{requests: {'cpu': '10m'}}})}}
 ---
