@@ -136,8 +136,13 @@ async function run(harness: BenchHarness): Promise<void> {
 }
 
 buildOperatorBundle(values.checkout);
-await withBenchCluster((harness) => run(harness).finally(() => operator.stop()), {
-  name: `bench-nodes-${process.pid}`,
-  nodes: 1,
-  checkout: values.checkout,
-});
+await withBenchCluster(
+  async (harness) => {
+    try {
+      await run(harness);
+    } finally {
+      await operator.stop();
+    }
+  },
+  { name: `bench-nodes-${process.pid}`, nodes: 1, checkout: values.checkout },
+);
