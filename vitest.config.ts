@@ -51,18 +51,29 @@ const sim: ProjectOptions[] = [
   {
     name: 'sim',
     include: ['{src,test}/**/*.sim.test.ts'],
-    // Each of these files takes minutes.
+    // Each of these files changes a whole control plane many times.
     exclude: byTier({
       gate: [
-        'tls/certificates',
-        'openstack/nodes/node-groups',
-        'openstack/nodes/node-rollout',
         'kinds/barbican/control-plane',
         'kinds/cinder/control-plane',
+        'kinds/control-plane/exposure-changes',
+        'kinds/control-plane/pod-settings',
+        'kinds/control-plane/security-profile',
         'kinds/control-plane/tls-migration',
+        'kinds/control-plane/tls-workflows',
         'kinds/horizon/control-plane',
         'kinds/keystone/credential-keys',
         'kinds/nova/maintenance',
+        'kinds/nova/migration-credentials',
+        'kinds/nova/scale',
+        'kinds/nova/site-settings',
+        'kinds/ovn/upgrade',
+        'kinds/rabbitmq/upgrade',
+        'openstack/nodes/node-groups',
+        'openstack/nodes/node-rollout',
+        'openstack/pods/image-pins',
+        'openstack/service/policy',
+        'tls/certificates',
       ].map((name) => `src/machines/${name}.sim.test.ts`),
       nightly: [],
     }),

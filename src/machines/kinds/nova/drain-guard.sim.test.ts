@@ -128,7 +128,9 @@ describe('a drain', () => {
     expect(await drain()).toBe(false);
     expect(cloud.condition()).toMatchObject({ reason: 'DrainBlocked', message: mentioning('audit') });
     repair();
-    expect(await drain(1200)).toBe(true);
+    // Skip the hundreds of maintenance Jobs that run until the operator repeats the audit.
+    await cloud.withOperatorStopped(() => cloud.clock.advance(1_080_000));
+    expect(await drain(120)).toBe(true);
   });
 
   it('by a tool with an unknown taint waits, and the condition names the taint', async () => {
