@@ -144,7 +144,7 @@ const integration: ProjectOptions[] = [
   {
     name: 'integration:api-server',
     // These files wait for real back-off timers and leases, store 120 MB of Secrets, restore etcd, or check only
-    // Kubernetes itself (`contract`).
+    // Kubernetes itself (`contract`). `server-defaults` takes minutes.
     ...testFiles('api-server', {
       nightlyOnly: [
         'contract',
@@ -155,6 +155,7 @@ const integration: ProjectOptions[] = [
         'node-access',
         'outage-reporting',
         'pod-admission',
+        'server-defaults',
       ],
     }),
     globalSetup: ['test/api-server/setup.ts'],
