@@ -1,5 +1,5 @@
 /** Caches the result of a pure function for as long as its argument exists. The argument must be immutable. */
-export function memoizeByIdentity<Key extends object, Value extends object | string | number>(
+export function memoizeByIdentity<Key extends object, Value extends object | string | number | boolean>(
   compute: (key: Key) => Value,
 ): (key: Key) => Value {
   const results = new WeakMap<Key, Value>();

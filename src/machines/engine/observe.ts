@@ -128,7 +128,7 @@ export function observeCustomResource(
     checkpoint,
     { owner: cr.metadata.uid, provisioned: isEveryStepDone ? cr.metadata.uid : undefined },
     deletion.checkpointPatch ?? {},
-    ...all.map((observation) => observation.checkpointPatch ?? {}),
+    ...all.map(({ checkpointPatch }) => checkpointPatch).filter((patch) => patch !== undefined),
   );
   const advance = advanceOperation(kind, scope, { lifecycle, steps }, observations, nextCheckpoint);
   if (advance !== undefined)

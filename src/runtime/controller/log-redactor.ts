@@ -2,6 +2,7 @@ import type { V1ContainerStatus, V1ContainerStateTerminated, V1ContainerState } 
 import type { CachedPod } from '../../machines/engine/render-context.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
+import { memoizeByIdentity } from '../../kube/memoize.ts';
 import { Builtin, type KubeObject, type Wire } from '../../kube/object.ts';
 import { sleep, type Clock } from '../../kube/clock.ts';
 import { Label } from '../../machines/engine/annotations.ts';
@@ -69,6 +70,7 @@ export class PodLogRedactor {
   readonly #clock: Clock;
   readonly #isAllowed: (image: string) => boolean;
   readonly #redacted = new Map<string, { readonly text: string; readonly changes: readonly SecretChange[] }>();
+  readonly #hasMessages = memoizeByIdentity((pod: CachedPod) => containerMessages(this.#operator, pod).length > 0);
 
   constructor(operator: OperatorDefinition, client: KubeClient, clock: Clock, isAllowed: (image: string) => boolean) {
     this.#operator = operator;
@@ -79,6 +81,7 @@ export class PodLogRedactor {
 
   /** Returns the Pods with their container messages redacted. */
   async redact(pods: readonly CachedPod[], scope: RedactionScope, signal: AbortSignal): Promise<readonly KubeObject[]> {
+    if (!pods.some(this.#hasMessages)) return pods;
     const isQuotable = (image: string | undefined): boolean => image === undefined || this.#isAllowed(image);
     const keyOf = (message: string): string => `${scope.key}\n${message.slice(-scannedLength)}`;
     const quoted = quotedMessages(this.#operator, pods).filter(({ image }) => isQuotable(image));
@@ -108,9 +111,7 @@ export class PodLogRedactor {
         ? text
         : `the Pod log is omitted because it may contain a previous value of Secret/${change.name}. The operator can redact only current values. Use kubectl logs to read the log`;
     };
-    return pods.map((pod) =>
-      containerMessages(this.#operator, pod).length === 0 ? pod : replaceMessages(this.#operator, pod, redactMessage),
-    );
+    return pods.map((pod) => (this.#hasMessages(pod) ? replaceMessages(this.#operator, pod, redactMessage) : pod));
   }
 
   /**

@@ -148,6 +148,10 @@ export async function buildClusterSnapshot(
   // Index the Pods by their component label. A kind can have one component for each node, so scanning all Pods for
   // each component would take quadratic time.
   const podsByComponent = Map.groupBy(pods, ({ metadata }) => metadata.labels?.[Label.component]);
+  const ownLabels: Readonly<Record<string, string>> = {
+    [Label.name]: kind.declaration.kind.toLowerCase(),
+    [Label.instance]: cr.metadata.name,
+  };
   const lookup: CacheReader = {
     get: (type, ref) => caches.get(type, ref),
     isExistenceUnknown: (type, ref) => caches.isUnsynced(type, ref),
@@ -167,7 +171,9 @@ export async function buildClusterSnapshot(
     namespacePods: () => caches.inNamespace(Builtin.Pod, namespace),
     pods: (_, labels) => {
       const candidates = Label.component in labels ? (podsByComponent.get(labels[Label.component]) ?? []) : pods;
-      const names = Object.keys(labels);
+      // The owner index has already matched `ownLabels`.
+      const names = Object.keys(labels).filter((name) => name !== Label.component && labels[name] !== ownLabels[name]);
+      if (names.length === 0) return candidates;
       return candidates.filter((pod) => names.every((name) => pod.metadata.labels?.[name] === labels[name]));
     },
   };

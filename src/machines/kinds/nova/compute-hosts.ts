@@ -1,18 +1,16 @@
-import type { RenderContext } from '../../engine/render-context.ts';
+import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { listComponentPods, nodesWithReadyPods } from '../../resources/pods/pods.ts';
-import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
+import { isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
 
 /** The component name of the nova-compute Pods on real hypervisors. */
 export const computeNodeId = 'compute-node';
 
 /** Returns the reachable nodes whose compute Pod is ready. Nova uses the node name as the host name. */
-export function listReadyComputeHosts<Spec>(scope: RenderContext<Spec>): string[] {
-  return nodesWithReadyPods(listComponentPods(scope, computeNodeId).filter((pod) => !isPodNodeDown(scope, pod)));
-}
+export const listReadyComputeHosts = cachedPerContext((scope: RenderContext<unknown>): readonly string[] =>
+  nodesWithReadyPods(listComponentPods(scope, computeNodeId).filter((pod) => !isPodNodeDown(scope, pod))),
+);
 
 /** Returns the nodes that have a compute Pod in any state. */
 export function listNodesWithComputePod<Spec>(scope: RenderContext<Spec>): string[] {
-  return listComponentPods(scope, computeNodeId).flatMap((pod) =>
-    typeof pod['nodeName'] === 'string' ? pod['nodeName'] : [],
-  );
+  return nodeNamesOf(listComponentPods(scope, computeNodeId));
 }

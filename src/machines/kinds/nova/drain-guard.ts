@@ -8,11 +8,11 @@
  */
 
 import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
-import { memoizeRecent } from '../../../kube/memoize.ts';
+import { memoizeByIdentity, memoizeRecent } from '../../../kube/memoize.ts';
 import { Builtin, type ResourceType } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import type { ManagedResource } from '../../engine/managed-resource.ts';
+import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import {
   cachedPerContext,
@@ -168,20 +168,18 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
  * checkpoint. Their size must not grow with the number of nodes.
  */
 function withActionOnly<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
-  return {
-    ...resource,
-    observe: (scope) => {
-      const { checkpointPatch: _, action, ...observation } = resource.observe(scope);
-      const why = 'the node has no instances left, or is no longer a compute node';
-      return {
-        ...observation,
-        ...(action && { action: action.verb === 'delete' ? { ...action, why } : action }),
-        isUnneeded: true,
-        nonBlocking: true,
-      };
-    },
-  };
+  return { ...resource, observe: (scope) => keepActionOnly(resource.observe(scope)) };
 }
+
+const keepActionOnly = memoizeByIdentity(({ checkpointPatch: _, action, ...observation }: Observation): Observation => {
+  const why = 'the node has no instances left, or is no longer a compute node';
+  return {
+    ...observation,
+    ...(action && { action: action.verb === 'delete' ? { ...action, why } : action }),
+    isUnneeded: true,
+    nonBlocking: true,
+  };
+});
 
 /**
  * Returns the tolerations of a host's guard Pods. They must not match the taint of a drain, because the replacement of

@@ -141,10 +141,11 @@ function listMappedHosts(scope: RenderContext<unknown>, recorded: string, deregi
   if (!recorded.startsWith(digestPrefix)) return splitHostList(recorded);
   const cordoned = splitHostList(scope.checkpoint.jobs[nodeMaintenanceJobId]?.['cordoned']);
   const known = [...listHostsWithGuard(scope), ...cordoned, ...deregistering];
-  const candidates = [listReadyComputeHosts, listNodesWithComputePod].map((list) =>
-    joinHostList([...known, ...list(scope)]),
-  );
-  return splitHostList(candidates.find((hosts) => digestHostList(hosts) === recorded) ?? joinHostList(known));
+  for (const list of [listReadyComputeHosts, listNodesWithComputePod]) {
+    const hosts = joinHostList([...known, ...list(scope)]);
+    if (digestHostList(hosts) === recorded) return splitHostList(hosts);
+  }
+  return splitHostList(joinHostList(known));
 }
 
 /**

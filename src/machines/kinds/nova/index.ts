@@ -403,7 +403,7 @@ function skipForOtherDriver(scope: RenderContext<Spec>, requiresFakeDriver: bool
 }
 
 /** Returns the Nova host names of the compute services that must be mapped to the cell. */
-function desiredComputeHosts(scope: RenderContext<Spec>): string[] {
+function desiredComputeHosts(scope: RenderContext<Spec>): readonly string[] {
   if (!usesFakeDriver(scope)) return listReadyComputeHosts(scope);
   return Array.from(
     { length: fakeComputeReplicas(scope.cr.spec) },

@@ -1,4 +1,5 @@
 import type { V1ContainerStatus, V1ContainerStateTerminated } from '@kubernetes/client-node';
+import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type KubeObject, type Wire } from '../../../kube/object.ts';
 import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
@@ -88,13 +89,11 @@ function isCurrentFailure(pod: CachedPod, workloadPods: readonly CachedPod[], no
  * as evicted ones, are checked last.
  */
 export function findPodFailure(pods: readonly CachedPod[]): PodFailure | undefined {
-  for (const pod of newestFirst(pods)) {
-    if (pod.metadata.deletionTimestamp !== undefined) continue;
-    const failure = diagnosePod(pod);
-    if (failure !== undefined) return failure;
-  }
-  return undefined;
+  const [pod] = newestFirst(pods.filter(isFailing));
+  return pod && diagnosePod(pod);
 }
+
+const isFailing = memoizeByIdentity((pod: CachedPod) => !isPodTerminating(pod) && diagnosePod(pod) !== undefined);
 
 function newestFirst(pods: readonly CachedPod[]): readonly CachedPod[] {
   const failedRank = (pod: CachedPod): number => (pod.status?.phase === 'Failed' ? 1 : 0);
@@ -146,11 +145,12 @@ export function isNodeUnreachable(pod: CachedPod): boolean {
 export function findUnreadyPod(
   pods: readonly CachedPod[],
 ): (Pick<PodFailure, 'message' | 'involvedObject'> & { readonly uid?: string }) | undefined {
-  const unready = newestFirst(pods).find((pod) => {
+  const candidates = pods.filter((pod) => {
     const { phase, conditions = [] } = pod.status ?? {};
     const isMarkedUnready = conditions.some(({ type, status }) => type === 'Ready' && status === 'False');
     return phase === 'Running' && isMarkedUnready && pod.metadata.deletionTimestamp === undefined;
   });
+  const [unready] = newestFirst(candidates);
   if (unready === undefined) return undefined;
   const { name, uid = '' } = unready.metadata;
   const pod = `Pod/${name} on Node/${String(unready['nodeName'])}`;
@@ -312,6 +312,12 @@ function isUnreadySinceCrash(container: Wire<V1ContainerStatus>, unreadySince = 
   return !container.ready && isRestartedAfterFailure(container) && !(unreadySince > startedAt + stabilizationMs);
 }
 
+const hasCrashed = memoizeByIdentity(({ status }: CachedPod) =>
+  (status?.containerStatuses ?? []).some(
+    (container) => container.state?.waiting?.reason === crashLoopBackOff || isRestartedAfterFailure(container),
+  ),
+);
+
 /**
  * Returns a Pod that is still recovering from a recent crash. The Pod counts as recovered if it stays ready until the
  * time `until`. A Pod that has crashed again also qualifies, because the workload status may still count it as ready.
@@ -320,7 +326,7 @@ export function findRecentlyCrashedPod(
   pods: readonly CachedPod[],
   now: number,
 ): (PodFailure & { readonly until?: number }) | undefined {
-  for (const pod of pods) {
+  for (const pod of pods.filter(hasCrashed)) {
     const { since = 0 } = podReadinessTimes(pod);
     const { containerStatuses = [] } = pod.status ?? {};
     const down = containerStatuses.find(

@@ -1,4 +1,5 @@
 import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
+import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type DaemonSet } from '../../../kube/object.ts';
 import type { ExternalWatch, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type CachedPod } from '../../engine/render-context.ts';
@@ -83,11 +84,11 @@ export function getDaemonSetPods<Spec>(
 ): DaemonSetPods {
   const pods = listWorkloadPods(scope, id, live);
   const unreachable = pods.filter((pod) => isPodNodeDown(scope, pod));
-  const reachable = pods.filter((pod) => !isPodNodeDown(scope, pod));
+  const reachable = unreachable.length === 0 ? pods : pods.filter((pod) => !isPodNodeDown(scope, pod));
   const { desiredNumberScheduled = 0 } = live?.status ?? {};
   // Also count the nodes that have a Pod. `desiredNumberScheduled` omits a node with an untolerated NoSchedule taint,
   // although the Pod remains there.
-  const occupied = nodeNamesOf(pods).length;
+  const occupied = new Set(pods.map(({ nodeName }) => nodeName).filter((name) => name !== undefined)).size;
   return {
     reachable,
     unreachable,
@@ -106,12 +107,15 @@ export function nodeNamesOf(pods: readonly CachedPod[]): string[] {
  * that Node.
  */
 export function isPodNodeDown<Spec>({ lookup }: RenderContext<Spec>, pod: CachedPod): boolean {
+  if (isReadyAndReachable(pod)) return false;
   if (isNodeUnreachable(pod)) return true;
   const name = pod.nodeName;
-  if (typeof name !== 'string' || isPodReady(pod)) return false;
+  if (name === undefined) return false;
   const status = lookup.get(Builtin.Node, { name })?.status;
   return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status !== 'True') === true;
 }
+
+const isReadyAndReachable = memoizeByIdentity((pod: CachedPod) => isPodReady(pod) && !isNodeUnreachable(pod));
 
 /** A DaemonSet with more Pods shares one watch of all Nodes, instead of opening a watch for each unready Pod. */
 const maxPodsForSingleWatches = 16;
