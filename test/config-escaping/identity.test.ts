@@ -15,7 +15,7 @@ import { reservePort } from './reserve-port.ts';
 const rewrapScript = asset(import.meta.url, '../../src/machines/kinds/keystone/scripts/rewrap_credentials.py');
 const nodeUserScript = withKeystoneClient(
   asset(import.meta.url, '../../src/machines/openstack/credentials/scripts/node_user.py'),
-);
+).replace(/Path\("\/dev\/termination-log"\).write_text\(("[-a-z]+").*/, 'print($1)');
 const option = (section: string, key: string, value: string) => ({ file: 'keystone.conf', section, key, value });
 const extraConfig = [option('cache', 'enabled', 'false'), option('identity', 'password_hash_rounds', '4')];
 const [strongPassword, dashboard] = ['Correct-horse-1', 'https://horizon.example.org'];
@@ -207,7 +207,7 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
   it('exempts a node user from the policies, and revokes it in a domain with more than 1,000 users', async () => {
     const api = await server.render(hardened, 'api');
     const runJob = async (verb: string, user: string) => {
-      const { code, stderr } = await server.run({
+      const { code, stdout, stderr } = await server.run({
         ...api,
         command: [server.python, '-c', nodeUserScript, verb, 'service'],
         env: { AUTH_URL: `${server.url}/v3`, SERVICE_USER: 'heat', CREDENTIAL: user },
@@ -217,18 +217,20 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
         ],
       });
       expect(code, stderr).toBe(0);
+      return stdout;
     };
     // Heat's user stands in for Nova's, which has the role admin.
     await server.query(`INSERT INTO assignment (type, actor_id, target_id, role_id, inherited)
       SELECT 'UserProject', u.user_id, p.id, r.id, 0 FROM local_user u, project p, role r
       WHERE u.name = 'heat' AND p.name = 'service' AND r.name = 'admin'`);
-    await runJob('grant', 'heat-node-1');
+    expect(await runJob('grant', 'heat-node-1')).toContain('only-credential');
     for (const attempt of ['wrong', 'wrong']) await logIn('heat-node-1', attempt);
     expect(await logIn('heat-node-1', 'weak')).toBe(201);
 
     // Keystone lists users in the order of their IDs, so these fill the first page.
     await server.query(`INSERT INTO user (id, domain_id, extra) SELECT LPAD(seq, 32, 0), 'default', '{}' FROM seq_1_to_1000;
       INSERT INTO local_user (user_id, domain_id, name) SELECT LPAD(seq, 32, 0), 'default', seq FROM seq_1_to_1000`);
+    expect(await runJob('grant', 'heat-node-2')).not.toContain('only-credential');
     await runJob('revoke', 'heat-node-2');
     expect(await logIn('heat-node-1', 'weak')).toBe(401);
   });

@@ -2,6 +2,8 @@ const releases = String.raw`[-a-z0-9.]+=\d{4}\.\d(,[-a-z0-9.]+=\d{4}\.\d)*`;
 
 /** The allowed formats for the output of a successful Job. See `OperatorDeclaration.jobOutputs`. */
 export const jobOutputPatterns = {
+  /** A grant Job has found no credential to revoke. */
+  onlyCredential: /^only-credential$/,
   uuid: /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
   /** A comma-separated list of `<host>=servers` and `<host>=up` entries, or `none`. */
   hosts: /^(none|[-a-z0-9.]+=(servers|up)(,[-a-z0-9.]+=(servers|up))*)$/,

@@ -124,7 +124,7 @@ export function notificationsJob<S extends Spec>(
       const admin = rabbitmqAdminContainer(scope, scope.name, 'configure');
       return {
         ...admin,
-        name: 'configure',
+        name: jobId,
         image: image(scope),
         env: {
           ...admin.env,

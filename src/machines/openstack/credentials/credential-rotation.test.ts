@@ -1,6 +1,8 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { startHeldWorkflow } from '../../../../test/support/held-workflow.ts';
-import { keystoneStack } from '../../../../test/support/test-cluster.ts';
+import { createReadyCluster, isReady, keystoneStack, namespace } from '../../../../test/support/test-cluster.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { Annotation } from '../operator.ts';
 
 async function start() {
   const held = await startHeldWorkflow(
@@ -44,4 +46,29 @@ it('keeps the workloads waiting for the grant while a second request is blocked'
   expect(await holdIn('Granting', /-grant-/)).toEqual([]);
   repair();
   await finish();
+});
+
+it.each([
+  { output: 'only-credential', revokes: false },
+  { output: '', revokes: true },
+])('revokes in a first deployment only if the grant Job has not ruled out another credential: %j', async (row) => {
+  const cloud = await createReadyCluster(keystoneStack);
+  cloud.world.overridePodBehavior(({ metadata }) => metadata.name.includes('-grant-'), {
+    terminationMessage: row.output,
+  });
+  const operator = await cloud.start();
+  onTestFinished(() => {
+    operator.kill();
+    cloud.world.stop();
+  });
+  const revokeJob = () => cloud.get(Builtin.Job, 'placement-app-credential-revoke')?.metadata.uid;
+  await cloud.apply('Placement', 'placement', { leastPrivilege: true });
+  expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('Placement', 'placement')))).toBe(true);
+  await cloud.clock.advance(60_000);
+  const first = revokeJob();
+  expect(first !== undefined).toBe(row.revokes);
+
+  const metadata = { annotations: { [Annotation.rotate]: 'app-credential=1' } };
+  await cloud.admin.mergePatch(cloud.typeOf('Placement'), { namespace, name: 'placement' }, { metadata });
+  expect(await cloud.clock.advanceUntil(() => ![first, undefined].includes(revokeJob()))).toBe(true);
 });

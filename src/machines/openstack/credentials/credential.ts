@@ -4,8 +4,10 @@ import type { JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/data/secret.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
-import { isBlocked, jobResource, type BlockedResult } from '../../resources/jobs/job.ts';
+import { getLiveJob, isBlocked, jobResource, type BlockedResult } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { listComponentPods, terminationMessage } from '../../resources/pods/pods.ts';
+import { jobOutputPatterns } from '../job-outputs.ts';
 import { mayCredentialExist, observeRemovedCredentialSecret, credentialRemovalInputs } from './credential-removal.ts';
 import { Annotation } from '../operator.ts';
 
@@ -73,8 +75,9 @@ export function credentialJob<Spec>(
   { id, keys, isEnabled, issuer, blocker, issuerInputs, container }: RotatableCredential<Spec>,
   verb: CredentialVerb,
 ): ManagedResource<Spec> {
+  const jobId = `${id}-${verb}`;
   const baseJob = jobResource<Spec>({
-    id: `${id}-${verb}`,
+    id: jobId,
     // Prevent the grant and revoke Jobs from running concurrently, because a running revoke Job would also delete a
     // newly granted credential.
     mutex: id,
@@ -88,11 +91,23 @@ export function credentialJob<Spec>(
       const digests = keys.map((key) => [key, secretDigest(scope, { secret, key }) ?? ''] as const);
       return { ...inputs, made: credentialTimestamp(scope, id), ...Object.fromEntries(digests) };
     },
-    container: (scope) => ({ name: verb, ...container(scope, isEnabled(scope.cr.spec) ? verb : 'remove') }),
+    container: (scope) => ({ name: jobId, ...container(scope, isEnabled(scope.cr.spec) ? verb : 'remove') }),
+    // A first deployment needs no revoke Job if the grant Job has found no other credential. Later changes always run
+    // it, because a plan cannot predict that result.
+    checkpointOnSuccess: (scope, inputs) => {
+      const output = terminationMessage(listComponentPods(scope, jobId)) ?? '';
+      const isRevoked = scope.checkpoint.provisioned === undefined && jobOutputPatterns.onlyCredential.test(output);
+      return isRevoked ? { jobs: { [`${id}-revoke`]: inputs } } : {};
+    },
   });
   const isRemoving = (scope: RenderContext<Spec>): boolean =>
     verb === 'revoke' && scope.hasDependency(issuer) && mayCredentialExist(scope, id);
-  return optionalResource(baseJob, (scope) =>
+  const observe = (scope: RenderContext<Spec>): Observation => {
+    const observation = baseJob.observe(scope);
+    const mayBeSkipped = verb === 'revoke' && observation.completed && getLiveJob(scope, jobId) === undefined;
+    return mayBeSkipped ? { ...observation, message: `No earlier credential '${id}' is valid` } : observation;
+  };
+  return optionalResource({ ...baseJob, observe }, (scope) =>
     isEnabled(scope.cr.spec) || isRemoving(scope)
       ? undefined
       : {

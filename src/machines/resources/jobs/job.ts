@@ -62,7 +62,7 @@ interface JobOptions<Spec> {
    * Returns additional entries to save when the Job succeeds. They go into the checkpoint, the operator's persisted
    * record of completed Jobs.
    */
-  readonly checkpointOnSuccess?: (scope: RenderContext<Spec>) => CheckpointPatch;
+  readonly checkpointOnSuccess?: (scope: RenderContext<Spec>, inputs: JobInputs) => CheckpointPatch;
   /**
    * The termination message that a successful run must write. Any other message fails the run, and the Job is retried.
    * The status then reports `missingMessage` as the cause.
@@ -343,7 +343,7 @@ function checkSucceeded<Spec>(job: JobState<Spec>, live: CachedJob): Observation
   const hasPodResult =
     conditionOf(live, 'Failed') === undefined && hasValidOutput(job) && hasJobPodSucceeded(live, pods);
   if (conditionOf(live, 'Complete') === undefined && !hasPodResult) return undefined;
-  const patch = options.checkpointOnSuccess?.(scope) ?? {};
+  const patch = options.checkpointOnSuccess?.(scope, desired) ?? {};
   const outputPatch = options.output && { jobOutputs: { [options.id]: terminationMessage(pods)?.trim() } };
   return observeSuccess(job, live, { ...patch, ...outputPatch, jobs: { ...patch.jobs, [options.id]: desired } });
 }

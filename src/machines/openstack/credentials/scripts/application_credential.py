@@ -8,6 +8,7 @@ runs without $CREDENTIAL and therefore deletes all of them.
 
 import os
 import sys
+from pathlib import Path
 
 from keystone_client import Keystone, authenticate, read_file
 from keystoneauth1 import exceptions
@@ -34,12 +35,12 @@ def grant() -> None:
     print("Created application credential", name)
 
 
-def revoke() -> None:
-    for other_name, credential_id in ids.items():
-        # Credentials without the prefix were created by an administrator.
-        if other_name != name and other_name.startswith("openstack-operator-"):
-            keystone.request("DELETE", f"{path}/{credential_id}")
-            print("Deleted application credential", other_name)
-
-
-{"grant": grant, "revoke": revoke, "remove": revoke}[sys.argv[1]]()
+# Credentials without the prefix were created by an administrator.
+others = [other for other in ids if other != name and other.startswith("openstack-operator-")]
+if sys.argv[1] == "grant":
+    grant()
+    Path("/dev/termination-log").write_text("" if others else "only-credential", encoding="ascii")
+else:
+    for other in others:
+        keystone.request("DELETE", f"{path}/{ids[other]}")
+        print("Deleted application credential", other)

@@ -8,6 +8,7 @@ $CREDENTIAL and therefore deletes all of them.
 
 import os
 import sys
+from pathlib import Path
 
 from keystone_client import NODE_USER_DESCRIPTION, POLICY_EXEMPTIONS, Keystone, authenticate, create_session, read_file
 from keystoneauth1 import exceptions
@@ -41,5 +42,7 @@ def grant() -> None:
 
 if sys.argv[1] == "grant":
     grant()
+    if not keystone.list_node_users(service, keep=name):
+        Path("/dev/termination-log").write_text("only-credential", encoding="ascii")
 else:
     keystone.delete_node_users(service, keep=name)

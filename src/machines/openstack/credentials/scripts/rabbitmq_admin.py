@@ -17,6 +17,7 @@ import sys
 import urllib.error
 import urllib.parse
 import urllib.request
+from pathlib import Path
 from typing import Any
 
 
@@ -47,6 +48,11 @@ def call_api(method: str, *path: str, **body: Any) -> Any:
             sys.exit(f"{method} {url}: {error} {reason}".strip())
 
 
+def list_other_users() -> list[str]:
+    others = {each["name"] for each in call_api("GET", "users")} - {user["name"] for user in users}
+    return [name for name in others if name.startswith(os.environ["PREFIX"])]
+
+
 def list_disabled_flags() -> list[str]:
     flags = call_api("GET", "feature-flags")
     return [flag["name"] for flag in flags if flag["stability"] != "experimental" and flag["state"] != "enabled"]
@@ -74,10 +80,11 @@ if verb in ("grant", "configure"):
                 call_api("PUT", "exchanges", vhost, exchange, type="topic", durable=True)
             call_api("PUT", endpoint, vhost, user["name"], **permissions)
         print("Configured RabbitMQ user", user["name"])
+if verb == "grant" and not list_other_users():
+    Path("/dev/termination-log").write_text("only-credential", encoding="ascii")
 if verb in ("revoke", "remove", "configure"):
-    for other_name in {each["name"] for each in call_api("GET", "users")} - {user["name"] for user in users}:
-        if other_name.startswith(os.environ["PREFIX"]):
-            call_api("DELETE", "users", other_name)
-            print("Deleted RabbitMQ user", other_name)
+    for other_name in list_other_users():
+        call_api("DELETE", "users", other_name)
+        print("Deleted RabbitMQ user", other_name)
 if verb == "remove" and vhost != "/":
     call_api("DELETE", "vhosts", vhost)

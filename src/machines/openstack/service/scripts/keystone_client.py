@@ -91,15 +91,18 @@ class Keystone:
             self.request("PATCH", f"/{kind}s/{found['id']}", **{kind: changes})
         return found
 
-    def delete_node_users(self, service: str, keep: str = "") -> None:
-        """Deletes the users that `node_user.py` created for the service, except the user named `keep`."""
+    def list_node_users(self, service: str, keep: str = "") -> list[Any]:
+        """Returns the users that `node_user.py` created for the service, except the user named `keep`."""
         prefix = f"{service}-node-"
         # Keystone lists at most `max_db_limit` users, and applies a case-sensitive filter only after that limit.
-        for user in self.request("GET", f"/users?domain_id=default&name__istartswith={prefix}")["users"]:
-            is_node_user = user["name"].startswith(prefix) and user.get("description") == NODE_USER_DESCRIPTION
-            if is_node_user and user["name"] != keep:
-                self.request("DELETE", "/users/" + user["id"])
-                print("Deleted user", user["name"])
+        users = self.request("GET", f"/users?domain_id=default&name__istartswith={prefix}")["users"]
+        others = [user for user in users if user["name"].startswith(prefix) and user["name"] != keep]
+        return [user for user in others if user.get("description") == NODE_USER_DESCRIPTION]
+
+    def delete_node_users(self, service: str, keep: str = "") -> None:
+        for user in self.list_node_users(service, keep):
+            self.request("DELETE", "/users/" + user["id"])
+            print("Deleted user", user["name"])
 
     def ensure_endpoints(self, service_id: str, region: str, urls_by_interface: dict[str, str]) -> None:
         """Ensures that the service has exactly one endpoint for each given interface in the region."""
