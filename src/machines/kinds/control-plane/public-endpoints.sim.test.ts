@@ -33,18 +33,37 @@ const kindOf = (name: string): string => name.charAt(0).toUpperCase() + name.sli
 const names = (type: ResourceType) => cloud.world.api.store.list(type, 'default').map(({ metadata }) => metadata.name);
 
 /** Acts as the Gateway controller and sets the Accepted condition for the current generation of every route. */
-async function setRouteAcceptance(status: 'True' | 'False', message = ''): Promise<void> {
+async function setRouteAcceptance(status: 'True' | 'False', message = '', isResolved = true): Promise<void> {
   for (const route of cloud.world.api.store.list(HTTPRoute, 'default')) {
     const { name, generation } = route.metadata;
     const reason = status === 'True' ? 'Accepted' : 'NotAllowedByListeners';
     const condition = { type: 'Accepted', status, reason, message, observedGeneration: generation };
-    const parents = [{ parentRef: gateway, controllerName: 'example.org/test', conditions: [condition] }];
+    const unresolved = { ...condition, type: 'ResolvedRefs', status: 'False', reason: 'BackendNotFound' };
+    const conditions = isResolved ? [condition] : [condition, unresolved];
+    const parents = [{ parentRef: gateway, controllerName: 'example.org/test', conditions }];
     const ref = { namespace: 'default', name };
     await cloud.admin.mergePatch(HTTPRoute, ref, { status: { parents } }, { subresource: 'status' });
   }
 }
 
 describe('Public endpoints through a Gateway', () => {
+  it('are in the first spec of a new service whose accepted route has no backend yet', async () => {
+    const release = cloud.world.overridePodBehavior(({ metadata }) => metadata.name === 'c-mariadb-0', {
+      neverReady: true,
+    });
+    await installStubCrd(cloud, HTTPRoute);
+    await applyExposure({ domains: ['one.example.org'], gateway });
+    await waitFor(() => names(HTTPRoute).length === 5);
+    await setRouteAcceptance('True', '', false);
+    release();
+    await waitFor(() => conditionOf(cr(), 'CoreServicesReady')?.status === 'True');
+    expect(cloud.cr('Glance', 'c-glance')).toMatchObject({
+      metadata: { generation: 1 },
+      spec: { publicEndpoint: 'https://glance.one.example.org' },
+    });
+    expect(endpointsCondition()).toMatchObject({ status: 'False', reason: 'BackendUnavailable' });
+  });
+
   it('are published once the Gateway API is installed, without blocking the core services', async () => {
     await applyExposure({ domains: ['one.example.org'], gateway });
     await waitFor(() => conditionOf(cr(), 'CoreServicesReady')?.status === 'True');

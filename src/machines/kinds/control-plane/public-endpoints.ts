@@ -292,14 +292,15 @@ export function publicEndpointSpecFields(
 /**
  * Returns the URL to publish for an API, such as `https://glance.cloud.example.org`. The current URL stays while any
  * enabled exposure method serves it. Adding a method therefore does not affect clients. A new URL is published only
- * after its endpoint is ready, unless the Pods of a new service need it.
+ * after its endpoint is ready, unless the service is new and its Pods need the URL or its route is accepted.
  */
 function selectPublicUrl(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): string | undefined {
   const slots = listAllExposureSlots(scope, api).filter(({ isDesired }) => isDesired);
   const [preferred] = slots;
   if (preferred === undefined) return undefined;
-  // A route cannot be ready before its backend exists, so waiting for it would restart the new Pods.
-  if (isUrlReadByPods(api) && isNewApi(scope, api)) return slotUrl(scope, preferred);
+  // A route cannot be ready before its backend exists. Waiting for it would restart the new Pods, or repeat the Jobs.
+  if (isNewApi(scope, api) && (isUrlReadByPods(api) || checkSlot(scope, preferred)?.reason === 'BackendUnavailable'))
+    return slotUrl(scope, preferred);
   const published = urlInSpec(getApiResource(scope, api), api);
   const urlIfReady = (slot: ExposureSlot) =>
     checkSlot(scope, slot) === undefined && !isAwaitingBackendTls(scope, slot) ? slotUrl(scope, slot) : undefined;
