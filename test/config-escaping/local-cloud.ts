@@ -44,6 +44,7 @@ export async function createLocalCloud(
   const uwsgiFolder = dirname(execFileSync('bash', ['cluster/python.sh', uwsgiRequirements], { encoding: 'utf8' }));
   const rewrite = (text: string) =>
     text
+      .replaceAll('/dev/termination-log', `${folder}/termination-log`)
       .replaceAll(kollaVenvBinary('uwsgi'), `${uwsgiFolder}/uwsgi`)
       .replaceAll(kollaVenvPath, dirname(dirname(python)));
   const folder = mkdtempSync('/var/tmp/local-cloud-');
@@ -99,7 +100,8 @@ export async function createLocalCloud(
       const command = (hasLauncher ? launchedCommand(container) : (container.command ?? [])).map(rewrite);
       if (command[0] === 'memcached') command.push('--user=root');
       const wrapper = [...enter, 'unshare', '--mount', 'sh', '-c', mountScript, writeFiles(pod, container)];
-      return { wrapper, command, env, ports: container.ports ?? [] };
+      // Only the launcher opens the readiness port.
+      return { wrapper, command, env, ports: (container.ports ?? []).filter(({ name }) => name !== 'readiness') };
     });
   };
 

@@ -25,7 +25,7 @@ import { withKeystoneClient } from '../../openstack/service/keystone-client-scri
 import { configFileMounts, kollaVenvBinary } from '../../openstack/service/service-container.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
 import { optionalWorkload } from '../../resources/optional-resource.ts';
-import { minimalResourceRequests, restrictedPodSpec } from '../../resources/pods/pod-spec.ts';
+import { minimalResourceRequests, passedCheckReadiness, restrictedPodSpec } from '../../resources/pods/pod-spec.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
@@ -131,7 +131,7 @@ function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {
           ...apiCABundleEnv(scope),
         },
         mounts: configFileMounts(scope, { [settingsPath]: settingsKey, ...(key in files(scope) && { [path]: key }) }),
-        readiness: { exec: { command: ['test', '-e', '/tmp/passed'] }, periodSeconds: 5, timeoutSeconds: 5 },
+        ...passedCheckReadiness,
         requests: minimalResourceRequests,
         // Ignore `spec.resources`, because those requests and limits are sized for the API.
         scheduling: { ...scope.cr.spec, resources: undefined },

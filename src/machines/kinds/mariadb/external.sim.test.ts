@@ -202,7 +202,7 @@ describe('A control plane with an external database', () => {
     const { get, jobArguments } = await start(controlPlane);
     expect(JSON.stringify(get(Builtin.NetworkPolicy, `${name}-heat-egress`))).toContain('"port":3316');
     const worker = get(Builtin.Deployment, `${name}-neutron-periodic-workers`)?.spec?.template.spec?.containers[0];
-    expect(worker?.readinessProbe?.exec?.command?.at(-1)).toBe('3316');
+    expect(worker?.startupProbe?.exec?.command?.at(-1)).toBe('3316');
     expect(jobArguments(`${name}-placement-db-create`)[2]).toBe('a_long_name_of_cloud_placement');
   });
 

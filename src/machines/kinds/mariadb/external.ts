@@ -19,7 +19,12 @@ import { generatedSecret, secretDigest, userSecret } from '../../resources/data/
 import { verifyVolumeDataID } from '../../resources/data/volume.ts';
 import { wrapWithInstances } from '../../resources/for-each.ts';
 import { optionalResource, optionalWorkload } from '../../resources/optional-resource.ts';
-import { minimalResourceRequests, restrictedPodSpec, type PodScheduling } from '../../resources/pods/pod-spec.ts';
+import {
+  minimalResourceRequests,
+  passedCheckReadiness,
+  restrictedPodSpec,
+  type PodScheduling,
+} from '../../resources/pods/pod-spec.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
 import { diagnoseExitCode, type CheckFailure } from '../../resources/workloads/check-failure.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
@@ -165,7 +170,7 @@ const checkDeployment = deploymentResource<ExternalSpec>({
         ...['admin.cnf', 'ca.crt'].map((file) => ({ path: `/etc/database/${file}`, secret, file })),
         { path: '/tmp', empty: true },
       ],
-      readiness: { exec: { command: ['test', '-e', '/tmp/passed'] }, periodSeconds: 5, timeoutSeconds: 5 },
+      ...passedCheckReadiness,
       requests: minimalResourceRequests,
       scheduling: scope.cr.spec,
     });

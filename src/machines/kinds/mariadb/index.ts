@@ -253,7 +253,7 @@ function serverContainer(scope: RenderContext<Spec>): ServerContainer {
       { path: '/tmp', empty: true },
     ],
     startup: { exec: { command: query }, periodSeconds: 1, failureThreshold: 300, timeoutSeconds: 5 },
-    readiness: { exec: { command: checkDiskAndQuery }, periodSeconds: 5, timeoutSeconds: 5 },
+    readiness: { exec: { command: checkDiskAndQuery }, periodSeconds: 8, failureThreshold: 2, timeoutSeconds: 5 },
     liveness: { exec: { command: ping }, periodSeconds: 20, failureThreshold: 3, timeoutSeconds: 5 },
     gracePeriodSeconds: 60,
     requests: { cpu: '200m', memory: '512Mi' },

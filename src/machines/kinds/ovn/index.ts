@@ -172,6 +172,7 @@ const uncheckedSteps: ReconcilePlan<Spec, never>['steps'] = {
             mounts: [{ path: '/run/ovn', empty: true }, { path: '/tmp', empty: true }, ovnCertificateMount(scope)],
             startup: { ...northdReadinessProbe, periodSeconds: 1, failureThreshold: 600 },
             readiness: { ...northdReadinessProbe, ...infrequentReadiness },
+            servesReadiness: true,
             liveness: {
               exec: { command: northdLivenessCommand('/run/ovn/ovn-northd.ctl') },
               periodSeconds: 30,
@@ -353,6 +354,7 @@ function databaseContainer(scope: RenderContext<Spec>, database: OvnDatabaseServ
     ],
     startup: { exec: { command: listDatabases }, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300 },
     readiness: { exec: { command: listDatabases }, timeoutSeconds: 5, ...infrequentReadiness },
+    servesReadiness: true,
     liveness: { exec: { command: printVersion }, periodSeconds: 30, failureThreshold: 3, timeoutSeconds: 10 },
     requests: minimalResourceRequests,
   };

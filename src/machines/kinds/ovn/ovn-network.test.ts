@@ -82,7 +82,8 @@ describe.each([
     const { remotes } = JSON.parse(shell.read('ovsdb-server.json')) as { remotes: object };
     expect(Object.keys(remotes)).toEqual([`punix:/run/ovn/${file}_db.sock`, `pssl:${port}:0.0.0.0`]);
     expect(specOf(`${id}-member`).ports?.map((item) => item.port)).toEqual([port]);
-    expect(containerOf(id).readinessProbe?.exec?.command?.at(-1)).toBe(`ssl:127.0.0.1:${port}`);
+    const probe = containerOf(id).env?.find(({ name }) => name === 'READINESS_COMMAND');
+    expect(probe?.value).toContain(`"ssl:127.0.0.1:${port}"]`);
   });
 
   it('trusts the CA of the node agents only if it is the southbound database', () => {

@@ -37,6 +37,8 @@ export function raftMemberContainer<Spec extends OvnTuningSpec>(
     // Allow a long startup, because a member may have to wait for the other members.
     startup: { ...probe, periodSeconds: 3, failureThreshold: 86_400 },
     readiness: { ...probe, periodSeconds: 5, failureThreshold: 2 },
+    // The status quotes the output of this probe.
+    servesReadiness: false,
     // Stop the server with `ovs-appctl exit`, which makes a Raft leader transfer its leadership first. On SIGTERM it
     // would exit immediately, and clients would back off until a new leader is elected.
     preStop: ['sh', '-c', 'ovs-appctl --timeout=5 -t "/run/ovn/$DB_FILE_PREFIX"_db.ctl exit || true'],

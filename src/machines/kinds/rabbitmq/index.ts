@@ -48,6 +48,7 @@ import { openStackOperator } from '../../openstack/operator.ts';
 import { isHardened, securityProfileField } from '../../resources/security-profile.ts';
 import { brokerNotificationsField, notificationSecrets, notificationsJob } from './notifications.ts';
 
+const livenessProbeScript = asset(import.meta.url, 'scripts/liveness_probe.sh');
 const readinessProbeScript = asset(import.meta.url, 'scripts/readiness_probe.sh');
 
 const spec = z.strictObject({
@@ -181,7 +182,7 @@ function hasPlainManagementPort(spec: Spec): boolean {
 function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
   const managementPort = hasPlainManagementPort(scope.cr.spec) ? 15672 : rabbitmqManagementTlsPort;
   const checkBrokerAndDisk = ['bash', '-ec', readinessProbeScript + diskSpaceProbeScript, 'bash', '/var/lib/rabbitmq'];
-  const ping = ['rabbitmq-diagnostics', '--quiet', 'ping'];
+  const ping = ['bash', '-c', livenessProbeScript];
   return {
     name: 'rabbitmq',
     user: 42439,
@@ -204,8 +205,7 @@ function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
     // A TCP probe is sufficient. RabbitMQ opens the port last, and does not log connections that send no data.
     startup: { tcpSocket: { port: amqpsPort }, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300 },
     readiness: { exec: { command: checkBrokerAndDisk }, ...infrequentReadiness, timeoutSeconds: 5 },
-    // Run the liveness probe only once a minute. Its command starts a separate Erlang VM, which is slow when CPU is
-    // scarce.
+    // The probe may start a separate Erlang VM, which is slow when CPU is scarce.
     liveness: { exec: { command: ping }, periodSeconds: 60, failureThreshold: 5, timeoutSeconds: 60 },
     gracePeriodSeconds: 60,
     requests: { cpu: '100m' },

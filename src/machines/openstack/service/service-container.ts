@@ -54,10 +54,14 @@ const tcpConnectedScript = asset(import.meta.url, 'scripts/tcp_connected.sh');
  * The startup probe runs often, because the deployment waits for this Pod. It restarts a container that has not
  * connected within ten minutes. The readiness probe runs less often, to save CPU.
  */
-export function tcpConnectedProbes(...ports: readonly number[]): Pick<ContainerOptions, 'startup' | 'readiness'> {
+export function tcpConnectedProbes(
+  ...ports: readonly number[]
+): Pick<ContainerOptions, 'startup' | 'readiness' | 'servesReadiness'> {
   const probe = { exec: { command: shellCommand(tcpConnectedScript, ...ports) }, timeoutSeconds: 5 };
   return {
     startup: { ...probe, periodSeconds: 2, failureThreshold: 300 },
     readiness: { ...probe, ...infrequentReadiness },
+    // Without ports, the connection of an HTTP probe would count.
+    servesReadiness: ports.length > 0,
   };
 }

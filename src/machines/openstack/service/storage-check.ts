@@ -10,6 +10,7 @@ import { wrapWithInstances } from '../../resources/for-each.ts';
 import { optionalWorkload } from '../../resources/optional-resource.ts';
 import {
   minimalResourceRequests,
+  passedCheckReadiness,
   restrictedPodSpec,
   type ContainerOptions,
   type PodScheduling,
@@ -116,7 +117,7 @@ function checkDeployment<Spec extends PodScheduling>(options: StorageCheckOption
         servers: [],
         env: options.env(scope),
         mounts: [...files, { path: '/tmp', empty: true }],
-        readiness: { exec: { command: ['test', '-e', '/tmp/passed'] }, periodSeconds: 5, timeoutSeconds: 5 },
+        ...passedCheckReadiness,
         requests: minimalResourceRequests,
         // Ignore `spec.resources`, which is sized for the service's own Pods and not for this small check.
         scheduling: { ...scope.cr.spec, resources: undefined },

@@ -16,11 +16,25 @@ export const waitForServersScript = asset(import.meta.url, 'scripts/wait_for_ser
 /** How long a container waits for its servers. kube-router needs up to 2 s to allow the connections of a new Pod. */
 const serverWaitSeconds = 30;
 
+/** The port on which a container serves its readiness probe. */
+export const readinessPort = 18_080;
+
+const readinessScript = asset(import.meta.url, 'scripts/serve_readiness.py').replaceAll("'", String.raw`'\''`);
+const startReadinessServer = `python3 -ISc '${readinessScript}' ${readinessPort} &\n`;
+
 /**
  * Wraps the command of a container (ADR 55). The wrapper waits for `servers`, which are `host:port` addresses. It also
  * sets the open-file limit, for which a Pod spec has no field.
+ *
+ * @param servesReadiness Whether the wrapper also starts `serve_readiness.py`.
  */
-export function launchCommand(mode: LaunchMode, command: readonly string[], servers: readonly string[] = []): string[] {
+export function launchCommand(
+  mode: LaunchMode,
+  command: readonly string[],
+  servers: readonly string[] = [],
+  servesReadiness = false,
+): string[] {
   const wait = `${waitForServersScript}wait_for_servers ${serverWaitSeconds} ${servers.join(' ')}\n`;
-  return shellCommand(servers.length === 0 ? launchScript : wait + launchScript, mode, ...command);
+  const prelude = (servers.length === 0 ? '' : wait) + (servesReadiness ? startReadinessServer : '');
+  return shellCommand(prelude + launchScript, mode, ...command);
 }

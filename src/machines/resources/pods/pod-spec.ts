@@ -10,7 +10,7 @@ import type {
 import { selectorLabels } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { Quantity } from '../../../kube/quantity.ts';
-import { launchCommand } from './launch.ts';
+import { launchCommand, readinessPort } from './launch.ts';
 import { scratchVolumeSource } from '../security-profile.ts';
 
 /** CPU and memory requests and limits, as specified in a custom resource. */
@@ -74,6 +74,12 @@ export interface ContainerOptions {
   readonly ports?: Readonly<Record<string, number>>;
   readonly startup?: V1Probe;
   readonly readiness?: V1Probe;
+  /**
+   * Whether the container runs the command of `readiness` itself, when the kubelet sends an HTTP request (ADR 86). That
+   * costs much less CPU time than an exec probe. The command has 5 seconds, and its output goes to the log instead of
+   * the status. The image needs `python3`.
+   */
+  readonly servesReadiness?: boolean;
   readonly liveness?: V1Probe;
   /** A command that runs before SIGTERM, for example to hand over the work of a cluster member. */
   readonly preStop?: readonly string[];
@@ -101,7 +107,7 @@ export interface ContainerOptions {
  */
 export type AdditionalContainer = Omit<
   ContainerOptions,
-  'user' | 'gracePeriodSeconds' | 'initContainers' | 'sidecars' | 'nativeSidecars'
+  'user' | 'servesReadiness' | 'gracePeriodSeconds' | 'initContainers' | 'sidecars' | 'nativeSidecars'
 >;
 
 /** A literal value, one key of a Secret, or a field of the Pod such as `status.podIP`. */
@@ -142,18 +148,19 @@ export function restrictedPodSpec(
   const volumeNames = new Map<string, string>();
   // A Job may use its grace period to finish, because some, such as migrations, must not be interrupted.
   const mode = restartPolicy === 'Always' ? 'interruptible' : 'direct';
-  const build = (each: AdditionalContainer) =>
+  const build = (each: AdditionalContainer, servesReadiness = false) =>
     buildContainer(
       {
         ...each,
         ...(env && { env: { ...env, ...each.env } }),
-        command: launchCommand(mode, each.command, each.servers ?? servers),
+        command: launchCommand(mode, each.command, each.servers ?? servers, servesReadiness),
       },
       declareVolumes(each.mounts, volumes, volumeNames, scratchVolumeSource(scope.cr?.spec)),
     );
-  const containers = [options, ...sidecars].map(build);
+  const served = withServedReadiness(options);
+  const containers = [build(served ?? options, served !== undefined), ...sidecars.map((each) => build(each))];
   const startedFirst = [
-    ...initContainers.map(build),
+    ...initContainers.map((each) => build(each)),
     ...nativeSidecars.map((sidecar) => ({ ...build(sidecar), restartPolicy: 'Always' })),
   ];
   return {
@@ -182,6 +189,18 @@ export function restrictedPodSpec(
     ...(startedFirst.length === 0 ? {} : { initContainers: startedFirst }),
     containers,
     ...(volumes.size === 0 ? {} : { volumes: [...volumes.values()] }),
+  };
+}
+
+/** Replaces the exec readiness probe with an HTTP probe. Returns undefined if the container does not serve one. */
+function withServedReadiness(options: ContainerOptions): ContainerOptions | undefined {
+  const { exec, ...timing } = options.readiness ?? {};
+  if (options.servesReadiness !== true || exec === undefined) return undefined;
+  return {
+    ...options,
+    env: { ...options.env, READINESS_COMMAND: JSON.stringify(exec.command) },
+    ports: { ...options.ports, readiness: readinessPort },
+    readiness: { ...timing, httpGet: { path: '/', port: readinessPort, scheme: 'HTTP' } },
   };
 }
 
@@ -343,6 +362,12 @@ function declareVolumes(
  * CPU time than most idle services use. The Pod still becomes unready after 30 s of failures.
  */
 export const infrequentReadiness = { periodSeconds: 15, failureThreshold: 2 } as const;
+
+/** The readiness probe of a check that creates a file when it has passed. */
+export const passedCheckReadiness = {
+  readiness: { exec: { command: ['test', '-e', '/tmp/passed'] }, periodSeconds: 5, timeoutSeconds: 5 },
+  servesReadiness: true,
+} satisfies Partial<ContainerOptions>;
 
 /** Returns an HTTP probe. Kubernetes treats the status codes 200–399 as success. */
 function httpProbe(httpGet: NonNullable<V1Probe['httpGet']>, timing: Partial<V1Probe> = {}): V1Probe {
