@@ -5,7 +5,8 @@
  *
  * Options: `--rounds 3`, `--clouds 20` and `--on`, which is `api` (a real API server with simulated nodes), `sandbox`
  * (as in `npm start`), `node` (a real node, which requires root), `nodes` (300 simulated compute nodes),
- * `web` (the web UI in Chromium) or `startup` (the start of the operator and of the kubectl plugin).
+ * `cost` (the reference cloud on a real node), `web` (the web UI in Chromium) or `startup` (the start of the operator
+ * and of the kubectl plugin).
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
@@ -55,6 +56,15 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
       'grow from 100 to 300 nodes: CPU-s': /^300 nodes, join: ([\d.]+)/m,
       'add one node at 300: CPU-s': /^300 nodes, add one: ([\d.]+)/m,
       'peak MiB': /^300 nodes, add one: .*peak (\d+)/m,
+    },
+  },
+  cost: {
+    args: (folder) => ['bench/cloud-cost.ts', '--checkout', folder],
+    metrics: {
+      'deployment: Pods': /^deployment: (\d+) Pods/m,
+      'deployment: CPU-s of the Pods': /^deployment: .* (\d+) CPU-s/m,
+      'exec probes per minute': /^idle: (\d+) exec/m,
+      'idle: millicores with the runtime': /^idle: .* (\d+) millicores/m,
     },
   },
   sandbox: {

@@ -1,8 +1,11 @@
 import { readFileSync } from 'node:fs';
 
-/** Returns the total user and system CPU time of a process, in seconds. */
-export function readCpuSeconds(pid: number): number {
+/** Returns the user and system CPU seconds of a process, optionally with those of its exited children. */
+export function readCpuSeconds(pid: number, includesChildren = false): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / 100;
+  const ticks = stat
+    .slice(stat.lastIndexOf(')') + 2)
+    .split(' ')
+    .slice(11, includesChildren ? 15 : 13);
+  return ticks.reduce((sum, value) => sum + Number(value), 0) / 100;
 }

@@ -1,9 +1,9 @@
 /**
  * `node bench/node-scale.ts 100 300` measures the operator while one cloud grows to each number of compute nodes. It
- * uses a real API server with simulated nodes. The operator has leader election and the heap limit of its Pod.
+ * uses a real API server with simulated nodes. The operator has the heap limit of its Pod.
  *
- * `--operations` also rolls out a change, drains ten nodes and restarts the operator at the last size. `--checkout DIR`
- * measures another version. `--profile DIR` writes a CPU profile.
+ * `--operations` enables leader election. It also rolls out a change, drains ten nodes and restarts the operator at the
+ * last size. `--checkout DIR` measures another version. `--profile DIR` writes a CPU profile.
  */
 import { Builtin } from '../src/kube/object.ts';
 import { openStackControlPlane } from '../src/machines/index.ts';
@@ -31,7 +31,7 @@ const namespace = 'openstack';
 const controlPlane = { namespace, name: 'cloud' };
 const profileFlags = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`];
 const operator = new OperatorProcess(productionNodeArgs(values.checkout, ...profileFlags), {
-  leaderElect: true,
+  leaderElect: values.operations === true,
   flags: ['--allow-privileged'],
 });
 
@@ -58,6 +58,9 @@ async function addNodes({ client }: BenchHarness, from: number, to: number): Pro
   }
 }
 
+/** The profiler uses CPU time even while the operator is idle. */
+const idleCpuSeconds = values.profile === undefined ? 0.16 : 1;
+
 /** Waits until the cloud is Ready with all nodes and their drain guards, and the operator has been idle for 11 s. */
 async function settle({ client }: BenchHarness, nodes: number, guards = nodes): Promise<void> {
   // The process ID changes if the operator loses its Lease. Reading the CPU time then throws.
@@ -65,7 +68,7 @@ async function settle({ client }: BenchHarness, nodes: number, guards = nodes): 
   for (let attempt = 0; attempt < 200; attempt++) {
     const before = readCpuSeconds(pid);
     await sleep(11_000);
-    if (readCpuSeconds(pid) - before > 0.16) continue;
+    if (readCpuSeconds(pid) - before > idleCpuSeconds) continue;
     const { items: daemonSets } = await client.list(Builtin.DaemonSet, { namespace });
     const { items: budgets } = await client.list(Builtin.PodDisruptionBudget, { namespace });
     if (
@@ -76,7 +79,7 @@ async function settle({ client }: BenchHarness, nodes: number, guards = nodes): 
     )
       return;
   }
-  throw new Error(`the cloud did not become Ready with ${nodes} nodes:\n${operator.output}`);
+  throw new Error(`the cloud did not become Ready with ${nodes} nodes`);
 }
 
 async function measure({ client }: BenchHarness, label: string, action: () => Promise<void>): Promise<void> {
@@ -140,6 +143,9 @@ await withBenchCluster(
   async (harness) => {
     try {
       await run(harness);
+    } catch (error) {
+      console.error(operator.output.slice(-4000));
+      throw error;
     } finally {
       await operator.stop();
     }

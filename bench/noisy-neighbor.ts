@@ -74,7 +74,7 @@ async function measureUnderLoad(
   const load = startLoadWriter(harness, profile, namespace, mode);
   while (load.written < 2 * loadProfiles[profile]!.objectsPerSecond) await Promise.race([sleep(50), load.exited]);
   const apiServerPid = Number(readFileSync(join(harness.cluster.dir, 'run/kube-apiserver.pid'), 'utf8').split(' ')[0]);
-  const readCpuTimes = (): number[] => [operator.pid, apiServerPid].map(readCpuSeconds);
+  const readCpuTimes = (): number[] => [operator.pid, apiServerPid].map((pid) => readCpuSeconds(pid));
   const [before, writtenBefore, startedAt] = [readCpuTimes(), load.written, clock.monotonic()];
   const controlPlaneNamespace = `cloud-${mode}-${pair}`;
   const seconds = await measureSecondsToReady(harness, operator, controlPlaneNamespace);

@@ -14,19 +14,13 @@ import type { PublicClient } from '../test/e2e/support/gateway.ts';
 import { applyObject, getObject, kubectl } from '../test/e2e/support/kubectl.ts';
 import { controlPlaneName, controlPlaneNamespace as namespace } from '../test/e2e/support/minimal-control-plane.ts';
 import { buildOperatorImage, startNode, stopNode } from '../test/e2e/support/node.ts';
-import { deployReferenceCloud, installChart, logInAsAdmin } from '../test/e2e/support/reference-cloud.ts';
+import {
+  deployReferenceCloud,
+  installChart,
+  logInAsAdmin,
+  openServerPolicies,
+} from '../test/e2e/support/reference-cloud.ts';
 import { exitWithHelp, parseScriptArgs } from '../test/support/script-args.ts';
-
-/** Version 0.1.0 needs these policies, because its Jobs do not retry their first connection. */
-const workarounds = Object.entries({ mariadb: 3306, rabbitmq: 15_671 }).map(([name, port]) => ({
-  apiVersion: 'networking.k8s.io/v1',
-  kind: 'NetworkPolicy',
-  metadata: { name: `${name}-from-pods`, namespace },
-  spec: {
-    podSelector: { matchLabels: { 'app.kubernetes.io/name': name } },
-    ingress: [{ from: [{ ipBlock: { cidr: '10.88.0.0/16' } }], ports: [{ port }] }],
-  },
-}));
 
 /** One authenticated request for each API. The cloud is down while any of them fails. */
 const probes = [
@@ -48,7 +42,7 @@ const phases: Readonly<Record<string, () => Promise<void>>> = {
     const checkout = values.baseline ?? exitWithHelp('--baseline is required');
     buildOperatorImage(checkout);
     startNode(['2026.1']);
-    await deployReferenceCloud({ checkout, objects: workarounds });
+    await deployReferenceCloud({ checkout, objects: openServerPolicies });
     await measureRestore('baseline', await backUp('baseline'));
   },
   upgrade: async () => {

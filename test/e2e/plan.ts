@@ -26,6 +26,7 @@ export const parts = {
       ['day2/outages', 'day2/disruptions', 'day2/data'],
       ['verify/verify', 'day2/compute-nodes', 'storage/change-location'],
       ['keystone/keystone'],
+      ['install/operator-upgrade'],
       ['site/site'],
       ['site/external-services'],
     ],

@@ -30,7 +30,7 @@ async function prepareSite(): Promise<object> {
   runClusterScript('images/build.sh', '--guest', ...allTestedReleases);
   runClusterScript('images/load.sh');
   runClusterScript('physical-network.sh', '1');
-  await kubectl(['apply', '-f', `${import.meta.dirname}/small-requests.yaml`]);
+  await kubectl(['apply', '-f', 'test/e2e/support/small-requests.yaml']);
   await kubectl(['label', 'namespace', namespace, '--overwrite', 'pod-security.kubernetes.io/enforce=privileged']);
   const roles = [`network=${namespace}.${controlPlaneName}-ovn`, `compute=${namespace}.${controlPlaneName}-nova`];
   await kubectl(['label', 'node', 'node1', '--overwrite', ...roles.map((role) => `openstack.k8s.io/${role}`)]);

@@ -24,7 +24,6 @@ import {
   controlPlaneName,
   controlPlaneNamespace as namespace,
   expectedJobNames,
-  expectedVerifyResultsWithCinder,
   fakeComputeHostName,
   listRestartedPods,
   rerunJobPod,
@@ -34,6 +33,7 @@ import {
   dailyScheduleAt,
   deployReferenceCloud,
   referenceDomain,
+  referenceVerifyResults,
   type ReferenceCloud,
 } from '../support/reference-cloud.ts';
 import { planControlPlaneChange } from '../support/plan.ts';
@@ -85,6 +85,24 @@ describe('A new reference cloud', () => {
     const replicaSets = await listObjects(namespace, 'replicasets');
     const deployments = replicaSets.map(({ metadata }) => metadata.ownerReferences?.[0]?.name);
     expect(deployments).toEqual([...new Set(deployments)]);
+  });
+
+  it('finds no earlier credential to revoke', async () => {
+    const selector = 'app.kubernetes.io/component in (app-credential-grant, broker-user-grant, node-user-grant)';
+    const format = 'jsonpath={range .items[*]}{.status.containerStatuses[0].state.terminated.message},{end}';
+    expect(await kubectl(['get', 'pods', '-n', namespace, '-l', selector, '-o', format])).toMatch(
+      /^(only-credential,)+$/,
+    );
+  });
+
+  it('probes the liveness of RabbitMQ without its CLI, unless the broker does not respond', async () => {
+    const pod = `${controlPlaneName}-rabbitmq-0`;
+    const format = 'jsonpath={.spec.containers[0].livenessProbe.exec.command[2]}';
+    const probe = await kubectl(['get', 'pod', '-n', namespace, pod, '-o', format]);
+    const run = (script: string) =>
+      kubectl(['exec', '-n', namespace, pod, '--', 'bash', '-c', script.replace('rabbitmq-diagnostics', 'echo')]);
+    await waitFor('the broker to respond in time', 30, async () => (await run(probe)) === '');
+    for (const port of ['4369', '15692']) expect(await run(probe.replace(port, '1'))).toContain('ping');
   });
 
   it('registers one internal and one public TLS endpoint for each service', () => {
@@ -337,9 +355,7 @@ describe('The reference cloud', () => {
     ];
     const before = await listResources();
     await expectNoPlaintextCredentials(async () => {
-      expect(await runVerifyCommand()).toEqual(
-        expectedVerifyResultsWithCinder.toSpliced(-1, 0, 'stack ok', 'secret ok', 'sign-in ok'),
-      );
+      expect(await runVerifyCommand()).toEqual(referenceVerifyResults);
     });
     expect(await listResources()).toEqual(before);
   });

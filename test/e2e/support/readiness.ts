@@ -3,7 +3,10 @@ import { cloudKinds } from '../../../src/machines/index.ts';
 import { listObjects } from './kubectl.ts';
 import { controlPlaneNamespace } from './minimal-control-plane.ts';
 
-const types = [...cloudKinds.map(({ type }) => type.plural), 'deployments', 'statefulsets', 'jobs'];
+const workloadKinds = ['Deployment', 'StatefulSet', 'Job'];
+const kinds = new Set([...cloudKinds.map(({ type }) => type.kind), ...workloadKinds]);
+/** The category includes only the installed kinds, so this list also works with an older operator. */
+const types = ['openstack', ...workloadKinds];
 
 /**
  * Lists everything that is not ready, as `Kind/name`: custom resources that are unready or still changing,
@@ -14,7 +17,9 @@ export async function listUnreadyResources(namespace = controlPlaneNamespace): P
   // and the services run on the same host.
   const controlPlanes = await listObjects(namespace, 'openstackcontrolplanes');
   const objects = controlPlanes.every(isSettled) ? await listObjects(namespace, types.join(',')) : controlPlanes;
-  return objects.filter((item) => !isSettled(item)).map(({ kind, metadata }) => `${kind}/${metadata.name}`);
+  return objects
+    .filter((item) => kinds.has(item.kind) && !isSettled(item))
+    .map(({ kind, metadata }) => `${kind}/${metadata.name}`);
 }
 
 interface Status {

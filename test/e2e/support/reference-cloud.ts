@@ -9,11 +9,24 @@ import { createRestrictedNamespace, operatorNamespace, readSecretData, waitForCo
 import { waitForStableReady } from './disruption.ts';
 import { PublicClient, type OpenStackResource } from './gateway.ts';
 import { applyObject, kubectlTimeoutFlag, readClusterInfo } from './kubectl.ts';
-import { controlPlaneName, controlPlaneNamespace as namespace, controlPlaneRef } from './minimal-control-plane.ts';
+import {
+  controlPlaneName,
+  controlPlaneNamespace as namespace,
+  controlPlaneRef,
+  expectedVerifyResultsWithCinder,
+} from './minimal-control-plane.ts';
 import { runClusterScript } from './node.ts';
 
 export const referenceDomain = 'cloud.example.org';
 const identityUrl = `https://keystone.${referenceDomain}/v3`;
+
+export const referenceVerifyResults = expectedVerifyResultsWithCinder.toSpliced(
+  -1,
+  0,
+  'stack ok',
+  'secret ok',
+  'sign-in ok',
+);
 
 export interface ReferenceCloud {
   readonly ceph: RealCeph;
@@ -28,6 +41,17 @@ export interface ReferenceCloud {
 export function dailyScheduleAt(time: number): string {
   return `${new Date(time).getUTCMinutes()} ${new Date(time).getUTCHours()} * * *`;
 }
+
+/** Version 0.1.0 needs these policies, because its Jobs do not retry their first connection. */
+export const openServerPolicies = Object.entries({ mariadb: 3306, rabbitmq: 15_671 }).map(([name, port]) => ({
+  apiVersion: 'networking.k8s.io/v1',
+  kind: 'NetworkPolicy',
+  metadata: { name: `${name}-from-pods`, namespace },
+  spec: {
+    podSelector: { matchLabels: { 'app.kubernetes.io/name': name } },
+    ingress: [{ from: [{ ipBlock: { cidr: '10.88.0.0/16' } }], ports: [{ port }] }],
+  },
+}));
 
 interface ReferenceCloudOptions {
   /** The operator version to install. Its image must be loaded. */

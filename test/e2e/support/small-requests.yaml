@@ -1,4 +1,4 @@
-# The Pods of the site request more than the two CPUs of a small host. This policy lowers the requests of new Pods.
+# A large cloud or a rollout can request more than the two CPUs of a small host. This policy lowers the requests of new Pods.
 # A request is also a CPU weight, so the servers that all others wait for get more.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
