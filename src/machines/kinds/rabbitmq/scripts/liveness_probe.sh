@@ -1,5 +1,5 @@
 #!/bin/bash
-# Passes if the Erlang node is registered in epmd and responds.
+# Passes if the Erlang node is registered in epmd, responds, and accepts authenticated Erlang connections.
 
 # The request "n" lists the nodes: https://www.erlang.org/doc/apps/erts/erl_dist_protocol.html
 is_registered() (
@@ -10,6 +10,9 @@ responds() (
   exec 3<>/dev/tcp/127.0.0.1/15692 && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && timeout 2 grep -aq '^HTTP/' <&3
 )
 
-# A live node closes its HTTP port while it joins a cluster or is in a minority. Only then is the CLI needed, which
-# starts another Erlang VM.
-{ is_registered && responds; } 2>/dev/null || exec rabbitmq-diagnostics --quiet ping
+# Only the CLI can test an authenticated connection. It starts another Erlang VM, so its success is valid for five
+# minutes. The CLI also decides if the HTTP port is closed, as it is while a live node joins a cluster or is in a minority.
+last_ping=/dev/shm/last-ping
+{ [ -n "$(find $last_ping -mmin -5)" ] && is_registered && responds; } 2>/dev/null && exit
+rabbitmq-diagnostics --quiet ping || exit
+touch $last_ping || true
