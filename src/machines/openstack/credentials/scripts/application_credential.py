@@ -40,7 +40,9 @@ others = [other for other in ids if other != name and other.startswith("openstac
 if sys.argv[1] == "grant":
     grant()
     Path("/dev/termination-log").write_text("" if others else "only-credential", encoding="ascii")
-else:
+elif sys.argv[1] in ("revoke", "remove"):
     for other in others:
         keystone.request("DELETE", f"{path}/{ids[other]}")
         print("Deleted application credential", other)
+else:
+    sys.exit(__doc__)
