@@ -61,23 +61,28 @@ spec:
           ports:
             - name: http
               containerPort: 8080
+          # On a node without free CPU time, the operator responds slowly, and a restart would only delay it further. If
+          # the leader hangs, the other replica takes over the Lease without waiting for these probes.
           startupProbe:
             httpGet:
               path: /healthz
               port: http
             periodSeconds: 1
-            failureThreshold: 60
+            timeoutSeconds: 10
+            failureThreshold: 300
           livenessProbe:
             httpGet:
               path: /healthz
               port: http
             periodSeconds: 10
-            timeoutSeconds: 5
+            timeoutSeconds: 10
+            failureThreshold: 9
           readinessProbe:
             httpGet:
               path: /readyz
               port: http
             periodSeconds: 5
+            timeoutSeconds: 5
           resources:
             requests:
               cpu: 50m
