@@ -95,14 +95,16 @@ describe('A new reference cloud', () => {
     );
   });
 
-  it('probes the liveness of RabbitMQ without its CLI, unless the broker does not respond', async () => {
+  it('probes the liveness of RabbitMQ with its CLI only if the broker does not respond or was not pinged lately', async () => {
     const pod = `${controlPlaneName}-rabbitmq-0`;
     const format = 'jsonpath={.spec.containers[0].livenessProbe.exec.command[2]}';
     const probe = await kubectl(['get', 'pod', '-n', namespace, pod, '-o', format]);
-    const run = (script: string) =>
-      kubectl(['exec', '-n', namespace, pod, '--', 'bash', '-c', script.replace('rabbitmq-diagnostics', 'echo')]);
-    await waitFor('the broker to respond in time', 30, async () => (await run(probe)) === '');
+    const exec = (script: string) => kubectl(['exec', '-n', namespace, pod, '--', 'bash', '-c', script]);
+    // The substitute for the CLI exits the script, so that only a real ping is recorded.
+    const run = (script: string) => exec(`rabbitmq-diagnostics() { echo "$@"; exit; }\n${script}`);
+    await waitFor('the broker to respond in time', 60, async () => (await run(probe)) === '');
     for (const port of ['4369', '15692']) expect(await run(probe.replace(port, '1'))).toContain('ping');
+    expect(await run(probe.replace('< 300', '< 0'))).toContain('ping');
   });
 
   it('registers one internal and one public TLS endpoint for each service', () => {

@@ -13,6 +13,7 @@ responds() (
 # Only the CLI can test an authenticated connection. It starts another Erlang VM, so its success is valid for five
 # minutes. The CLI also decides if the HTTP port is closed, as it is while a live node joins a cluster or is in a minority.
 last_ping=/dev/shm/last-ping
-{ [ -n "$(find $last_ping -mmin -5)" ] && is_registered && responds; } 2>/dev/null && exit
+printf -v now '%(%s)T' -1
+{ read -r pinged <$last_ping && ((now - pinged < 300)) && is_registered && responds; } 2>/dev/null && exit
 rabbitmq-diagnostics --quiet ping || exit
-touch $last_ping || true
+echo "$now" >$last_ping || true
