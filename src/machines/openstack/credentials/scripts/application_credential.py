@@ -45,4 +45,4 @@ elif sys.argv[1] in ("revoke", "remove"):
         keystone.request("DELETE", f"{path}/{ids[other]}")
         print("Deleted application credential", other)
 else:
-    sys.exit(__doc__)
+    sys.exit("the argument must be grant, revoke or remove")
