@@ -14,7 +14,8 @@ export class VirtualClock implements Clock {
   readonly #epoch: number;
   #elapsed = 0;
   #order = 0;
-  readonly #timers = new Set<Timer>();
+  /** Sorted so that the next timer is the last one. */
+  readonly #timers: Timer[] = [];
 
   constructor(epoch = Date.UTC(2026, 0, 1)) {
     this.#epoch = epoch;
@@ -30,8 +31,11 @@ export class VirtualClock implements Clock {
 
   after(ms: number, callback: () => void): () => void {
     const timer = { dueAtMs: this.#elapsed + Math.max(0, ms), order: this.#order++, callback };
-    this.#timers.add(timer);
-    return () => this.#timers.delete(timer);
+    this.#timers.splice(this.#positionOf(timer), 0, timer);
+    return () => {
+      const index = this.#positionOf(timer);
+      if (this.#timers[index] === timer) this.#timers.splice(index, 1);
+    };
   }
 
   /** Advances the clock by `ms` milliseconds and fires the expired timers in order. */
@@ -57,21 +61,23 @@ export class VirtualClock implements Clock {
   }
 
   #next(): Timer | undefined {
-    let earliest: Timer | undefined;
-    for (const timer of this.#timers) {
-      if (
-        earliest === undefined ||
-        timer.dueAtMs < earliest.dueAtMs ||
-        (timer.dueAtMs === earliest.dueAtMs && timer.order < earliest.order)
-      ) {
-        earliest = timer;
-      }
+    return this.#timers.at(-1);
+  }
+
+  /** Returns the number of timers that fire after this one. */
+  #positionOf({ dueAtMs, order }: Timer): number {
+    let [low, high] = [0, this.#timers.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const other = this.#timers[middle]!;
+      if (other.dueAtMs === dueAtMs ? other.order > order : other.dueAtMs > dueAtMs) low = middle + 1;
+      else high = middle;
     }
-    return earliest;
+    return low;
   }
 
   async #fire(timer: Timer): Promise<void> {
-    this.#timers.delete(timer);
+    this.#timers.pop();
     this.#elapsed = Math.max(this.#elapsed, timer.dueAtMs);
     timer.callback();
     await flushMicrotasks();

@@ -1,4 +1,4 @@
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import type { KubeObject } from '../../kube/object.ts';
 import { parseQuantity } from '../../kube/quantity.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
@@ -7,26 +7,20 @@ import { isPodFinished, isSidecar } from './pods.ts';
 /** Quantities by resource name, such as `cpu`, `memory` and `pods`. */
 type ResourceAmounts = Record<string, number>;
 
-/** Returns the total resource requests of the unfinished Pods on each node. */
-export function requestedResourcesByNode(api: SandboxApi): ReadonlyMap<string, ResourceAmounts> {
-  const requested = new Map<string, ResourceAmounts>();
-  for (const pod of api.store.list(Builtin.Pod)) {
-    const { nodeName } = recordAt(pod, 'spec');
-    if (typeof nodeName === 'string' && !isPodFinished(pod))
-      requested.set(nodeName, sum(requested.get(nodeName), requestsOf(pod)));
-  }
-  return requested;
+/** Sums the resource requests of the unfinished Pods on a node. */
+export function sumRequestsOnNode(api: SandboxApi, { metadata }: KubeObject, except?: KubeObject): ResourceAmounts {
+  return api.store
+    .podsOnNode(metadata.name)
+    .filter((pod) => pod !== except && !isPodFinished(pod))
+    .map(requestsOf)
+    .reduce(sum, {});
 }
 
 /**
  * Returns one scheduler message for each insufficient resource, such as memory. A resource is insufficient if the Pod's
  * request exceeds the node's free amount.
  */
-export function findInsufficientResources(
-  pod: KubeObject,
-  node: KubeObject,
-  requested: ResourceAmounts = {},
-): string[] {
+export function findInsufficientResources(pod: KubeObject, node: KubeObject, requested: ResourceAmounts): string[] {
   const allocatable = recordAt(node, 'status', 'allocatable');
   return Object.entries(requestsOf(pod))
     .filter(([name, amount]) => amount > 0 && (parseQuantity(allocatable[name]) ?? 0) < (requested[name] ?? 0) + amount)

@@ -58,8 +58,8 @@ interface PdbCounts {
 
 /** Returns the Pod counts, or an error message if they cannot be computed. */
 function computePdbCounts(api: SandboxApi, budget: KubeObject): PdbCounts | string {
-  const { maxUnavailable, minAvailable } = recordAt(budget, 'spec');
-  const pods = api.store.list(Builtin.Pod, budget.metadata.namespace).filter((pod) => selectsPod(budget, pod));
+  const { maxUnavailable, minAvailable, selector } = recordAt(budget, 'spec');
+  const pods = selector === undefined ? [] : api.store.selectPods(budget.metadata.namespace, selector);
   const currentHealthy = pods.filter((pod) => isPodReady(pod) && !isTerminating(pod)).length;
   const buildCounts = (expectedPods: number, desiredHealthy: number): PdbCounts => {
     const disruptionsAllowed = expectedPods === 0 ? 0 : Math.max(0, currentHealthy - desiredHealthy);

@@ -1,8 +1,8 @@
+import { memoizeByIdentity } from '../../kube/memoize.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { formatTimestamp } from '../api/deletion.ts';
 import { recordAt, recordsAt } from '../json.ts';
-import { matchesLabelSelector } from '../store/selector.ts';
 import {
   isBlockedByCordon,
   hasSameSchedulingProperties,
@@ -12,7 +12,7 @@ import {
 import { SimulatedController, enqueueObject, objectRefFromKey } from './controller.ts';
 import { recordWarningEvent } from './events.ts';
 import { isPodFinished, isTerminating, getPodPhase, upsertCondition } from './pods.ts';
-import { requestedResourcesByNode, findInsufficientResources } from './node-resources.ts';
+import { sumRequestsOnNode, findInsufficientResources } from './node-resources.ts';
 import { pvcNamesOf } from './volumes.ts';
 
 /** Starts the scheduler. It binds a Pod to a feasible node once all of the Pod's PVCs are bound. */
@@ -50,7 +50,7 @@ function schedulePod(api: SandboxApi, key: string): boolean {
     return true;
   }
   const nodes = api.store.list(Builtin.Node);
-  const requested = requestedResourcesByNode(api);
+  const requested = memoizeByIdentity((node: KubeObject) => sumRequestsOnNode(api, node));
   const pvcProblem = findPvcProblem(api, pod);
   const excluded = nodesExcludedByPodAffinity(api, pod);
   const rejections = nodes.map((node) => filterNode(pod, node, requested, excluded));
@@ -109,7 +109,7 @@ function filterNode(
   if (isBlockedByCordon(node, tolerations)) return ['node(s) were unschedulable'];
   if (!toleratesNodeTaints(node, tolerations)) return ['node(s) had untolerated taint(s)'];
   if (!matchesNodeSelection(spec, node)) return ["node(s) didn't match Pod's node affinity/selector"];
-  const shortages = findInsufficientResources(pod, node, requested.get(node.metadata.name));
+  const shortages = findInsufficientResources(pod, node, requested(node));
   const violation = excluded.get(node.metadata.name);
   return shortages.length === 0 && violation !== undefined ? [violation] : shortages;
 }
@@ -124,8 +124,8 @@ function nodesExcludedByPodAffinity(api: SandboxApi, pod: KubeObject): ReadonlyM
       const nodes = api.store.list(Builtin.Node);
       const zoneOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[String(term['topologyKey'])];
       const hosts = api.store
-        .list(Builtin.Pod, pod.metadata.namespace)
-        .filter((other) => !isPodFinished(other) && matchesLabelSelector(other, term['labelSelector']))
+        .selectPods(pod.metadata.namespace, term['labelSelector'])
+        .filter((other) => !isPodFinished(other))
         .map((other) => recordAt(other, 'spec')['nodeName']);
       const occupiedZones = nodes.filter(({ metadata }) => hosts.includes(metadata.name)).map(zoneOf);
       const isOccupied = (node: KubeObject) => zoneOf(node) !== undefined && occupiedZones.includes(zoneOf(node));
@@ -138,11 +138,11 @@ function nodesExcludedByPodAffinity(api: SandboxApi, pod: KubeObject): ReadonlyM
   return new Map(excluded);
 }
 
-type RequestedByNode = ReturnType<typeof requestedResourcesByNode>;
+type RequestedByNode = (node: KubeObject) => ReturnType<typeof sumRequestsOnNode>;
 
 /** Returns the node with the fewest Pods. */
 function leastLoadedNode(nodes: readonly KubeObject[], requested: RequestedByNode): KubeObject | undefined {
-  const podCount = ({ metadata }: KubeObject): number => requested.get(metadata.name)?.['pods'] ?? 0;
+  const podCount = (node: KubeObject): number => requested(node)['pods'] ?? 0;
   return nodes.toSorted((a, b) => podCount(a) - podCount(b))[0];
 }
 

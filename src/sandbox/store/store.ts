@@ -1,6 +1,7 @@
-import { type KubeObject, type ResourceType, qualifiedResourceName } from '../../kube/object.ts';
-import { deepFreeze } from '../json.ts';
+import { Builtin, type KubeObject, type ResourceType, qualifiedResourceName } from '../../kube/object.ts';
+import { deepFreeze, recordAt } from '../json.ts';
 import { resourceVersionExpiredError } from '../status-errors.ts';
+import { matchesLabelSelector } from './selector.ts';
 
 /**
  * One change to the store. `previous` is absent for ADDED. For DELETED, `object` is the final state with the
@@ -49,6 +50,8 @@ export class ObjectStore {
   readonly #restoreListeners = new Set<() => void>();
   readonly #byUid = new Map<string, KubeObject>();
   readonly #byOwner = new Map<string, Map<string, KubeObject>>();
+  /** Indexes each Pod under all of its `podIndexKeys`. */
+  readonly #podIndex = new Map<string, Map<string, KubeObject>>();
   readonly #byNamespace = new Map<string, Map<string, { resource: ResourceType; object: KubeObject }>>();
   readonly #historyLength: number;
 
@@ -110,6 +113,21 @@ export class ObjectStore {
     return [...(this.#byOwner.get(uid)?.values() ?? [])];
   }
 
+  /** Returns the Pods that are bound to a node, in no particular order. */
+  podsOnNode(name: string): KubeObject[] {
+    return [...(this.#podIndex.get(`node=${name}`)?.values() ?? [])];
+  }
+
+  /** Returns the Pods of a namespace that match a label selector, in no particular order. */
+  selectPods(namespace: string | undefined, selector: unknown): KubeObject[] {
+    const component = recordAt(selector, 'matchLabels')[COMPONENT_LABEL];
+    const candidates =
+      typeof component === 'string'
+        ? [...(this.#podIndex.get(`component=${component}`)?.values() ?? [])]
+        : this.list(Builtin.Pod);
+    return candidates.filter((pod) => pod.metadata.namespace === namespace && matchesLabelSelector(pod, selector));
+  }
+
   /** Returns the objects that have no controller owner reference. The result covers one type in one namespace. */
   uncontrolled(resource: ResourceType, namespace: string): KubeObject[] {
     const found = this.#table(resource).uncontrolled.get(namespace);
@@ -163,7 +181,7 @@ export class ObjectStore {
    * listeners.
    */
   restoreSnapshot(snapshot: StoreSnapshot): void {
-    for (const map of [this.#byUid, this.#byOwner, this.#byNamespace]) map.clear();
+    for (const map of [this.#byUid, this.#byOwner, this.#podIndex, this.#byNamespace]) map.clear();
     for (const table of this.#tables.values()) {
       table.objects.clear();
       table.uncontrolled.clear();
@@ -241,6 +259,7 @@ export class ObjectStore {
   #index(table: Table, resource: ResourceType, object: KubeObject): void {
     const { uid = '', namespace, ownerReferences = [] } = object.metadata;
     this.#byUid.set(uid, object);
+    for (const key of podIndexKeys(object)) getOrCreateBucket(this.#podIndex, key).set(uid, object);
     for (const owner of ownerReferences) getOrCreateBucket(this.#byOwner, owner.uid).set(uid, object);
     if (!ownerReferences.some(({ controller }) => controller === true)) {
       getOrCreateBucket(table.uncontrolled, namespace ?? '').set(uid, object);
@@ -251,6 +270,7 @@ export class ObjectStore {
   #unindex(table: Table, object: KubeObject): void {
     const { uid = '', namespace, ownerReferences = [] } = object.metadata;
     this.#byUid.delete(uid);
+    for (const key of podIndexKeys(object)) removeFromBucket(this.#podIndex, key, uid);
     for (const owner of ownerReferences) removeFromBucket(this.#byOwner, owner.uid, uid);
     removeFromBucket(table.uncontrolled, namespace ?? '', uid);
     if (namespace !== undefined) removeFromBucket(this.#byNamespace, namespace, uid);
@@ -260,6 +280,16 @@ export class ObjectStore {
 /** Returns `namespace/name`, or `/name` for a cluster-scoped object. */
 export function objectStoreKey(object: KubeObject): string {
   return `${object.metadata.namespace ?? ''}/${object.metadata.name}`;
+}
+
+const COMPONENT_LABEL = 'app.kubernetes.io/component';
+
+function podIndexKeys(object: KubeObject): string[] {
+  if (object.kind !== 'Pod') return [];
+  return [
+    `node=${recordAt(object, 'spec')['nodeName'] ?? ''}`,
+    `component=${object.metadata.labels?.[COMPONENT_LABEL]}`,
+  ];
 }
 
 function getOrCreateBucket<T>(index: Map<string, Map<string, T>>, key: string): Map<string, T> {
