@@ -90,7 +90,7 @@ async function findAffectedPod(
   const labels = Object.entries(workload?.spec?.selector.matchLabels ?? {}).map((pair) => pair.join('='));
   if (labels.length === 0) return undefined;
   const list = await ignoreApiError(
-    client.list(Builtin.Pod, { namespace, labelSelector: labels.join(','), limit: 100 }),
+    client.list(Builtin.Pod, { namespace, labelSelector: labels.join(',') }),
     'NotFound',
     'Forbidden',
   );

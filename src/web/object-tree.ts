@@ -21,6 +21,9 @@ const healthRank: Readonly<Record<ResourceHealth, number>> = {
   done: 4,
 };
 
+/** The value of `maxSiblings` for a shortened list. Nova has six objects for each compute node. */
+export const maxShownSiblings = 10;
+
 const podControllerKinds = new Set(['Deployment', 'StatefulSet', 'DaemonSet', 'Job', 'CronJob']);
 /** The API server truncates `generateName` to this length. */
 const maxNamePrefix = 58;

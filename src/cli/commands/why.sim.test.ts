@@ -127,3 +127,14 @@ it('does not report a rollout as Degraded because of an old evicted Pod', async 
   await clock.advance(30_000);
   expect(await why('keystone/keystone')).toMatchObject({ activity: 'Progressing', root: { reason: 'RollingOut' } });
 });
+
+it('finds the unready Pod of a workload with more than 100 Pods', async () => {
+  await startCliFixture(keystoneStack);
+  const { admin, world } = cliTestCluster;
+  const pod = world.api.store.list(Builtin.Pod).find(({ metadata }) => metadata.name.startsWith('keystone-api'))!;
+  const copy = (name: string) => ({ ...pod, metadata: { ...pod.metadata, name, uid: name } });
+  world.import(Array.from({ length: 100 }, (_, index) => copy(`ready-${index}`)));
+  world.import([{ ...copy('unready'), status: { phase: 'Pending' } }]);
+  const report = await fetchPodReport(admin, namespace, { kind: 'Deployment', name: 'keystone-api' });
+  expect(report).toMatchObject({ name: 'unready' });
+});

@@ -12,6 +12,7 @@ import { nextState, type MachineDecision } from '../../machines/engine/machine/n
 import type { MachineInput } from '../../machines/engine/machine/machine-input.ts';
 import { observeCustomResource } from '../../machines/engine/observe.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import { hasPodSucceeded, isPodReady } from '../../machines/resources/pods/pods.ts';
 import type { StoreChange } from '../cache/store.ts';
 import type { ReconcileContext } from '../controller/context.ts';
 import { listEventsForObject } from '../controller/list-events.ts';
@@ -89,6 +90,24 @@ type ViewContext = Pick<
 const kindsWithEvents = new Set(['Pod', 'Job', 'Deployment', 'StatefulSet', 'DaemonSet', 'PersistentVolumeClaim']);
 const maxEventSubjects = 24;
 
+/**
+ * Returns the objects that have useful Events. The kinds alternate, so that a thousand Deployments do not displace all
+ * Pods. Unready Pods precede the other Pods.
+ */
+function rankEventSubjects(objects: readonly KubeObject[]): KubeObject[] {
+  const candidates = objects
+    .filter(({ kind }) => kindsWithEvents.has(kind))
+    .sort((a, b) => Number(isUnreadyPod(b)) - Number(isUnreadyPod(a)));
+  return [...Map.groupBy(candidates, ({ kind }) => kind).values()]
+    .flatMap((group) => [...group.entries()])
+    .sort(([a], [b]) => a - b)
+    .map(([, object]) => object);
+}
+
+function isUnreadyPod(object: KubeObject): boolean {
+  return object.kind === 'Pod' && !isPodReady(object) && !hasPodSucceeded(object);
+}
+
 /** Creates the view. The caller must pass every cache change to `onCacheChange`. */
 export function createOperatorView(context: ViewContext): {
   view: OperatorView;
@@ -111,10 +130,7 @@ export function createOperatorView(context: ViewContext): {
       [...types.values()].flatMap((type) => caches.listByOwner(type, namespace, kind.declaration.kind, name)),
     events: async (kind, cr, signal) => {
       const { namespace = '' } = cr.metadata;
-      const subjects = [
-        cr,
-        ...view.managedResources(kind, cr).filter((child) => kindsWithEvents.has(child.kind)),
-      ].slice(0, maxEventSubjects);
+      const subjects = [cr, ...rankEventSubjects(view.managedResources(kind, cr))].slice(0, maxEventSubjects);
       const events: KubeEvent[] = [];
       // Fetch the Events of four objects at a time to limit memory use. Events can be large, and each list request
       // buffers one complete Event.

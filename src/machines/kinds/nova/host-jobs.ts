@@ -14,6 +14,7 @@ import { keystoneDependencyUrl } from '../../openstack/service/identity.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { jobResource, getLiveJob } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
 import { kollaVenvBinary, configFileMounts } from '../../openstack/service/service-container.ts';
 import { placementApiPort } from '../placement.ts';
 import { listHostsWithGuard } from './drain-guard.ts';
@@ -291,7 +292,10 @@ function describeRetainedHosts<Spec>(
 ): Pick<Observation, 'message' | 'events'> | undefined {
   if (retained.size === 0) return undefined;
   const hostsWithReason = (reason: string): string =>
-    [...retained].flatMap(([host, hostReason]) => (hostReason === reason ? [host] : [])).join(', ');
+    formatNodeList(
+      [...retained].flatMap(([host, hostReason]) => (hostReason === reason ? [host] : [])),
+      '',
+    );
   const [withInstances, stillUp] = [hostsWithReason('servers'), hostsWithReason('up')];
   const message = [
     ...(withInstances === ''

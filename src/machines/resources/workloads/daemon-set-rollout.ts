@@ -91,8 +91,8 @@ export function describeUnreachableNodes(nodes: readonly string[]): string {
 const MAX_NAMED_NODES = 5;
 
 /** Formats node names for a message: `Node/a, Node/b and 7 more`. */
-export function formatNodeList(nodes: readonly string[]): string {
-  const named = nodes.slice(0, MAX_NAMED_NODES).map((name) => `Node/${name}`);
+export function formatNodeList(nodes: readonly string[], prefix = 'Node/'): string {
+  const named = nodes.slice(0, MAX_NAMED_NODES).map((name) => prefix + name);
   const more = nodes.length - named.length;
   return `${named.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;
 }

@@ -5,8 +5,8 @@ import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import type { CachedPod } from '../../../machines/engine/render-context.ts';
 import { html, type Html } from '../../../markup/html.ts';
 import { abortSignalForRequest } from '../../context.ts';
-import { buildObjectTree } from '../../object-tree.ts';
-import { renderEmptyState, renderIcon, renderSearchField, renderSelect } from '../components.ts';
+import { buildObjectTree, maxShownSiblings } from '../../object-tree.ts';
+import { renderEmptyState, renderIcon, renderSearchField, renderSelect, resourcePagePath } from '../components.ts';
 import type { ResourceTabContext } from './tab.ts';
 
 /** These limits bound the memory that one request uses in the operator. */
@@ -28,8 +28,8 @@ export async function renderLogsTab(tab: ResourceTabContext): Promise<Html> {
     .filter(({ kind }) => kind === 'Pod')
     .toSorted((a, b) => Number(b.health === 'failed') - Number(a.health === 'failed'))
     .map(({ object }) => object);
-  const ids = pods.flatMap((pod) => listLogSources(pod)).map(idOf);
-  if (ids.length === 0)
+  const sources = pods.flatMap((pod) => listLogSources(pod));
+  if (sources.length === 0)
     return html`<div class="card">
       ${
         hidden.includes('Pod')
@@ -44,7 +44,11 @@ export async function renderLogsTab(tab: ResourceTabContext): Promise<Html> {
   const id = query['container'] ?? pods.map(findDefaultLog).find(Boolean);
   const run = query['run'] === 'previous' ? 'previous' : 'latest';
   const source = pods.flatMap((pod) => listLogSources(pod, run)).find((each) => idOf(each) === id);
+  const shownNames = new Set((await buildObjectTree(tab, maxShownSiblings)).rows.map(({ name }) => name));
+  const ids = sources.filter(({ pod }) => shownNames.has(pod) || id?.startsWith(`${pod}/`)).map(idOf);
+  const omitted = sources.length - ids.length;
   return html`<div class="card">
+    ${omitted > 0 && html`<p class="callout">The list of containers is shortened, with failing Pods first. <a href="${resourcePagePath(summary)}/resources?all=true">Select another Pod</a></p>`}
     <div class="card-header">
       <form class="filter log-filter" method="get" action="${href}" role="search" aria-label="Log" data-auto-submit>
         ${renderSelect(

@@ -13,12 +13,9 @@ import {
   withQuery,
 } from '../components.ts';
 import { linkifyResourceNames } from '../linkify.ts';
-import { buildObjectTree } from '../../object-tree.ts';
+import { buildObjectTree, maxShownSiblings } from '../../object-tree.ts';
 import { findDefaultLog } from './logs.ts';
 import type { ResourceTabContext } from './tab.ts';
-
-/** Nova has six objects for each compute node. */
-const maxSiblings = 10;
 
 /** Renders the tree of objects that a resource owns as a table. */
 export async function renderResourcesTab(tab: ResourceTabContext): Promise<Html> {
@@ -29,7 +26,7 @@ export async function renderResourcesTab(tab: ResourceTabContext): Promise<Html>
     rows: objects,
     hidden,
     omitted,
-  } = await buildObjectTree(tab, tab.query['all'] === undefined ? maxSiblings : Infinity);
+  } = await buildObjectTree(tab, tab.query['all'] === undefined ? maxShownSiblings : Infinity);
   const rows = objects.map(({ object, depth, kind, name, health, message = '' }) => {
     const definition = view.kinds.find(({ declaration }) => declaration.kind === kind);
     return [
