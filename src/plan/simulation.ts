@@ -29,6 +29,7 @@ import {
   withoutServerFields,
   type Change,
 } from './manifests.ts';
+import { RolloutShortcut } from './rollout-shortcut.ts';
 import { PlanError } from './schema.ts';
 
 /** The result of a `Change`. `before` is undefined for a new object, and `after` for a deleted one. */
@@ -42,10 +43,11 @@ export interface AppliedChange {
 
 const crdOf = memoizeByIdentity((kind: KindDefinition): KubeObject => deepFreeze(cloneJson(buildCrd(kind))));
 
+const stopMs = 2000;
 const none = [0, 0] as const;
 const delays: Partial<SimulationDelays> = {
   ...Object.fromEntries(['controller', 'schedule', 'bind', 'kubelet', 'pull', 'init'].map((name) => [name, none])),
-  stop: [2000, 2000],
+  stop: [stopMs, stopMs],
 };
 
 /** A run ends after this long without a change. The longer time exceeds every interval at which the operator polls. */
@@ -207,6 +209,7 @@ export class Simulation {
     const clock = this.#clock;
     const start = (this.#busyUntil = clock.monotonic());
     const writes = new Map<string, number>();
+    const shortcut = new RolloutShortcut(this.world, (pod) => stopMs + this.durations.of(pod));
     this.#onTransition = observer?.onTransition;
     this.#operator ??= await this.#startOperator();
     const remainingMs = (): number =>
@@ -215,6 +218,8 @@ export class Simulation {
       for (const event of this.#events.splice(0)) {
         observer?.onEvent(event);
         await this.assumptions.respond(event);
+        if (event.resource === Builtin.DaemonSet && shortcut.advance(event.object))
+          this.assumptions.used.add('A node rollout that succeeds on its first nodes also succeeds on the others.');
         if (isProgress(event)) this.#busyUntil = Math.max(this.#busyUntil, clock.monotonic());
         const name = describeObject(event.object);
         writes.set(name, (writes.get(name) ?? 0) + 1);
@@ -222,7 +227,7 @@ export class Simulation {
           throw new PlanError(`The simulation does not end, because ${name} keeps changing. Report this bug.`);
       }
     }
-    return this.#busyUntil - start;
+    return this.#busyUntil - start + shortcut.skippedMs;
   }
 
   stop(): void {

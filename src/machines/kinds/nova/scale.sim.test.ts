@@ -1,8 +1,14 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { startComputeCluster, type ComputeCluster } from '../../../../test/support/compute-cluster.ts';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { nodeOf, startComputeCluster, type ComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { isReady, namespace } from '../../../../test/support/test-cluster.ts';
+import { startTestWebServer } from '../../../../test/support/web-server.ts';
 import { Builtin, refOf } from '../../../kube/object.ts';
+import { readClusterCopy } from '../../../plan/cluster-copy.ts';
+import { createPlan } from '../../../plan/plan.ts';
 import { recordAt, recordsAt } from '../../../sandbox/json.ts';
+import { loopbackAuthenticator } from '../../../web/access/access.ts';
+import { kinds } from '../../index.ts';
+import { defaultOperatorConfig } from '../../openstack/operator.ts';
 
 const hosts = Array.from({ length: 36 }, (_, index) => `hypervisor-${index + 10}.${'r'.repeat(36)}.example.test`);
 const [first = '', second = ''] = hosts;
@@ -22,6 +28,15 @@ const waitForGuards = (count: number) =>
     () => listGuards().filter((guard) => recordAt(guard, 'status')['readyReplicas'] === 2).length === count,
   );
 
+async function planRestart() {
+  const settings = { ...defaultOperatorConfig, allowPrivileged: true };
+  const options = { namespace, operatorNamespace: 'operator', settings, time: cloud.clock.now() };
+  return createPlan(kinds, {
+    copy: await readClusterCopy(cloud.admin, kinds, options),
+    changes: [{ verb: 'patch', object: { ...cloud.controlPlane()!, spec: { nova: { podLabels: { a: 'b' } } } } }],
+  });
+}
+
 beforeEach(async () => {
   cloud = await startComputeCluster({}, hosts);
   await waitForGuards(hosts.length);
@@ -33,6 +48,47 @@ describe('Nova with too many compute hosts to list in its checkpoint', () => {
     const stored = [nova()?.['status'], getJob('discover-hosts')?.metadata];
     expect(JSON.stringify([stored, cloud.get(Builtin.Secret, 'c-nova-db-password')?.metadata])).not.toContain(second);
     expect(hostsOfJob('discover-hosts')).toBe(hosts.join(' '));
+  });
+
+  it('shortens the container list in the web UI, and still shows the log and Events of an unready Pod', async () => {
+    const web = await startTestWebServer(cloud, cloud.getView(), loopbackAuthenticator);
+    onTestFinished(() => web.close());
+    const getTab = async (path: string) => (await web.request(`/resources/Nova/${namespace}/c-nova/${path}`)).text;
+    const listPods = () => cloud.podsOf('c-nova-compute');
+    const getUnready = () => listPods().find((pod) => nodeOf(pod) === first)!;
+    cloud.breakCompute(first);
+    await cloud.admin.delete(Builtin.Pod, refOf(getUnready()));
+    await cloud.clock.advance(300_000);
+    expect.soft(await getTab('events')).toContain(`>Pod/${getUnready().metadata.name}<`);
+
+    const page = await getTab('logs');
+    const omitted = listPods()
+      .map(({ metadata }) => metadata.name)
+      .filter((name) => !page.includes(`<option value="${name}/`));
+    expect(omitted).toHaveLength(hosts.length - 10);
+    expect(omitted).not.toContain(getUnready().metadata.name);
+    const container = `${omitted[0]}/${recordsAt(getUnready(), 'spec', 'containers')[0]?.['name']}`;
+    const linked = await getTab(`logs?container=${container}`);
+    expect(linked).toContain(`<option value="${container}" selected`);
+    expect(linked).toContain(`log of ${omitted[0]}`);
+  });
+
+  it('counts the Pods and the time of all nodes in a plan that simulates only the first ones', async () => {
+    const plan = await planRestart();
+    expect(plan).toMatchObject({ result: 'Change', jobs: [] });
+    expect(plan.assumptions.join()).toContain('node rollout');
+    const restart = { action: 'restart', pods: hosts.length };
+    expect(plan.workloads.filter(({ object }) => object.startsWith('DaemonSet/'))).toMatchObject([restart, restart]);
+    // A Pod stops in two seconds and starts in one. The two rollouts overlap.
+    expect(plan.estimatedSeconds! / hosts.length).toBeCloseTo(3, 0);
+  });
+
+  it('reports in a plan that the last node has no room for its new Pod', async () => {
+    const status = { allocatable: { memory: '100Mi' } };
+    await cloud.admin.mergePatch(Builtin.Node, { name: hosts.at(-1)! }, { status }, { subresource: 'status' });
+    expect((await planRestart()).holds).toMatchObject([
+      { reason: 'Unschedulable', object: expect.stringMatching(/^Pod\/c-nova-(compute|libvirt)/) },
+    ]);
   });
 
   it('guards a host through a failure, a drain and an operator restart, without mapping it again', async () => {
