@@ -604,7 +604,7 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                          description: Name of a Secret with the URL of the broker in the key `transport_url` (rabbit://user:password@host:5671/vhost, without a query). With TLS, the Secret also needs the CA of the broker in the key `ca.crt`.
+                          description: Name of a Secret with the URL of the broker in the key `transport_url` (`rabbit://<user>:<password>@<host>:5671/<vhost>`, without a query). With TLS, the Secret also needs the CA of the broker in the key `ca.crt`.
                         tls:
                           default: true
                           description: Whether the services connect with TLS. Defaults to true.

@@ -605,7 +605,7 @@ spec:
                   type: object
                   properties:
                     secretName:
-                      description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (rabbit://user:password@host:5672/vhost). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
+                      description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -638,7 +638,7 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                          description: Name of a Secret with the URL of the broker in the key `transport_url` (rabbit://user:password@host:5671/vhost, without a query). With TLS, the Secret also needs the CA of the broker in the key `ca.crt`.
+                          description: Name of a Secret with the URL of the broker in the key `transport_url` (`rabbit://<user>:<password>@<host>:5671/<vhost>`, without a query). With TLS, the Secret also needs the CA of the broker in the key `ca.crt`.
                         tls:
                           default: true
                           description: Whether the services connect with TLS. Defaults to true.

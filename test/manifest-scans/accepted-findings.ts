@@ -200,16 +200,4 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
     objects: ['Dockerfile'],
     reason: 'The image has a tag, but the scanner does not expand ARG.',
   },
-  {
-    checks: ['CKV_SECRET_4'],
-    objects: [
-      'cinders.yaml',
-      'designates.yaml',
-      'heats.yaml',
-      'neutrons.yaml',
-      'novas.yaml',
-      'openstackcontrolplanes.yaml',
-    ],
-    reason: 'The match is a URL format in a field description.',
-  },
 ];

@@ -20,7 +20,7 @@ export const messagingSpecFields = {
       secretName: objectNameField('a Secret in this namespace')
         .optional()
         .describe(
-          'Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (rabbit://user:password@host:5672/vhost). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.',
+          'Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.',
         ),
     })
     .prefault({})

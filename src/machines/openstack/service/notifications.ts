@@ -24,7 +24,7 @@ export function publisherLogin(exchange: string): { readonly name: string; reado
 export const externalNotificationsField = z
   .strictObject({
     secretName: objectNameField('a Secret in this namespace').describe(
-      'Name of a Secret with the URL of the broker in the key `transport_url` (rabbit://user:password@host:5671/vhost, without a query). With TLS, the Secret also needs the CA of the broker in the key `ca.crt`.',
+      'Name of a Secret with the URL of the broker in the key `transport_url` (`rabbit://<user>:<password>@<host>:5671/<vhost>`, without a query). With TLS, the Secret also needs the CA of the broker in the key `ca.crt`.',
     ),
     tls: z.boolean().default(true).describe('Whether the services connect with TLS. Defaults to true.'),
   })
