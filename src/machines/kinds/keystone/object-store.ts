@@ -81,7 +81,6 @@ const job = jobResource<Spec>({
       ...(objectStore && { 'service-password': passwordRef(objectStore) }),
     };
     return {
-      name: id,
       image: imageFor(scope, 'keystone'),
       user: keystoneUid,
       servers: [new URL(ownServiceUrl(scope, 'api', keystoneApiPort)).host],

@@ -30,6 +30,7 @@ export const ovnSyncJobId = 'ovn-sync';
 const rebuildKey = 'ovn-rebuild';
 
 const repeatScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
+const skippedMessage = 'The OVN northbound database does not need to be resynchronized';
 const syncPatch = patchScript(['neutron-ovn-sync']);
 
 /**
@@ -42,6 +43,7 @@ export function ovnDatabaseSyncJob<Spec>(
 ): ManagedResource<Spec> {
   const syncJob = jobResource<Spec>({
     id: ovnSyncJobId,
+    skippedMessage,
     mutex: databaseJobMutex,
     inputs: (scope) => {
       const database = verifyDatabaseDataID(scope);
@@ -73,7 +75,7 @@ export function ovnDatabaseSyncJob<Spec>(
         health: 'ready',
         completed: true,
         ...unneeded,
-        message: 'The OVN northbound database does not need to be resynchronized',
+        message: skippedMessage,
         involvedObject: jobRef,
         ...(inputs?.['northbound'] === undefined ? {} : { checkpointPatch: { jobs: { [ovnSyncJobId]: inputs } } }),
       };

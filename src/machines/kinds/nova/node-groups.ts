@@ -121,7 +121,6 @@ export function availabilityZonesJob<Spec extends ComputeGroupsSpec>(options: {
     },
     container: (scope) => ({
       ...options.container(scope),
-      name: zonesJobId,
       command: [kollaVenvBinary('python3'), '-c', assignZonesScript],
       env: {
         AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,

@@ -161,7 +161,6 @@ export function computeVersionCheckJob<Spec extends ImageSpec>({
     inputs: (scope) => ({ release: desiredRelease(scope) }),
     container: (scope) => ({
       ...container(scope),
-      name: versionsJobId,
       command: [kollaVenvBinary('python3'), '-c', computeVersionCheckScript, '--config-file', novaConfigPath],
       env: { WAIT_SECONDS: '60' },
     }),
@@ -200,7 +199,6 @@ export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSp
     inputs: (scope) => migrationJobInputs(scope, migrationsJobId, options.container(scope).image),
     container: (scope) => ({
       ...options.container(scope),
-      name: migrationsJobId,
       command: withRelaxedPythonGc([
         kollaVenvBinary('nova-manage'),
         '--config-file',

@@ -124,7 +124,6 @@ export function notificationsJob<S extends Spec>(
       const admin = rabbitmqAdminContainer(scope, scope.name, 'configure');
       return {
         ...admin,
-        name: jobId,
         image: image(scope),
         env: {
           ...admin.env,

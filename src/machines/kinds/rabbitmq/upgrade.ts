@@ -40,7 +40,7 @@ export const featureFlagsJob = optionalResource(
     container: (scope) => {
       const { resources: _, ...scheduling } = scope.cr.spec;
       const container = rabbitmqAdminContainer(scope, scope.name, 'enable-feature-flags');
-      return { ...container, name: jobId, image: memberImage(scope), requests: minimalResourceRequests, scheduling };
+      return { ...container, image: memberImage(scope), requests: minimalResourceRequests, scheduling };
     },
   }),
   (scope) =>

@@ -4,7 +4,7 @@ import type { JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/data/secret.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
-import { getLiveJob, isBlocked, jobResource, type BlockedResult } from '../../resources/jobs/job.ts';
+import { isBlocked, jobResource, type BlockedResult } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { listComponentPods, terminationMessage } from '../../resources/pods/pods.ts';
 import { jobOutputPatterns } from '../job-outputs.ts';
@@ -91,7 +91,8 @@ export function credentialJob<Spec>(
       const digests = keys.map((key) => [key, secretDigest(scope, { secret, key }) ?? ''] as const);
       return { ...inputs, made: credentialTimestamp(scope, id), ...Object.fromEntries(digests) };
     },
-    container: (scope) => ({ name: jobId, ...container(scope, isEnabled(scope.cr.spec) ? verb : 'remove') }),
+    container: (scope) => container(scope, isEnabled(scope.cr.spec) ? verb : 'remove'),
+    ...(verb === 'revoke' && { skippedMessage: `No earlier credential '${id}' is valid` }),
     // A first deployment needs no revoke Job if the grant Job has found no other credential. Later changes always run
     // it, because a plan cannot predict that result.
     checkpointOnSuccess: (scope, inputs) => {
@@ -102,12 +103,7 @@ export function credentialJob<Spec>(
   });
   const isRemoving = (scope: RenderContext<Spec>): boolean =>
     verb === 'revoke' && scope.hasDependency(issuer) && mayCredentialExist(scope, id);
-  const observe = (scope: RenderContext<Spec>): Observation => {
-    const observation = baseJob.observe(scope);
-    const mayBeSkipped = verb === 'revoke' && observation.completed && getLiveJob(scope, jobId) === undefined;
-    return mayBeSkipped ? { ...observation, message: `No earlier credential '${id}' is valid` } : observation;
-  };
-  return optionalResource({ ...baseJob, observe }, (scope) =>
+  return optionalResource(baseJob, (scope) =>
     isEnabled(scope.cr.spec) || isRemoving(scope)
       ? undefined
       : {

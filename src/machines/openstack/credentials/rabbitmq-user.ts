@@ -56,7 +56,7 @@ export function rabbitmqUserRemovalJob(access: BrokerAccess): ManagedResource<Me
   const removalJob = jobResource<MessagingSpec>({
     id: `${id}-remove`,
     inputs: ({ cr }) => ({ uid: cr.metadata.uid ?? '' }),
-    container: (scope) => ({ name: `${id}-remove`, ...userJobContainer(scope, access, 'remove', {}) }),
+    container: (scope) => userJobContainer(scope, access, 'remove', {}),
   });
   const observe = (scope: RenderContext<MessagingSpec>) =>
     observeSkippedCleanup(scope, {

@@ -170,7 +170,6 @@ export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
       return typeof database === 'string' ? { release: desiredRelease(scope), database } : database;
     },
     container: (scope) => ({
-      name: contractJobId,
       image: options.image(scope),
       ...options.container(scope, 'contract'),
     }),

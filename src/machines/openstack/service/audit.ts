@@ -67,7 +67,7 @@ export function auditJob<Spec>(
     container: (scope) => {
       const container = options.container(scope);
       const env = { ...container.env, HOME: '/tmp', AUDIT: JSON.stringify(options.settings(scope)) };
-      return { ...container, name: id, env, command: [kollaVenvBinary('python3'), '-c', program] };
+      return { ...container, env, command: [kollaVenvBinary('python3'), '-c', program] };
     },
   });
   const disabled = optionalResource(job, () => ({ ...unneeded, message: 'No audit is requested' }));

@@ -62,7 +62,6 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
       after: input,
       inputs: (scope) => ({ image: options.image(scope), extraConfig: entriesDigest(scope) }),
       container: (scope) => ({
-        name: id,
         image: options.image(scope),
         user: options.uid,
         command: [kollaVenvBinary('python3'), '-c', configCheckScript, options.service, path, entriesDigest(scope)],

@@ -107,7 +107,6 @@ export function housekeepingJob<Spec extends HousekeepingSpec>(
       const tasks = JSON.stringify(options.tasks(scope, { days: String(days), before }));
       return {
         ...options.container(scope),
-        name: id,
         command: [kollaVenvBinary('python3'), '-u', '-c', runTasksScript, tasks],
       };
     },

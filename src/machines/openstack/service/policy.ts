@@ -107,7 +107,6 @@ export function policyResources<Spec extends PolicySpec>(options: {
     id: policyCheckId,
     inputs: (scope) => ({ image: options.image(scope), policy: scope.digest(renderPolicy(scope)) }),
     container: (scope) => ({
-      name: policyCheckId,
       image: options.image(scope),
       user: options.uid,
       command: [kollaVenvBinary('python3'), ...policyCheckArguments(options.service, scope.cr.spec)],

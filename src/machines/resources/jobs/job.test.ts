@@ -50,6 +50,17 @@ describe('a Job that has never run', () => {
     expect(action.object['spec']).not.toHaveProperty('ttlSecondsAfterFinished');
   });
 
+  it('names its container after its ID', () => {
+    const resource = jobResource<JobFixtureSpec>({
+      id: 'sync',
+      inputs: () => ({}),
+      container: () => ({ name: 'other', image: 'image', command: ['true'], user: 1, mounts: [] }),
+    });
+    expect(resource.observe(jobRenderContext()).action).toMatchObject({
+      object: { spec: { template: { spec: { containers: [{ name: 'sync' }] } } } },
+    });
+  });
+
   it('is not created while Pods of a previous Job exist', () => {
     expect(observeSyncJob({ objects: [runningJobPod] })).toMatchObject({
       health: 'progressing',

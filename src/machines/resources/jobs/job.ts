@@ -57,7 +57,8 @@ interface JobOptions<Spec> {
    * set of inputs. Use values such as the image, the database and password digests, never the rendered Pod.
    */
   readonly inputs: (scope: RenderContext<Spec>) => JobInputs | BlockedResult;
-  readonly container: (scope: RenderContext<Spec>) => ContainerOptions;
+  /** The container is named after `id`, which distinguishes it from injected sidecars. */
+  readonly container: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name'>;
   /**
    * Returns additional entries to save when the Job succeeds. They go into the checkpoint, the operator's persisted
    * record of completed Jobs.
@@ -68,6 +69,8 @@ interface JobOptions<Spec> {
    * The status then reports `missingMessage` as the cause.
    */
   readonly output?: { readonly missingMessage: string; readonly pattern: RegExp };
+  /** For a Job that can be recorded as complete without a run: the status message while no Job exists. */
+  readonly skippedMessage?: string;
   /** Another resource in the same reconcile step that must complete before this Job starts. */
   readonly after?: ManagedResource<Spec>;
   /** The name of a lock. Jobs of the same custom resource that use the same lock run one at a time. */
@@ -447,8 +450,8 @@ function observeSuccess<Spec>(
   live: CachedJob | undefined,
   checkpointPatch: CheckpointPatch,
 ): Observation {
-  const { involvedObject } = job;
-  const message = `Job/${involvedObject.name} has succeeded`;
+  const { involvedObject, options } = job;
+  const message = (live === undefined && options.skippedMessage) || `Job/${involvedObject.name} has succeeded`;
   const repair = repairJobMetadata(job, live);
   return { health: 'ready', completed: true, reason: 'Succeeded', message, involvedObject, checkpointPatch, ...repair };
 }
@@ -501,7 +504,7 @@ function buildJobManifest<Spec>(
   const attempt = previous?.key === serializeJobInputs(inputs) ? previous.failures + 1 : 1;
   const object = buildManagedObject(scope, resource, options.id);
   const { metadata } = object;
-  const container = options.container(scope);
+  const container = { ...options.container(scope), name: options.id };
   const { scheduling = scope.cr.spec as PodScheduling } = container;
   const { jobEnv } = scope.podDefaults();
   const protection = options.isMigration === true ? migrationPodSettings : undefined;

@@ -172,7 +172,6 @@ function imageCheckJob<Spec extends CheckedSpec>(listImages: (scope: RenderConte
       const common = { command: ['sleep', '0'], servers: [], mounts: [], requests: minimalResourceRequests };
       return {
         ...common,
-        name: id,
         image: first,
         user: nobodyUid,
         initContainers: others.map((image, index) => ({ ...common, name: `image-${index}`, image })),
