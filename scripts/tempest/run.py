@@ -264,12 +264,13 @@ def write_config(config: dict[str, dict[str, object]], output: Path) -> None:
 class Results:
     """The outcome of each selected test. It is saved after every change, so that an interrupted run can be resumed."""
 
-    def __init__(self, path: Path, tests: list[str], exclusions: list[str]):
+    def __init__(self, path: Path, tests: list[str], exclusions: list[str], shard: slice):
         self.path = path
         previous = json.loads(path.read_text()) if path.exists() else {}
         finished = {test: outcome for outcome in ("passed", "skipped") for test in previous.get(outcome, [])}
         excluded = {test: "excluded" for test in tests if any(re.search(pattern, test) for pattern in exclusions)}
-        self.outcomes = {**dict.fromkeys(tests, "pending"), **finished, **excluded}
+        selected = [test for test in tests if test not in excluded][shard]
+        self.outcomes = {**dict.fromkeys(selected, "pending"), **finished, **excluded}
         self.save()
 
     def tests(self, outcome: str) -> list[str]:
@@ -338,10 +339,18 @@ def run_pending_tests(cloud: Cloud, results: Results, args: argparse.Namespace) 
             raise
 
 
+def parse_shard(text: str) -> slice:
+    match = re.fullmatch(r"(\d+)/(\d+)", text)
+    if match is None or not 1 <= int(match[1]) <= int(match[2]):
+        raise argparse.ArgumentTypeError("must be K/N with K from 1 to N, such as 1/3")
+    return slice(int(match[1]) - 1, None, int(match[2]))
+
+
 def parse_args() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="npm run tempest --", description=__doc__)
     parser.add_argument("set", choices=TEST_SETS, help="the tests to run")
     parser.add_argument("--filter", default="", metavar="REGEX", help="run only the tests of the set that match")
+    parser.add_argument("--shard", type=parse_shard, default="1/1", metavar="K/N", help="run the Kth of every N tests")
     parser.add_argument("--image", help="a public image that boots and accepts SSH logins, such as CirrOS")
     parser.add_argument("--ssh-user", default="cirros", help="the login user of the image (default: %(default)s)")
     parser.add_argument("--rbd-disks", action="store_true", help="set this if spec.nova.rbd is set")
@@ -372,7 +381,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("error: terminated. To continue the run, add --resume."))
     with Fixtures(cloud.connection) as fixtures:
         write_config(build_config(cloud, fixtures, args), args.output)
-        results = Results(args.output / "results.json", list_tests(args), load_exclusions(cloud))
+        results = Results(args.output / "results.json", list_tests(args), load_exclusions(cloud), args.shard)
         if results.tests("pending"):
             run_pending_tests(cloud, results, args)
         results.print_summary()

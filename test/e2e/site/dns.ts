@@ -15,7 +15,7 @@ import { getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts'
 import { controlPlaneName, controlPlaneNamespace as namespace } from '../support/minimal-control-plane.ts';
 import { runClusterScript } from '../support/node.ts';
 import { referenceDomain } from '../support/reference-cloud.ts';
-import { runTempest } from '../support/tempest.ts';
+import { pluginShardCount, pluginShardFlag, runTempest } from '../support/tempest.ts';
 import { createFloatingIP, createRoutedNetwork, type SiteCloud } from './cloud.ts';
 
 const name = `${controlPlaneName}-designate`;
@@ -172,9 +172,9 @@ export function describeDns(getCloud: () => SiteCloud): void {
 
     it('passes the API tests of designate-tempest-plugin', { timeout: 3_600_000 }, async () => {
       // Most of these tests wait for the periodic tasks of Designate.
-      const { passed, failed } = await runTempest(namespace, 'designate', '--concurrency', '8');
+      const { passed, failed } = await runTempest(namespace, 'designate', pluginShardFlag, '--concurrency', '8');
       expect(failed).toEqual([]);
-      expect(passed.length).toBeGreaterThan(200);
+      expect(passed.length).toBeGreaterThan(200 / pluginShardCount);
     });
   });
 }

@@ -9,7 +9,7 @@ import type { OpenStackResource } from '../support/gateway.ts';
 import { getObject, kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
 import { controlPlaneName, controlPlaneNamespace as namespace } from '../support/minimal-control-plane.ts';
 import { referenceDomain } from '../support/reference-cloud.ts';
-import { runTempest } from '../support/tempest.ts';
+import { pluginShardCount, pluginShardFlag, runTempest } from '../support/tempest.ts';
 import {
   bootGuest,
   createFloatingIP,
@@ -227,9 +227,9 @@ export function describeLoadBalancers(getCloud: () => SiteCloud): void {
     });
 
     it('passes the API tests of octavia-tempest-plugin', { timeout: 3_600_000 }, async () => {
-      const { passed, failed } = await runTempest(namespace, 'octavia');
+      const { passed, failed } = await runTempest(namespace, 'octavia', pluginShardFlag);
       expect(failed).toEqual([]);
-      expect(passed.length).toBeGreaterThan(40);
+      expect(passed.length).toBeGreaterThan(40 / pluginShardCount);
     });
   });
 }

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { runKubectlPlugin } from '../../support/plugin.ts';
+import { firstSeed, isOnDemand } from '../../support/tier.ts';
 import { toolCacheDir } from '../../support/tools.ts';
 import { gatewayCaFile } from './gateway.ts';
 import { kubectl, readClusterInfo } from './kubectl.ts';
@@ -16,6 +17,10 @@ import { kubectl, readClusterInfo } from './kubectl.ts';
 export const keystoneWithFastHashes = {
   extraConfig: [{ file: 'keystone.conf', section: 'identity', key: 'password_hash_rounds', value: '4' }],
 };
+
+/** The nightly tier runs one of this many shards of a plugin's tests. The seed selects it. */
+export const pluginShardCount = isOnDemand ? 1 : 3;
+export const pluginShardFlag = `--shard=${(firstSeed % pluginShardCount) + 1}/${pluginShardCount}`;
 
 /** The IDs of the Tempest tests, by outcome. */
 export type TempestResults = Readonly<
