@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkOutOperatorVersion } from '../test/operator-upgrade/version.ts';
 import { parseScriptArgs } from '../test/support/script-args.ts';
+import { median } from './median.ts';
 
 const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
@@ -142,8 +143,6 @@ for (let round = 1; round <= Number(values.rounds); round++) {
   }
 }
 
-const median = (measurements: readonly number[]): number =>
-  measurements.toSorted((a, b) => a - b)[Math.floor(measurements.length / 2)] ?? NaN;
 const [base] = versions;
 console.log(`\nmedian (min–max) × ${base?.rev ?? ''}`);
 for (const metric of Object.keys(metrics)) {
@@ -151,7 +150,7 @@ for (const metric of Object.keys(metrics)) {
   const cells = versions.map(({ rev, samples }) => {
     const measurements = samples.get(metric) ?? [];
     const ratio = baseline === 0 ? '–' : (median(measurements) / baseline).toFixed(2);
-    return `${rev} ${median(measurements)} (${Math.min(...measurements)}–${Math.max(...measurements)}) × ${ratio}`;
+    return `${rev} ${Number(median(measurements).toFixed(3))} (${Math.min(...measurements)}–${Math.max(...measurements)}) × ${ratio}`;
   });
   console.log(`${metric.padEnd(36)} ${cells.join('   ')}`);
 }

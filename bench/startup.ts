@@ -22,6 +22,7 @@ import {
   withBenchCluster,
   type BenchHarness,
 } from './harness.ts';
+import { median } from './median.ts';
 
 const { values } = parseScriptArgs({ options: { checkout: { type: 'string', default: '.' } } });
 const checkout = resolve(values.checkout);
@@ -117,8 +118,4 @@ async function measureWhyCommand(harness: BenchHarness): Promise<void> {
   measure('why, released plugin', 'dist', 'openstack', 'why');
   measure('why, from a checkout', 'bin', 'openstack', 'why');
   measure('kubectl get', 'bin', 'get', openStackControlPlane.type.plural);
-}
-
-function median(measurements: readonly number[]): number {
-  return measurements.toSorted((a, b) => a - b)[Math.floor(measurements.length / 2)] ?? NaN;
 }

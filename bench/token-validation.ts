@@ -16,6 +16,7 @@ import {
 } from '../test/operator-upgrade/version.ts';
 import { parseScriptArgs } from '../test/support/script-args.ts';
 import type { TestCluster } from '../test/support/test-cluster.ts';
+import { median } from './median.ts';
 
 const maxRatio = 1.25;
 const { values } = parseScriptArgs({
@@ -38,8 +39,6 @@ async function startCloud({ folder }: OperatorVersion, spec: object) {
     cloud.call<number[]>('placement-api', 'validate', api, token, Number(values.requests));
   return { ...cloud, measure };
 }
-
-const median = (samples: readonly number[]): number => samples.toSorted((a, b) => a - b)[samples.length >> 1] ?? NaN;
 
 execFileSync('bash', ['cluster/deps.sh', 'config-escaping'], { stdio: 'inherit' });
 const baseline = checkOutOperatorVersion('de3a124c29d77c424c59c42fd10b23bca12fa026', 'version 0.1.0');
