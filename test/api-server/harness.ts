@@ -35,8 +35,7 @@ export async function startApiServerHarness(
     clock,
   });
   await operator.start();
-  const clearPodFaults = async (namespace: string, name: string): Promise<void> => {
-    const annotations = { 'sim/hang': null, 'sim/never-ready': null };
+  const annotatePod = async (namespace: string, name: string, annotations: object): Promise<void> => {
     try {
       await client.mergePatch(Builtin.Pod, { namespace, name }, { metadata: { annotations } });
     } catch (error) {
@@ -94,12 +93,12 @@ export async function startApiServerHarness(
     fault: async (namespace, component, fault) => {
       const annotations = faultAnnotations(component, fault);
       await client.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { annotations } });
-      if (fault !== undefined) return;
-      // Clear the fault from existing Pods too. A Pod that was created during the fault has its own copy of the fault
-      // annotations.
+      if (fault !== undefined && fault.neverReady !== true) return;
+      // A Pod copies the annotations when it is created. As in the sandbox, these two changes also affect existing Pods.
+      const change = fault ? { 'sim/never-ready': 'true' } : { 'sim/hang': null, 'sim/never-ready': null };
       const labelSelector = `app.kubernetes.io/component=${component}`;
       const { items } = await client.list(Builtin.Pod, { namespace, labelSelector });
-      await Promise.all(items.map(({ metadata: { name } }) => clearPodFaults(namespace, name)));
+      await Promise.all(items.map(({ metadata: { name } }) => annotatePod(namespace, name, change)));
     },
     writes: async (namespace) => listWrites(namespace),
     logsAndMetrics: async () => [operator.output, await (await fetch(`${operator.url}/metrics`)).text()],

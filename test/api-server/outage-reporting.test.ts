@@ -89,19 +89,21 @@ describe('for a resource that was Ready, a Pod that', () => {
       await scene.waitForReady(kind, 'one');
       const outage = (await status()).outages?.at(-1);
       expect(outage).toMatchObject({ kind: 'Pod', name: ref.name, reason });
+      // The outage has the timestamps of the Pod. The history has the times at which the operator observed the changes.
+      const row = new RegExp(`^(\\S+Z) +(\\S+Z) .* Outage .*Pod/${ref.name}`, 'm');
+      const [, runStart, runEnd] = row.exec(await openstack('history', '-o', 'wide')) ?? [];
       // Compare the times in whole seconds, which is the precision of Kubernetes timestamps.
       const timestamps = [
         faultStartMs,
-        Date.parse(outage?.startTime ?? ''),
+        outage?.startTime,
+        runStart,
         faultEndMs,
-        Date.parse(outage?.endTime ?? ''),
+        outage?.endTime,
+        runEnd,
         Date.now(),
-      ].map((time) => Math.floor(time / 1000));
+      ].map((time = '') => Math.floor(new Date(time).getTime() / 1000));
       expect(timestamps).not.toContain(Number.NaN);
       expect(timestamps).toEqual(timestamps.toSorted((a, b) => a - b));
-      expect(await openstack('history', '-o', 'wide')).toMatch(
-        new RegExp(`${outage?.startTime} +${outage?.endTime} .*Pod/${ref.name}`),
-      );
       await scene.waitFor('an Event reports the recovery', async () =>
         (await scene.list('Event')).some(
           (event) => event['reason'] === 'Ready' && String(event['note']).includes(`Pod/${ref.name}`),

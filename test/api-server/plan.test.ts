@@ -92,8 +92,10 @@ const changes: readonly (readonly [string, Plan['result'], object])[] = [
   ['the removal of Horizon', 'Disruptive', { horizon: null }],
   ['the addition of Barbican', 'Change', { barbican: {} }],
   ['a downgrade', 'Held', { release: '2025.1' }],
-  ['an upgrade of Keystone', 'Change', { keystone: { release: '2026.2' } }],
-  ['a rollback of Keystone', 'Change', { keystone: { release: null } }],
+  // Removing the field again would keep the new release.
+  ['an upgrade of Keystone', 'Disruptive', { keystone: { release: '2026.2' } }],
+  ['a rollback of Keystone', 'Change', { keystone: { release: '2026.1' } }],
+  ['the default release of Keystone', 'Change', { keystone: { release: null } }],
   ['an upgrade without the required backup', 'Held', { release: '2026.2', backupBeforeUpgrade: {} }],
   ['an upgrade', 'Disruptive', { release: '2026.2' }],
   ['least privilege', 'Disruptive', { leastPrivilege: true }],

@@ -77,6 +77,8 @@ describe('Control plane data', () => {
     ).trim();
     await setOperatorAnnotation(`mariadb/${controlPlaneName}-mariadb`, `accept-data=${dataID}=restored`);
     await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 180);
+    // The Ready condition does not wait for the audit.
+    await waitForCondition(controlPlaneNamespace, `glance/${controlPlaneName}-glance`, 'DataConsistent', 60);
     const readyAt = await waitForStableReady(180);
     await waitForApisResponding(controlPlaneNamespace, readyAt, 60);
     console.log(
@@ -85,7 +87,8 @@ describe('Control plane data', () => {
     const after = await readPersistentState();
     expect(after.data).toBe(before.data);
     // Every Job must run again after the restore, because the backup may be older than the changes that the Job made.
-    const allJobs = new Set([...Object.keys(before.jobs), `${controlPlaneName}-neutron-ovn-sync`]);
+    const restoreJobs = ['glance-audit', 'neutron-ovn-sync'].map((suffix) => `${controlPlaneName}-${suffix}`);
+    const allJobs = new Set([...Object.keys(before.jobs), ...restoreJobs]);
     expect(findChangedJobs(before.jobs, after.jobs)).toEqual([...allJobs].toSorted());
   });
 

@@ -228,16 +228,19 @@ describe('Keystone with MariaDB and Memcached', () => {
       return { socket, response: readAll(socket).catch(String) };
     };
     const length = 24;
-    const slow = await send(
-      `POST /v3/auth/tokens HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: ${length}\r\n\r\n`,
-    );
+    const headers = `POST /v3/auth/tokens HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: ${length}\r\n\r\n`;
+    const slow = await Promise.all(Array.from({ length: 4 }, () => send(headers)));
     const queued = await send('GET /v3 HTTP/1.0\r\n\r\n');
     await kubectl(['delete', 'pod', '-n', namespace, pod?.metadata.name ?? '', '--wait=false']);
-    // Send the request body slowly, to occupy Keystone's only worker. The request must outlast the fixed delay of the
-    // preStop hook.
-    for (let sent = 0; sent < length; sent++) await sleep(500).then(() => slow.socket.write(' '));
+    // Send the request bodies slowly, to occupy Keystone's four workers. The requests must outlast the fixed delay of
+    // the preStop hook.
+    for (let sent = 0; sent < length; sent++) {
+      await sleep(500);
+      expect(queued.socket.bytesRead).toBe(0);
+      for (const { socket } of slow) socket.write(' ');
+    }
 
-    expect(await slow.response).toMatch(/^HTTP\/1\.\d 400 /);
+    for (const { response } of slow) expect(await response).toMatch(/^HTTP\/1\.\d 400 /);
     expect(await queued.response).toMatch(/^HTTP\/1\.\d 200 /);
     await kubectl(['wait', '-n', namespace, `pod/${pod?.metadata.name}`, '--for=delete', kubectlTimeoutFlag(30)]);
     await waitForKeystoneRollout();

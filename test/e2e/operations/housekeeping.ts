@@ -26,9 +26,9 @@ describe('housekeeping', () => {
     }
     await queryCinder("UPDATE volume_types SET deleted_at = deleted_at - INTERVAL 31 DAY WHERE name = 'purge-old'");
 
-    const start = new Date(Date.now() + 80_000);
     onTestFinished(async () => void (await patchCloud({ housekeeping: null })));
-    await patchCloud({ housekeeping: { schedule: `${start.getUTCMinutes()} * * * *` } });
+    // The services receive the schedule one at a time, so a service can miss its first run.
+    await patchCloud({ housekeeping: { schedule: '*/3 * * * *' } });
     for (const service of services)
       await waitFor(`the housekeeping of ${service}`, 240, () => hasSucceeded(service), 2000);
 

@@ -321,8 +321,53 @@ const cinder: SchemaTestService = {
   },
 };
 
+/** Only designate-central uses the database. The test has no broker, so the API calls central in its own process. */
+const designateWsgiScript = `
+from types import SimpleNamespace
+from designate.api import wsgi
+from designate import context, objects, rpc
+from designate.central import rpcapi, service
+application = wsgi.init_application()
+central = service.Service()
+central.notifier = rpc.get_notifier("central")
+rpcapi.CentralAPI.get_instance().client = SimpleNamespace(call=lambda caller, method, **args: getattr(central, method)(caller, **args))
+admin = context.DesignateContext.get_admin_context(all_tenants=True)
+pool = central.storage.find_pool(admin, {"name": "default"})
+if len(pool.ns_records) == 0:
+    pool.ns_records.append(objects.PoolNsRecord(hostname="ns.example.org.", priority=1))
+    central.storage.update_pool(admin, pool)
+`;
+
+/** Without a worker, the zones stay in the status `PENDING`. */
+const designate: SchemaTestService = {
+  databases: ['designate'],
+  module: 'designate_with_central:application',
+  files: (url) => ({
+    // uWSGI imports modules from its working directory.
+    '/designate_with_central.py': designateWsgiScript,
+    '/etc/designate/designate.conf':
+      `[DEFAULT]\ntransport_url = fake://\nstate_path = /tmp\n[service:api]\nauth_strategy = noauth\n` +
+      `[heartbeat_emitter]\nemitter_type = noop\n[storage:sqlalchemy]\nconnection = ${url('designate')}\n`,
+  }),
+  sync: [[`${bin}/designate-manage`, '--config-file', '/etc/designate/designate.conf', 'database', 'sync']],
+  write: async (request, name) => {
+    const zone = { name: `${name}.test.`, email: 'hostmaster@example.org' };
+    const { id } = (await request('POST', '/v2/zones', zone, adminHeaders)).body;
+    const recordset = { name: zone.name, type: 'TXT', records: [name] };
+    await request('POST', `/v2/zones/${id}/recordsets`, recordset, adminHeaders);
+  },
+  read: async (request) => {
+    const get = async (path: string) => (await request('GET', `/v2/${path}`, undefined, adminHeaders)).body;
+    const names: string[] = [];
+    for (const { id } of (await get('zones')).zones)
+      for (const { records } of (await get(`zones/${id}/recordsets?type=TXT`)).recordsets) names.push(...records);
+    return names;
+  },
+};
+
 export const schemaTestServices: Readonly<Record<string, SchemaTestService>> = {
   Keystone: keystone,
+  Designate: designate,
   Glance: glance,
   Cinder: cinder,
   Placement: placement,

@@ -2,9 +2,13 @@
 import { beforeAll, beforeEach } from 'vitest';
 import { namespace } from '../guest/cloud.ts';
 import { dumpClusterState } from '../support/dump.ts';
+import { kubectl } from '../support/kubectl.ts';
 import { ensureServicesCloud } from './cloud.ts';
 
-beforeAll(() => ensureServicesCloud());
+beforeAll(async () => {
+  await kubectl(['apply', '-f', 'test/e2e/support/small-requests.yaml']);
+  await ensureServicesCloud();
+});
 beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dumpClusterState([namespace])), 120_000));
 
 // Each module registers its tests.

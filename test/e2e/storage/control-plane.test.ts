@@ -118,7 +118,8 @@ describe('A control plane on Ceph', () => {
       reason: 'CephClusterMismatch',
       inject: async () => {
         await patchControlPlaneSpec({ ceph: { fsid: '11111111-2222-4333-8444-555555555555' } });
-        for (const resource of [glance, cinder]) await confirmStorageChange(namespace, resource);
+        // The rollout stops at Glance, so Cinder never receives the wrong FSID.
+        await confirmStorageChange(namespace, glance);
       },
       repair: () => patchControlPlaneSpec({ ceph: ceph.spec }),
     },
