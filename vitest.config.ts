@@ -1,6 +1,7 @@
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { plannedFiles, selectEndToEndFiles, toPlannedName } from './test/e2e/plan.ts';
+import { isNightlyFile } from './test/support/nightly-files.ts';
 import { byTier } from './test/support/tier.ts';
 
 type ProjectOptions = NonNullable<TestProjectInlineConfiguration['test']>;
@@ -192,8 +193,13 @@ const e2e: ProjectOptions[] = [
 /** `npm run test:vm`: the node agents in an emulated VM. Needs root. */
 const vm: ProjectOptions[] = [{ name: 'vm', include: ['test/vm-node/*.test.ts'], ...timeout(60) }];
 
-/** Runs the end-to-end files in the order of their plan, because consecutive files can share a cluster. */
 class PlanSequencer extends BaseSequencer {
+  /** Samples the files after sharding, so that a file belongs to the same part of the nightly tier for every seed. */
+  override async shard(files: TestSpecification[]): Promise<TestSpecification[]> {
+    return (await super.shard(files)).filter(({ project, moduleId }) => isNightlyFile(project.name, moduleId));
+  }
+
+  /** Runs the end-to-end files in the order of their plan, because consecutive files can share a cluster. */
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const position = ({ moduleId }: TestSpecification): number => plannedFiles.indexOf(toPlannedName(moduleId));
     return (await super.sort(files)).toSorted((a, b) => position(a) - position(b));

@@ -1,7 +1,6 @@
 /** Defines which end-to-end test files share a cluster, and when they run (ADR 27). */
-import { createHash } from 'node:crypto';
 import { relative } from 'node:path';
-import { firstSeed, isGate, isOnDemand } from '../support/tier.ts';
+import { drawIndex, isGate, isInNightlySample, isOnDemand } from '../support/tier.ts';
 
 /**
  * Test files that run in this order on one cluster, as paths in this folder without `.test.ts`. Each file deploys what
@@ -10,13 +9,16 @@ import { firstSeed, isGate, isOnDemand } from '../support/tier.ts';
 type ClusterFiles = readonly string[];
 
 interface Part {
-  /** Runs every night. Every scenario that checks for data loss belongs here. */
+  /** Runs every night, except for `optionalFiles`. Every scenario that checks for data loss belongs here. */
   readonly always: readonly ClusterFiles[];
   /** The nightly tier runs one of these entries, and the on-demand tier runs all of them. */
   readonly sampled: readonly ClusterFiles[];
 }
 
 const gateFiles: readonly ClusterFiles[] = [['smoke/reference-cloud'], ['smoke/galera']];
+
+/** Files that share the cluster of a data-safety scenario, and run only on some nights. */
+const optionalFiles = ['verify/verify', 'ha/ovn', 'ha/rabbitmq', 'guest/network'];
 
 /** The parts of the nightly tier. They are independent, so they can run on different hosts. */
 export const parts = {
@@ -25,7 +27,6 @@ export const parts = {
       ['smoke/reference-cloud'],
       ['day2/outages', 'day2/disruptions', 'day2/data'],
       ['verify/verify', 'day2/compute-nodes', 'storage/change-location'],
-      ['keystone/keystone'],
       ['install/operator-upgrade'],
       ['site/site'],
       ['site/external-services'],
@@ -36,6 +37,7 @@ export const parts = {
       ['day2/release-upgrade'],
       ['day2/slow-requests'],
       ['install/install'],
+      ['keystone/keystone'],
       ['schema-compatibility/schemas'],
       ['verify/tutorials'],
     ],
@@ -53,10 +55,15 @@ export const parts = {
         'ha/galera',
       ],
       ['ha/scaling', 'ha/nodes'],
-      ['ha/ovn-recovery'],
       ['ha/server-upgrades'],
     ],
-    sampled: [['ha/certificates'], ['ha/cluster-certificates'], ['ha/credentials'], ['smoke/galera']],
+    sampled: [
+      ['ha/certificates'],
+      ['ha/cluster-certificates'],
+      ['ha/credentials'],
+      ['ha/ovn-recovery'],
+      ['smoke/galera'],
+    ],
   },
   instances: {
     always: [['guest/network', 'guest/migration'], ['storage/guest', 'storage/restore'], ['operations/operations']],
@@ -95,10 +102,12 @@ export function selectEndToEndFiles(name = process.env['TEST_PART']): string[] {
   if (name === undefined) return plannedFiles.map(toTestPath);
   const part = (parts as Record<string, Part | undefined>)[name];
   if (part === undefined) throw new Error(`TEST_PART must be one of ${Object.keys(parts).join(', ')}`);
-  // The seed also selects the samples within a file. The hash makes the two choices independent.
-  const index = createHash('sha256').update(`${firstSeed}`).digest().readUInt32BE() % part.sampled.length;
+  const index = drawIndex(name, part.sampled.length);
   const sampled = isOnDemand ? part.sampled : part.sampled.slice(index, index + 1);
-  return [...part.always, ...sampled].flat().map(toTestPath);
+  return [...part.always, ...sampled]
+    .flat()
+    .filter((file) => !optionalFiles.includes(file) || isInNightlySample(file))
+    .map(toTestPath);
 }
 
 /** Returns true if the file `next` can use the cluster that the file `previous` left behind. */

@@ -6,6 +6,8 @@
  *
  * Importing this module throws if either value is invalid.
  */
+import { createHash } from 'node:crypto';
+
 const { TEST_TIER: tier = 'gate', TEST_SEED: seed = '1' } = process.env;
 if (!['gate', 'nightly', 'on-demand'].includes(tier))
   throw new Error(`TEST_TIER must be gate, nightly or on-demand, but it is "${tier}"`);
@@ -47,4 +49,17 @@ export function everyNthInNightly<T>(stride: number, items: readonly T[], shift 
 export function everyNth<T>(stride: number, items: readonly T[], shift = 0): readonly T[] {
   const offset = (firstSeed - 1 + shift) % Math.min(stride, items.length);
   return items.filter((_, index) => index % stride === offset);
+}
+
+/** Returns an index below `count` that `TEST_SEED` selects. The results for different names are independent. */
+export function drawIndex(name: string, count: number): number {
+  return createHash('sha256').update(`${firstSeed}/${name}`).digest().readUInt32BE() % count;
+}
+
+/**
+ * Returns true for one seed in four in a part of the nightly tier (`TEST_PART`), and always in any other run. Use it for
+ * a slow test that does not check for data loss, and that later tests do not depend on.
+ */
+export function isInNightlySample(name: string): boolean {
+  return tier !== 'nightly' || process.env['TEST_PART'] === undefined || drawIndex(name, 4) === 0;
 }

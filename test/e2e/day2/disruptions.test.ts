@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { everyNthInNightly } from '../../support/tier.ts';
+import { everyNthInNightly, isInNightlySample } from '../../support/tier.ts';
 import { waitForCondition, crashOperatorPod, waitForLeaderPod, readSecretData } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
@@ -92,25 +92,28 @@ describe('Day-2 operations on a control plane', () => {
     },
   );
 
-  it('rotates the Fernet keys on schedule without replacing a Pod', async () => {
-    const before = await listUids('pods', '-l', 'app.kubernetes.io/name=keystone,app.kubernetes.io/component=api');
-    const countFernetKeys = async () =>
-      Object.keys(await readSecretData(controlPlaneNamespace, `${controlPlaneName}-keystone-fernet-keys`)).length;
-    const initialKeyCount = await countFernetKeys();
-    await expectRecoveryFrom({
-      description: 'fernet-keys, after a simulated day',
-      change: async () => {
-        const yesterday = new Date(Date.now() - 25 * 3_600_000).toISOString();
-        const annotation = `openstack.k8s.io/rotated-at=${yesterday}`;
-        const args = ['secret', `${controlPlaneName}-keystone-fernet-keys`, '--overwrite', annotation];
-        await kubectl(['annotate', '-n', controlPlaneNamespace, ...args]);
-        await waitFor('a new Fernet key', 60, async () => (await countFernetKeys()) > initialKeyCount);
-      },
-    });
-    expect(await listUids('pods', '-l', 'app.kubernetes.io/name=keystone,app.kubernetes.io/component=api')).toEqual(
-      before,
-    );
-  });
+  it.runIf(isInNightlySample('Fernet schedule'))(
+    'rotates the Fernet keys on schedule without replacing a Pod',
+    async () => {
+      const before = await listUids('pods', '-l', 'app.kubernetes.io/name=keystone,app.kubernetes.io/component=api');
+      const countFernetKeys = async () =>
+        Object.keys(await readSecretData(controlPlaneNamespace, `${controlPlaneName}-keystone-fernet-keys`)).length;
+      const initialKeyCount = await countFernetKeys();
+      await expectRecoveryFrom({
+        description: 'fernet-keys, after a simulated day',
+        change: async () => {
+          const yesterday = new Date(Date.now() - 25 * 3_600_000).toISOString();
+          const annotation = `openstack.k8s.io/rotated-at=${yesterday}`;
+          const args = ['secret', `${controlPlaneName}-keystone-fernet-keys`, '--overwrite', annotation];
+          await kubectl(['annotate', '-n', controlPlaneNamespace, ...args]);
+          await waitFor('a new Fernet key', 60, async () => (await countFernetKeys()) > initialKeyCount);
+        },
+      });
+      expect(await listUids('pods', '-l', 'app.kubernetes.io/name=keystone,app.kubernetes.io/component=api')).toEqual(
+        before,
+      );
+    },
+  );
 
   it.each(
     everyNthInNightly(2, [
@@ -135,16 +138,23 @@ describe('Day-2 operations on a control plane', () => {
     },
   );
 
-  it.each([2, 1])('scales Keystone, Placement, Neutron and Nova to %i', async (replicas) => {
-    const services = ['keystone', 'placement', 'neutron', 'nova'];
-    await expectRecoveryFrom({
-      description: `scaled to ${replicas}`,
-      change: () => patchControlPlaneSpec(Object.fromEntries(services.map((service) => [service, { replicas }]))),
-    });
-    // The removed Pods can still be terminating when the control plane is Ready.
-    const listApiPods = () => listObjects(controlPlaneNamespace, 'pods', '-l', 'app.kubernetes.io/component=api');
-    await waitFor('the number of API Pods to match', 30, async () => (await listApiPods()).length === 1 + 3 * replicas);
-  });
+  it.runIf(isInNightlySample('API scaling')).each([2, 1])(
+    'scales Keystone, Placement, Neutron and Nova to %i',
+    async (replicas) => {
+      const services = ['keystone', 'placement', 'neutron', 'nova'];
+      await expectRecoveryFrom({
+        description: `scaled to ${replicas}`,
+        change: () => patchControlPlaneSpec(Object.fromEntries(services.map((service) => [service, { replicas }]))),
+      });
+      // The removed Pods can still be terminating when the control plane is Ready.
+      const listApiPods = () => listObjects(controlPlaneNamespace, 'pods', '-l', 'app.kubernetes.io/component=api');
+      await waitFor(
+        'the number of API Pods to match',
+        30,
+        async () => (await listApiPods()).length === 1 + 3 * replicas,
+      );
+    },
+  );
 
   it('changes nothing while a resource is paused, and applies the change when it is resumed', async () => {
     const placement = `placement/${controlPlaneName}-placement`;

@@ -2,6 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { isInNightlySample } from '../../support/tier.ts';
 import { runKubectlPlugin } from '../../support/plugin.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { getObject, kubectl, kubectlTimeoutFlag, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
@@ -346,41 +347,45 @@ describe('Instances on two compute nodes', () => {
     await expectFileOnDisk(second);
   });
 
-  it('can migrate during and after a rotation of the migration CAs and SSH keys, which restarts no Pod', async () => {
-    const pods = await listPodRuns('libvirt');
-    const names = (await listLibvirtPods()).map(({ metadata }) => metadata.name);
-    const readOnNodes = (file: string) =>
-      Promise.all(names.map((pod) => runInLibvirtPod(pod, `cat /run/nova-migration/current/${file}`)));
-    for (const name of certificateNames) {
-      const before = await readSecret(`${name}-tls-ca`, 'tls.crt');
-      await plugin('rotate', nova, `${name}-tls-ca`);
-      await waitFor(
-        `a new ${name} CA`,
-        60,
-        async () => (await readSecret(`${name}-tls-ca`, 'tls.crt')) !== before,
-        1000,
-      );
-    }
-    // In the end, the nodes reject the original credentials. A migration then proves that they were reloaded. For the
-    // SSH keys, that takes two rotations.
-    for (const rotation of [1, 2]) {
-      const before = await readOnNodes('ssh/known_hosts');
-      await plugin('rotate', nova, 'migration-keys');
-      const isLoaded = async () => (await readOnNodes('ssh/known_hosts')).every((text) => !before.includes(text));
-      await waitFor(`rotation ${rotation} of the SSH keys`, 180, isLoaded, 2000);
+  it.runIf(isInNightlySample('migration credentials'))(
+    'can migrate during and after a rotation of the migration CAs and SSH keys, which restarts no Pod',
+    async () => {
+      const pods = await listPodRuns('libvirt');
+      const names = (await listLibvirtPods()).map(({ metadata }) => metadata.name);
+      const readOnNodes = (file: string) =>
+        Promise.all(names.map((pod) => runInLibvirtPod(pod, `cat /run/nova-migration/current/${file}`)));
+      for (const name of certificateNames) {
+        const before = await readSecret(`${name}-tls-ca`, 'tls.crt');
+        await plugin('rotate', nova, `${name}-tls-ca`);
+        await waitFor(
+          `a new ${name} CA`,
+          60,
+          async () => (await readSecret(`${name}-tls-ca`, 'tls.crt')) !== before,
+          1000,
+        );
+      }
+      // In the end, the nodes reject the original credentials. A migration then proves that they were reloaded. For the
+      // SSH keys, that takes two rotations.
+      for (const rotation of [1, 2]) {
+        const before = await readOnNodes('ssh/known_hosts');
+        await plugin('rotate', nova, 'migration-keys');
+        const isLoaded = async () => (await readOnNodes('ssh/known_hosts')).every((text) => !before.includes(text));
+        await waitFor(`rotation ${rotation} of the SSH keys`, 180, isLoaded, 2000);
+        await liveMigrate(first);
+      }
+      for (const name of certificateNames) {
+        const ca = (await readSecret(`${name}-tls-ca`, 'tls.crt')).trim();
+        const isOnlyCA = async () => (await readOnNodes(`${name}/ca-cert.pem`)).every((bundle) => bundle.trim() === ca);
+        await waitFor(`the nodes to trust only the new ${name} CA`, 420, isOnlyCA, 5000);
+      }
+      await runAction(second, { migrate: null }, 'VERIFY_RESIZE');
+      await runAction(second, { confirmResize: null });
       await liveMigrate(first);
-    }
-    for (const name of certificateNames) {
-      const ca = (await readSecret(`${name}-tls-ca`, 'tls.crt')).trim();
-      const isOnlyCA = async () => (await readOnNodes(`${name}/ca-cert.pem`)).every((bundle) => bundle.trim() === ca);
-      await waitFor(`the nodes to trust only the new ${name} CA`, 420, isOnlyCA, 5000);
-    }
-    await runAction(second, { migrate: null }, 'VERIFY_RESIZE');
-    await runAction(second, { confirmResize: null });
-    await liveMigrate(first);
-    await waitUntilSettled();
-    expect(await listPodRuns('libvirt')).toEqual(pods);
-  }, 1_200_000);
+      await waitUntilSettled();
+      expect(await listPodRuns('libvirt')).toEqual(pods);
+    },
+    1_200_000,
+  );
 
   it('keep running during a configuration change and a password rotation, which do not restart libvirt', async () => {
     const pods = await listPodRuns('libvirt');
@@ -405,7 +410,7 @@ describe('Instances on two compute nodes', () => {
     1_800_000,
   );
 
-  it.each(additionalTestedReleases.slice(-1))(
+  it.runIf(isInNightlySample('OVN upgrade')).each(additionalTestedReleases.slice(-1))(
     'keep running during an upgrade of OVN to the images of %s, which follows the order that OVN requires',
     async (release) => {
       await expectNoReboot([first, second], () => rollOut('northd', () => patchSpec({ ovnNetwork: { release } })));

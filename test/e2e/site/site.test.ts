@@ -1,6 +1,7 @@
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { controlPlaneNamespace as namespace } from '../support/minimal-control-plane.ts';
 import { describe, expect, it } from 'vitest';
+import { isInNightlySample } from '../../support/tier.ts';
 import { outside } from '../guest/cloud.ts';
 import { bootGuest, createFloatingIP, createRoutedNetwork, ensureSiteCloud, type SiteCloud } from './cloud.ts';
 import { describeServiceSettings } from './service-settings.ts';
@@ -23,9 +24,9 @@ describe('A site', () => {
   });
 });
 
-describeServiceSettings(() => cloud);
-describeLoadBalancers(() => cloud);
+if (isInNightlySample('service settings')) describeServiceSettings(() => cloud);
+if (isInNightlySample('load balancers')) describeLoadBalancers(() => cloud);
 describeObjectStorage(() => cloud);
-describeDns(() => cloud);
-describeNodeSettings(() => cloud);
+if (isInNightlySample('DNS')) describeDns(() => cloud);
+if (isInNightlySample('node settings')) describeNodeSettings(() => cloud);
 describeLifecycle(() => cloud);

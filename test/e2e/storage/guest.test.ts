@@ -1,5 +1,6 @@
 /** Instances in QEMU whose disks and volumes are in a real Ceph cluster. */
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { isInNightlySample } from '../../support/tier.ts';
 import { RealCeph } from '../../support/real-ceph.ts';
 import {
   api,
@@ -287,14 +288,17 @@ describe('An instance on Ceph', () => {
   }, 1_200_000);
 
   // The first four tests complete the interoperability guideline, whose other tests pass with the fake driver.
-  it('passes the Tempest tests of instance snapshots and of images that have clones', async () => {
-    await connectHostToExternalNetwork();
-    const filter = [
-      'ImagesOneServerTestJSON.test_create_(delete_image|image_specify_multibyte)',
-      'ServersTestJSON.test_(host_name_is_same_as_server_name|verify_created_server_vcpus)',
-      'ImageDependencyTests',
-    ].join('|');
-    const results = await runTempest(namespace, 'api', '--filter', filter, '--rbd-disks', ...tempestGuestFlags);
-    expect(results).toMatchObject({ failed: [], skipped: [], excluded: [] });
-  });
+  it.runIf(isInNightlySample('Tempest on Ceph'))(
+    'passes the Tempest tests of instance snapshots and of images that have clones',
+    async () => {
+      await connectHostToExternalNetwork();
+      const filter = [
+        'ImagesOneServerTestJSON.test_create_(delete_image|image_specify_multibyte)',
+        'ServersTestJSON.test_(host_name_is_same_as_server_name|verify_created_server_vcpus)',
+        'ImageDependencyTests',
+      ].join('|');
+      const results = await runTempest(namespace, 'api', '--filter', filter, '--rbd-disks', ...tempestGuestFlags);
+      expect(results).toMatchObject({ failed: [], skipped: [], excluded: [] });
+    },
+  );
 });
