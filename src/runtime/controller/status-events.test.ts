@@ -106,6 +106,17 @@ describe('eventsForStatusChange', () => {
     expect(outageEnd.transitions).toMatchObject([{ from: 'Degraded', to: 'Ready' }]);
   });
 
+  it('reports no transition from Ready for an outage that interrupted a change', () => {
+    const outage: Outage = { startTime: at, kind: 'Pod', name: 'p', reason: 'OOMKilled', message: 'killed' };
+    // The history and the machine read the clock separately.
+    const transitions = [{ ...transition('Progressing', 'Degraded'), at: '2026-01-01T00:00:01Z' }];
+    const after = { ...status({ state: 'Degraded', outages: [outage] }), run: { transitions } as never };
+    expect(eventsForStatusChange(keystone, status({ state: 'Degraded' }), after, [])).toMatchObject({
+      transitions: [],
+      events: [{ type: 'Warning', message: mentioning('Progressing') }],
+    });
+  });
+
   it('reports the end of an outage once, even if a planned change continues', () => {
     const outage: Outage = { startTime: at, kind: 'Pod', name: 'p', reason: 'RollingOut', message: 'one of three' };
     const finishedOutage = { outages: [{ ...outage, endTime: '2026-01-01T00:10:00Z' }] };

@@ -73,9 +73,9 @@ function transitionEvent(
   return { type: isWarning ? 'Warning' : 'Normal', reason: cause.reason, message };
 }
 
-function findStateBeforeOutage(run: CustomResourceStatus['run'], degradedSince: string): string {
+function findStateBeforeOutage(run: CustomResourceStatus['run']): string {
   const last = run?.transitions.findLast(({ workflow }) => workflow === undefined);
-  return last?.from === 'Progressing' && last.to === 'Degraded' && last.at === degradedSince ? last.from : 'Ready';
+  return last?.from === 'Progressing' && last.to === 'Degraded' ? last.from : 'Ready';
 }
 
 function outageEvents(
@@ -90,7 +90,7 @@ function outageEvents(
   if (endTime === undefined) {
     // If the outage interrupted a change, the history already has the transition from Progressing to Degraded. Add a
     // transition only for an outage that started in Ready.
-    const from = findStateBeforeOutage(run, machine.since);
+    const from = findStateBeforeOutage(run);
     const availabilityNote = latest.remainedAvailable === true ? ' (still available)' : '';
     return {
       transitions: from === 'Ready' ? [{ at: startTime ?? '', from, to: 'Degraded', reason: message }] : [],
