@@ -30,7 +30,7 @@ export const ovnSyncJobId = 'ovn-sync';
 const rebuildKey = 'ovn-rebuild';
 
 const repeatScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
-const skippedMessage = 'The OVN northbound database does not need to be resynchronized';
+const skippedMessage = 'No resynchronization of the OVN northbound database is pending';
 const syncPatch = patchScript(['neutron-ovn-sync']);
 
 /**

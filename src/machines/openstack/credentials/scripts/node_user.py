@@ -44,5 +44,7 @@ if sys.argv[1] == "grant":
     grant()
     if not keystone.list_node_users(service, keep=name):
         Path("/dev/termination-log").write_text("only-credential", encoding="ascii")
-else:
+elif sys.argv[1] in ("revoke", "remove"):
     keystone.delete_node_users(service, keep=name)
+else:
+    sys.exit("the argument must be grant, revoke or remove")
