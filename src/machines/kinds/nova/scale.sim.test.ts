@@ -9,6 +9,7 @@ import { recordAt, recordsAt } from '../../../sandbox/json.ts';
 import { loopbackAuthenticator } from '../../../web/access/access.ts';
 import { kinds } from '../../index.ts';
 import { defaultOperatorConfig } from '../../openstack/operator.ts';
+import { allowedUpgradeTargets, defaultRelease } from '../../openstack/upgrade/releases.ts';
 
 const hosts = Array.from({ length: 36 }, (_, index) => `hypervisor-${index + 10}.${'r'.repeat(36)}.example.test`);
 const [first = '', second = ''] = hosts;
@@ -28,12 +29,14 @@ const waitForGuards = (count: number) =>
     () => listGuards().filter((guard) => recordAt(guard, 'status')['readyReplicas'] === 2).length === count,
   );
 
-async function planRestart() {
+const planRestart = () => planChange({ nova: { podLabels: { a: 'b' } } });
+
+async function planChange(spec: object) {
   const settings = { ...defaultOperatorConfig, allowPrivileged: true };
   const options = { namespace, operatorNamespace: 'operator', settings, time: cloud.clock.now() };
   return createPlan(kinds, {
     copy: await readClusterCopy(cloud.admin, kinds, options),
-    changes: [{ verb: 'patch', object: { ...cloud.controlPlane()!, spec: { nova: { podLabels: { a: 'b' } } } } }],
+    changes: [{ verb: 'patch', object: { ...cloud.controlPlane()!, spec } }],
   });
 }
 
@@ -81,6 +84,42 @@ describe('Nova with too many compute hosts to list in its checkpoint', () => {
     expect(plan.workloads.filter(({ object }) => object.startsWith('DaemonSet/'))).toMatchObject([restart, restart]);
     // A Pod stops in two seconds and starts in one. The two rollouts overlap.
     expect(plan.estimatedSeconds! / hosts.length).toBeCloseTo(3, 0);
+  });
+
+  it('predicts the node Pods that an upgrade replaces, with gateways and several nodes at a time', async () => {
+    const group = {
+      name: 'edge',
+      roles: ['gateway'],
+      networkMappings: [{ providerNetwork: 'physnet1', bridge: 'br-ex', interface: 'eth1' }],
+      selector: { key: 'kubernetes.io/hostname', values: [first, second] },
+    };
+    await cloud.change({
+      nodeGroups: [group],
+      neutron: { providerNetworks: [{ name: 'physnet1' }] },
+      nova: { nodeRollout: { maxUnavailable: 4 } },
+    });
+    await cloud.waitFor(() => isReady(cloud.controlPlane()));
+    const listNodePods = () =>
+      cloud.world.api.store
+        .list(Builtin.Pod, namespace)
+        .filter(({ metadata }) => metadata.ownerReferences?.[0]?.kind === 'DaemonSet');
+    const oldPods = new Set(listNodePods().map(({ metadata }) => metadata.uid));
+    const [release] = allowedUpgradeTargets(defaultRelease);
+
+    const plan = await planChange({ release });
+    await cloud.change({ release });
+    await cloud.waitFor(
+      () => isReady(cloud.controlPlane()) && recordAt(cloud.controlPlane(), 'status')['release'] === release,
+    );
+
+    const planned = plan.workloads.flatMap(({ object, pods }) =>
+      object.startsWith('DaemonSet/') ? Array.from({ length: pods }, () => object) : [],
+    );
+    const replaced = listNodePods().flatMap(({ metadata }) =>
+      oldPods.has(metadata.uid) ? [] : `DaemonSet/${metadata.ownerReferences?.[0]?.name}`,
+    );
+    expect(replaced.length).toBeGreaterThan(hosts.length);
+    expect(planned.toSorted()).toEqual(replaced.toSorted());
   });
 
   it('reports in a plan that the last node has no room for its new Pod', async () => {
