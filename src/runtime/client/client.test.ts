@@ -125,6 +125,19 @@ describe('HttpKubeClient, requests', () => {
     await Promise.all(Array.from({ length: 60 }, () => client.get(Builtin.Deployment, stubObjectRef)));
     expect([api.received.length, api.connections]).toEqual([60, 4]);
   });
+
+  it('renews a Lease while slow requests occupy all connections', async () => {
+    const client = api.clientFor({ connections: 2 });
+    const lease = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata: stubObjectRef };
+    const renewed = Promise.withResolvers<void>();
+    api.handler = (request, response) => {
+      if (request.method === 'PUT') renewed.resolve();
+      void renewed.promise.then(() => sendJson(response, 200, lease));
+    };
+    const slowRequests = [1, 2, 3].map(() => client.apply(Builtin.Deployment, stubDeployment));
+    const [renewal] = await Promise.all([client.replace(Builtin.Lease, lease), ...slowRequests]);
+    expect(renewal).toEqual(lease);
+  });
 });
 
 describe('HttpKubeClient, failures', () => {

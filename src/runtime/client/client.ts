@@ -14,6 +14,7 @@ import type {
 import { ApiError } from '../../kube/errors.ts';
 import {
   apiVersionOf,
+  Builtin,
   refOf,
   qualifiedResourceName,
   type KubeObject,
@@ -30,8 +31,8 @@ import { readJsonList } from './json-list.ts';
 
 /**
  * A Kubernetes client over HTTP/1.1. It uses a bounded pool of keep-alive connections for requests and one extra
- * connection per watch, which also carries the list that precedes the watch. It never retries.
- * The server may still have executed a request that was aborted or timed out.
+ * connection per watch, which also carries the list that precedes the watch. Leases have their own pool. It never
+ * retries. The server may still have executed a request that was aborted or timed out.
  */
 export class HttpKubeClient implements KubeClient {
   readonly #access: KubeConnectionConfig;
@@ -139,7 +140,8 @@ export class HttpKubeClient implements KubeClient {
 
   /** Terminates the watches and waits for in-flight requests to finish. */
   async close(): Promise<void> {
-    await Promise.all([this.#connections?.forRequests.close(), this.#connections?.forWatches.destroy()]);
+    const pools = this.#connections;
+    await Promise.all([pools?.forRequests.close(), pools?.forLeases.close(), pools?.forWatches.destroy()]);
   }
 
   /** The address and the credentials of this client. */
@@ -195,8 +197,9 @@ export class HttpKubeClient implements KubeClient {
     let code = 0;
     try {
       const { headers, tls } = await this.#access.credentials.get();
-      const { forRequests, forWatches } = this.#getConnections(tls);
-      const response = await (call.usesWatchPool === true ? forWatches : forRequests).request({
+      const { forRequests, forWatches, forLeases } = this.#getConnections(tls);
+      const boundedPool = call.type === Builtin.Lease ? forLeases : forRequests;
+      const response = await (call.usesWatchPool === true ? forWatches : boundedPool).request({
         origin: this.#server.origin,
         path: this.#server.pathname.replace(/\/$/, '') + pathOf(call),
         method,
@@ -236,7 +239,7 @@ export interface HttpKubeClientOptions {
   readonly clock: Clock;
   /** The name that identifies this client's writes in `managedFields` and in the audit log. */
   readonly fieldManager: string;
-  /** The maximum number of connections for requests, not counting watches. Defaults to 32. */
+  /** The maximum number of connections for requests, not counting watches and Leases. Defaults to 32. */
   readonly connections?: number;
   /** The timeout for a complete request, or for establishing a watch. Defaults to 30 s. */
   readonly timeoutMs?: number;

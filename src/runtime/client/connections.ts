@@ -9,9 +9,11 @@ export interface ConnectionPools {
   readonly forRequests: Dispatcher;
   /** An unbounded pool, because each watch occupies a connection for its whole duration. */
   readonly forWatches: Dispatcher;
+  /** A separate pool, because a leader exits if its renewal waits behind slow requests for ten seconds. */
+  readonly forLeases: Dispatcher;
 }
 
-/** Creates the pools for requests and watches. `limit` is the maximum number of connections for requests. */
+/** Creates the pools. `limit` is the maximum number of connections for requests. */
 export function createConnectionPools(
   tls: ClientTlsOptions,
   proxy: string | undefined,
@@ -19,7 +21,7 @@ export function createConnectionPools(
 ): ConnectionPools {
   // Share one TLS context among all connections, so that the certificates are parsed only once.
   const secureContext = createSecureContext(tls);
-  return { tls, forRequests: createAgent(limit), forWatches: createAgent(undefined) };
+  return { tls, forRequests: createAgent(limit), forWatches: createAgent(undefined), forLeases: createAgent(limit) };
 
   function createAgent(connections: number | undefined): Dispatcher {
     // Disable HTTP/2, which undici 8 negotiates by default. For the operator's requests it costs more than it saves.
@@ -46,7 +48,7 @@ export function createConnectionPools(
 
 /** Closes the pools in the background after their in-flight requests finish. */
 export function drainConnectionPools(connections: ConnectionPools): void {
-  for (const agent of [connections.forRequests, connections.forWatches]) {
+  for (const agent of [connections.forRequests, connections.forWatches, connections.forLeases]) {
     agent.close().catch(() => {
       // Ignore the error, which means that the pool was already closed.
     });
