@@ -18,7 +18,7 @@ interface Part {
 const gateFiles: readonly ClusterFiles[] = [['smoke/reference-cloud'], ['smoke/galera']];
 
 /** Files that share the cluster of a data-safety scenario, and run only on some nights. */
-const optionalFiles = ['verify/verify', 'ha/ovn', 'ha/rabbitmq', 'guest/network'];
+const optionalFiles = ['verify/verify', 'ha/rabbitmq', 'guest/network'];
 
 /** The parts of the nightly tier. They are independent, so they can run on different hosts. */
 export const parts = {
