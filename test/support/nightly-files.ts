@@ -34,10 +34,12 @@ const dataSafetyFiles = [
   'test/simulation/etcd-restore.sim',
 ].map((name) => `${name}.test.ts`);
 
-/** Returns true if the file at the absolute `path` runs tonight. Throws if a data-safety file no longer exists. */
+// Check the list in every tier, so that the gate detects a renamed file.
+const missing = dataSafetyFiles.find((file) => !existsSync(resolve(root, file)));
+if (missing !== undefined) throw new Error(`${missing} does not exist. Update test/support/nightly-files.ts.`);
+
+/** Returns true if the file at the absolute `path` runs tonight. */
 export function isNightlyFile(project: string, path: string): boolean {
-  const missing = dataSafetyFiles.find((file) => !existsSync(resolve(root, file)));
-  if (missing !== undefined) throw new Error(`${missing} does not exist. Update test/support/nightly-files.ts.`);
   const file = relative(root, path);
   const isSampledSuite = project === 'sim' || project.startsWith('integration:');
   return !isSampledSuite || dataSafetyFiles.includes(file) || isInNightlySample(file);
