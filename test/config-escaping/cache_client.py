@@ -4,6 +4,7 @@ Usage: cache_client.py FUNCTION. Reads the arguments as a JSON list, and prints 
 """
 
 import json
+import select
 import socket
 import ssl
 import subprocess
@@ -61,24 +62,45 @@ def count_hits(port, identity):
         return None
 
 
+def create_regions(config, count, **overrides):
+    """Returns regions of oslo.cache. Each has its own connections, like the eight regions of Keystone."""
+    from oslo_cache import core
+    from oslo_config import cfg
+
+    core.configure(cfg.CONF)
+    cfg.CONF([], default_config_files=[config])
+    for name, value in overrides.items():
+        cfg.CONF.set_override(name, value, "cache")
+    return [core.configure_cache_region(cfg.CONF, core.create_region()) for _ in range(count)]
+
+
+def count_connection_attempts(config):
+    """Reads from eight regions while the server does not respond. Returns the number of connections to the server."""
+    server = socket.create_server(("127.0.0.1", 0))
+    address = f"127.0.0.1:{server.getsockname()[1]}"
+    for region in create_regions(config, 8, memcache_servers=[address], memcache_dead_retry=3600):
+        region.get("key")
+    attempts = 0
+    while select.select([server], [], [], 0)[0]:
+        server.accept()
+        attempts += 1
+    return attempts
+
+
 def use_cache(config, options):
     """Returns the length of a value that oslo.cache reads, or None for a miss. With `write`, it stores one first."""
     if options.get("eventlet"):
         import eventlet
 
         eventlet.monkey_patch()
-    from oslo_cache import core
-    from oslo_config import cfg
-
-    core.configure(cfg.CONF)
-    cfg.CONF([], default_config_files=[config])
-    if "server" in options:
-        cfg.CONF.set_override("memcache_servers", [options["server"]], "cache")
-    region = core.configure_cache_region(cfg.CONF, core.create_region())
+    overrides = {"memcache_servers": [options["server"]]} if "server" in options else {}
+    region, other_region = create_regions(config, 2, **overrides)
     if "write" in options:
         region.set("key", "x" * options["write"])
     if options.get("deleteDuringOutage"):
         subprocess.run(["ip", "link", "set", "lo", "down"], check=True)
+        if options.get("otherRegionFailsFirst"):
+            other_region.get("key")
         region.delete("key")
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         # Wait until the client uses the server again.

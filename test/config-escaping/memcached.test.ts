@@ -18,7 +18,13 @@ const countHits = (cloud: LocalCloud, port: number, identity: string | null) =>
 function useCache(
   cloud: LocalCloud,
   pod: string,
-  options: { write?: number; eventlet?: true; server?: string; deleteDuringOutage?: true },
+  options: {
+    write?: number;
+    eventlet?: true;
+    server?: string;
+    deleteDuringOutage?: true;
+    otherRegionFailsFirst?: boolean;
+  },
 ) {
   const [service] = pod.split('-');
   return cloud.call<number | null>(pod, 'use_cache', `/etc/${service}/${service}.conf`, options);
@@ -60,6 +66,10 @@ describe.each(Object.keys(supportedReleases))('Memcached of a new %s control pla
       expect(await useCache(cloud, 'nova-api', { write: 1, server })).toBeNull();
   });
 
+  it('delays only one cache region of Keystone if the server does not respond', async () => {
+    expect(await cloud.call('keystone-api', 'count_connection_attempts', '/etc/keystone/keystone.conf')).toBe(1);
+  });
+
   it('accepts only the certificate of each server', async () => {
     const clients = {
       plain: null,
@@ -98,6 +108,8 @@ it('does not return an entry that Keystone invalidated while the first of two se
   const cloud = await createLocalCloud(await createTestCluster(), spec);
   onTestFinished(() => cloud.stop());
   await cloud.start('memcached');
-  expect(await useCache(cloud, 'keystone-api', { write: 3 })).toBe(3);
-  expect(await useCache(cloud, 'keystone-api', { deleteDuringOutage: true })).toBeNull();
+  for (const otherRegionFailsFirst of [false, true]) {
+    expect(await useCache(cloud, 'keystone-api', { write: 3 })).toBe(3);
+    expect(await useCache(cloud, 'keystone-api', { deleteDuringOutage: true, otherRegionFailsFirst })).toBeNull();
+  }
 });

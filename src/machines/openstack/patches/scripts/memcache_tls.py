@@ -3,6 +3,7 @@
 import logging
 import socket
 import ssl
+import time
 from pathlib import Path
 from typing import Any
 
@@ -13,12 +14,19 @@ context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 context.load_verify_locations(directory / "memcached-ca.crt")
 context.load_cert_chain(directory / "memcached-tls.crt", directory / "memcached-tls.key")
 
+# The time until which the process does not connect to each server. Keystone has a client for each of its eight cache
+# regions, and a request would otherwise wait for the timeout of each one.
+dead_until: dict[tuple[str, int], float] = {}
+
 
 def get_tls_socket(host: Any) -> Any:
     """Returns the connection to a server, or None while it is unavailable. The caller treats None as a cache miss."""
     if host._check_dead():
         return None
-    if host.socket is None:
+    if host.socket is None and time.time() < dead_until.get(host.address, 0):
+        host.mark_dead("another client could not connect")
+        host.deaduntil = dead_until[host.address]
+    elif host.socket is None:
         try:
             host.socket = socket.socket(host.family)
             host.socket.settimeout(host.socket_timeout)
@@ -33,6 +41,7 @@ def get_tls_socket(host: Any) -> Any:
         except OSError as error:
             logging.getLogger("memcache").warning("Cannot connect to Memcached at %s:%s: %s", *host.address, error)
             host.mark_dead(error)
+            dead_until[host.address] = host.deaduntil
     return host.socket
 
 
