@@ -120,18 +120,19 @@ export function describeDns(getCloud: () => SiteCloud): void {
     });
 
     it.each([
-      ['the producer', 'designate producer', 'worker'],
-      ['the mdns of one server', 'designate dns', 'mdns'],
-    ])('is not Ready and keeps a record PENDING while %s hangs', async (_, component, containerName) => {
+      ['the producer', 'designate producer', 'worker', `Pod/${name}-producer`],
+      ['the mdns of one server', 'designate dns', 'mdns', 'A changed record is not served'],
+    ])('is not Ready and keeps a record PENDING while %s hangs', async (_, component, containerName, cause) => {
       const { member } = getCloud();
       const [pod = ''] = await listComponentPods(component);
       const container = (await getRunningContainerId(namespace, pod, containerName)) ?? '';
       freezeContainer(container);
       onTestFinished(() => thawContainer(container));
       const record = await createRecord(containerName, '192.0.2.2');
-      const hasFailed = async () =>
-        conditionOf(await getDesignate(), 'Ready')?.message.includes('A changed record is not served');
+      const hasFailed = async () => (await getStatusField(`deployment/${name}-check`, 'unavailableReplicas')) === '1';
       await waitFor('the health check to fail', 180, hasFailed, 3000);
+      const isReported = async () => conditionOf(await getDesignate(), 'Ready')?.message.includes(cause);
+      await waitFor('the status to name the cause', 30, isReported, 3000);
       expect((await member.json('GET', record))['status']).not.toBe('ACTIVE');
       expect(await dig(zoneName, 'SOA')).toContain('status: NOERROR');
 
