@@ -75,6 +75,15 @@ describe('eventsForStatusChange', () => {
     ]);
   });
 
+  it('does not report repeated outages as one long outage', () => {
+    const outage = { kind: 'Pod', name: 'p', reason: 'Degraded', message: 'm', startTime: at, count: 2 };
+    const before = status({ state: 'Degraded', outages: [outage] });
+    const after = status({ outages: [{ ...outage, endTime: '2026-01-01T00:09:00Z' }] });
+    expect(eventsForStatusChange(keystone, before, after, []).events).toMatchObject([
+      { message: mentioning('the last of 2 outages') },
+    ]);
+  });
+
   it('emits a Warning for each failed attempt and when manual intervention becomes necessary', () => {
     const once = status({ state: 'DBCreated', needs: 'Retry', failures: 1 });
     const twice = status({ state: 'DBCreated', needs: 'Retry', failures: 2 });

@@ -85,7 +85,7 @@ function outageEvents(
   const [previous, latest] = [before?.outages?.at(-1), outages.at(-1)];
   const isUnchanged = (['startTime', 'endTime', 'count'] as const).every((key) => previous?.[key] === latest?.[key]);
   if (latest === undefined || isUnchanged) return { transitions: [], events: [] };
-  const { startTime, endTime, reason, message, kind, name } = latest;
+  const { startTime, endTime, reason, message, kind, name, count = 1 } = latest;
   const causeText = `${kind}/${name}: ${reason}`;
   if (endTime === undefined) {
     // If the outage interrupted a change, the history already has the transition from Progressing to Degraded. Add a
@@ -99,7 +99,9 @@ function outageEvents(
   }
   if (reason === 'Unobserved') return { transitions: [], events: [{ type: 'Warning', reason, message }] };
   if (!isOperatingState(provisioningState(machine.value))) return { transitions: [], events: [] };
-  const recoveryMessage = `The custom resource recovered from an outage that lasted from ${startTime ?? 'an unknown time'} to ${endTime} (${causeText})`;
+  // A merged entry also spans the time between its outages.
+  const subject = count === 1 ? 'an outage that lasted' : `the last of ${count} outages in the period`;
+  const recoveryMessage = `The custom resource recovered from ${subject} from ${startTime ?? 'an unknown time'} to ${endTime} (${causeText})`;
   if (state !== 'Ready' || before?.state === 'Progressing')
     return { transitions: [], events: [{ type: 'Normal', reason: 'Recovered', message: recoveryMessage }] };
   const transition = { at: endTime, from: 'Degraded', to: 'Ready', reason: recoveryMessage };
