@@ -99,9 +99,7 @@ def use_cache(config, options):
         region.set("key", "x" * options["write"])
     if options.get("deleteDuringOutage"):
         subprocess.run(["ip", "link", "set", "lo", "down"], check=True)
-        if options.get("otherRegionFailsFirst"):
-            other_region.get("key")
-        region.delete("key")
+        (other_region if options["deleteDuringOutage"] == "other region" else region).delete("key")
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         # Wait until the client uses the server again.
         while not region.get("other"):

@@ -22,8 +22,7 @@ function useCache(
     write?: number;
     eventlet?: true;
     server?: string;
-    deleteDuringOutage?: true;
-    otherRegionFailsFirst?: boolean;
+    deleteDuringOutage?: 'same region' | 'other region';
   },
 ) {
   const [service] = pod.split('-');
@@ -103,13 +102,13 @@ it('shares one cache between the old and new Keystone Pods during the switch to 
   expect(await countHits(cloud, ports.plain, null)).toBe(1);
 });
 
-it('does not return an entry that Keystone invalidated while the first of two servers was unreachable', async () => {
-  const spec = { release: defaultRelease, securityProfile: 'Hardened', memcached: { replicas: 2 } };
+it.each([1, 2])('drops an entry that Keystone invalidated while server 1 of %i was unreachable', async (replicas) => {
+  const spec = { release: defaultRelease, securityProfile: 'Hardened', memcached: { replicas } };
   const cloud = await createLocalCloud(await createTestCluster(), spec);
   onTestFinished(() => cloud.stop());
   await cloud.start('memcached');
-  for (const otherRegionFailsFirst of [false, true]) {
+  for (const deleteDuringOutage of ['same region', 'other region'] as const) {
     expect(await useCache(cloud, 'keystone-api', { write: 3 })).toBe(3);
-    expect(await useCache(cloud, 'keystone-api', { deleteDuringOutage: true, otherRegionFailsFirst })).toBeNull();
+    expect(await useCache(cloud, 'keystone-api', { deleteDuringOutage })).toBeNull();
   }
 });

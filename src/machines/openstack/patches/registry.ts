@@ -84,7 +84,7 @@ const patches = {
     targets: [
       'memcache:_Host._get_socket(self) uses _check_dead family address socket_timeout buffer flush_on_next_connect mark_dead',
       'memcache:_Host.connect uses _get_socket',
-      'memcache:_Host.mark_dead uses deaduntil',
+      'memcache:_Host.mark_dead uses deaduntil flush_on_reconnect',
     ],
     onFailure: 'exit',
     offSwitch: 'The patch is loaded only if Memcached has the Hardened profile.',

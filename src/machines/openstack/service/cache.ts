@@ -38,7 +38,7 @@ function certificateRef(scope: Scope, key: string): SecretValueRef {
 }
 
 /** A client switches to TLS once its certificate exists. A missing Memcached or Secret never switches it back. */
-const isCacheTlsEnabled = cachedPerContext((scope: Scope): boolean => {
+export const isCacheTlsEnabled = cachedPerContext((scope: Scope): boolean => {
   const { object } = scope.dependency('cache');
   if (object !== undefined && !isHardened(object.spec)) return false;
   if (getCachedSecret(scope, managedResourceName(scope, 'config'))?.digests[moduleFile] !== undefined) return true;

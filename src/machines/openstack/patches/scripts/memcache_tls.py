@@ -23,9 +23,10 @@ def get_tls_socket(host: Any) -> Any:
     """Returns the connection to a server, or None while it is unavailable. The caller treats None as a cache miss."""
     if host._check_dead():
         return None
-    if host.socket is None and time.time() < dead_until.get(host.address, 0):
+    retry_time = dead_until.get(host.address, 0)
+    if host.socket is None and time.time() < retry_time:
         host.mark_dead("another client could not connect")
-        host.deaduntil = dead_until[host.address]
+        host.deaduntil = retry_time
     elif host.socket is None:
         try:
             host.socket = socket.socket(host.family)
@@ -35,9 +36,11 @@ def get_tls_socket(host: Any) -> Any:
             host.socket.connect(host.address)
             host.socket = context.wrap_socket(host.socket, server_hostname=host.address[0])
             host.buffer = b""
-            if host.flush_on_next_connect:
-                host.flush()
+            # The client that missed an invalidation may never connect again, so the first one that does must flush.
+            was_dead = dead_until.pop(host.address, None) is not None
+            if host.flush_on_next_connect or (was_dead and host.flush_on_reconnect):
                 host.flush_on_next_connect = 0
+                host.flush()
         except OSError as error:
             logging.getLogger("memcache").warning("Cannot connect to Memcached at %s:%s: %s", *host.address, error)
             host.mark_dead(error)
