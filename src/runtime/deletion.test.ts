@@ -67,6 +67,23 @@ describe('deleting a Keystone', () => {
     end();
   });
 
+  it('with Delete backs off and reports Stalled if the drop Job keeps failing', async () => {
+    const { cluster, end, createdJobs, remove } = await startKeystoneStack({ Keystone: { deletionPolicy: 'Delete' } });
+    cluster.world.overridePodBehavior((pod) => pod.metadata.labels?.['app.kubernetes.io/component'] === 'db-drop', {
+      exitCode: 1,
+      log: 'ERROR 1044: Access denied',
+    });
+    await remove('Keystone');
+    await cluster.clock.advance(600_000);
+    // The delays are 10, 20, 40, 80, 160 and 320 seconds.
+    expect(createdJobs.filter((name) => name === 'keystone-db-drop')).toHaveLength(6);
+    expect(conditionOf(cluster.cr('Keystone', 'keystone'), 'Stalled')).toMatchObject({
+      status: 'True',
+      message: expect.stringContaining('Access denied'),
+    });
+    end();
+  });
+
   it('reruns every Job for the next Keystone if Delete is changed to Retain after the drop Job has started', async () => {
     const { cluster, end, createdJobs, isStackReady, remove, waitForDeletion } = await startKeystoneStack({
       Keystone: { deletionPolicy: 'Delete' },

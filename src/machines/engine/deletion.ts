@@ -26,7 +26,7 @@ import type { ReferringResource, ClusterSnapshot } from './cluster-snapshot.ts';
 export interface DeletionPlan {
   readonly steps: MachineInput['deletion'];
   readonly actions: Partial<Record<DeletionStep, readonly Action[]>>;
-  readonly observations: readonly Observation[];
+  readonly cleanupJobs: readonly { readonly managed: ManagedResource<unknown>; readonly observation: Observation }[];
   readonly events: readonly EventSpec[];
   readonly checkpointPatch?: CheckpointPatch;
 }
@@ -64,7 +64,7 @@ export function planDeletion(
         Removed: kept,
       },
       actions: { Stopped: resources.flatMap(removalActions) },
-      observations: [],
+      cleanupJobs: [],
       events: [],
     };
   }
@@ -72,7 +72,11 @@ export function planDeletion(
     ...resources,
     ...kind.managedResources.filter((managed) => podOwnerKinds.includes(managed.type.kind)).flatMap(findOwned),
   ];
-  const cleanupObservations = (kind.plan.cleanUp ?? []).map((managed) => observeWithImagePolicy(kind, scope, managed));
+  const cleanupJobs = (kind.plan.cleanUp ?? []).map((managed) => ({
+    managed,
+    observation: observeWithImagePolicy(kind, scope, managed),
+  }));
+  const cleanupObservations = cleanupJobs.map(({ observation }) => observation);
   const data = kind.managedResources
     .filter((managed) => managed.retain && managed.verb !== 'require')
     .flatMap(findOwned);
@@ -95,7 +99,7 @@ export function planDeletion(
       ),
       Removed: data.flatMap(removalActions),
     },
-    observations: cleanupObservations,
+    cleanupJobs,
     events: [],
     checkpointPatch: { jobs: Object.fromEntries(startedJobs.map(({ id, inputs }) => [id, inputs])) },
   };
@@ -151,7 +155,7 @@ function planRecreation(kind: KindDefinition, scope: RenderContext<unknown>): De
       explanation,
     ),
     actions: { Stopped: owned.map(({ type, object }) => transferOwnershipToParent(cr, type, object)) },
-    observations: [],
+    cleanupJobs: [],
     events: [{ type: 'Normal', reason: 'Recreating', message }],
   };
 }
@@ -180,7 +184,7 @@ function planOrphanDeletion(scope: RenderContext<unknown>): DeletionPlan {
   return {
     steps: skipRemovalSteps(createStepStatus('done', explanation), explanation),
     actions: {},
-    observations: [],
+    cleanupJobs: [],
     events: [event],
   };
 }
@@ -215,7 +219,7 @@ function planCrdDeletion(
   return {
     steps: skipRemovalSteps(stopped, explanation),
     actions: { Stopped: owned.map((entry) => removeOwnerReference(entry, explanation)) },
-    observations: [],
+    cleanupJobs: [],
     events: [{ type: 'Warning', reason: 'CRDDeleted', message }],
   };
 }

@@ -122,7 +122,8 @@ export function observeCustomResource(
       : new Map<string, readonly Action[]>();
   const deletion = lifecycle === 'deleting' ? planDeletion(kind, scope, snapshot) : noDeletion;
   for (const [step, stepActions] of Object.entries(deletion.actions)) actions.set(step, stepActions);
-  const all = [...observations, ...deletion.observations];
+  const allResources = [...observedResources, ...deletion.cleanupJobs];
+  const all = allResources.map(({ observation }) => observation);
   const isEveryStepDone = Object.values(steps).every(({ progress }) => progress === 'done');
   const nextCheckpoint = applyCheckpointPatches(
     checkpoint,
@@ -158,7 +159,7 @@ export function observeCustomResource(
     actions,
     locks: lockAttempts.map(({ claim }) => claim),
     checkpoint: nextCheckpoint,
-    attempts: updateAttempts(observedResources, snapshot.attempts),
+    attempts: updateAttempts(allResources, snapshot.attempts),
     events: [
       ...(snapshot.unsignedCheckpointEvents ?? []),
       ...invalidAnnotationEvents(kind, cr),
@@ -167,7 +168,7 @@ export function observeCustomResource(
       ...deletion.events,
     ],
     requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
-    pendingDiagnoses: observations.flatMap((observation) => observation.pendingDiagnosis ?? []),
+    pendingDiagnoses: all.flatMap((observation) => observation.pendingDiagnosis ?? []),
     watches: observedResources.flatMap(({ managed, observation }) => [
       ...(managed.watches?.(scope) ?? []),
       ...(observation.watches ?? []),
@@ -324,7 +325,7 @@ function scaleStatus(kind: KindDefinition, scope: RenderContext<unknown>): { rep
 const noDeletion: DeletionPlan = {
   steps: deletionNotStarted,
   actions: {},
-  observations: [],
+  cleanupJobs: [],
   events: [],
 };
 
@@ -424,7 +425,7 @@ function withTermination(step: StepStatus, terminationStatus: StepStatus | undef
 }
 
 function updateAttempts(
-  observedResources: readonly ObservedResource[],
+  observedResources: readonly Pick<ObservedResource, 'managed' | 'observation'>[],
   previous: FailedJobAttempts,
 ): FailedJobAttempts {
   const next: Record<string, FailedJobAttempts[string]> = {};

@@ -227,8 +227,8 @@ function isSupersededByStatus(kind: KindDefinition, cr: KubeObject, { secret }: 
   );
 }
 
-const componentNamesOf = memoizeByIdentity(({ managedResources }: KindDefinition) => ({
-  ids: new Set(managedResources.map(({ id }) => id)),
+const componentNamesOf = memoizeByIdentity(({ managedResources, plan }: KindDefinition) => ({
+  ids: new Set([...managedResources, ...(plan.cleanUp ?? [])].map(({ id }) => id)),
   prefixes: managedResources.flatMap(({ id, instances }) => (instances === undefined ? [] : `${id}-`)),
 }));
 
