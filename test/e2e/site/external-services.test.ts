@@ -1,5 +1,6 @@
 /** A minimal Hardened control plane that keeps its data on servers outside the cluster. The tests run in order. */
 import { beforeAll, describe, expect, it } from 'vitest';
+import { recordAt } from '../../../src/sandbox/json.ts';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
 import { startMySQL, type MySQLServer } from '../../support/mysql-server.ts';
 import { createRestrictedNamespace, ensureOperator, readSecretData, waitForCondition } from '../support/cluster.ts';
@@ -85,11 +86,13 @@ describe('The deletion of a control plane on MySQL 8.4', () => {
   it('drops only the databases that the operator created', async () => {
     await mysql.query('CREATE DATABASE cloud_heat__heat; CREATE TABLE cloud_heat__heat.a (id INT) SELECT 7 AS id');
     const references = { mariadbRef: 'cloud-mariadb', memcachedRef: 'cloud-memcached', keystoneRef: 'cloud-keystone' };
+    // Without this field, Heat does not trust Keystone, and cannot remove itself from the catalog.
+    const tls = recordAt(await getObject(namespace, 'glance', 'cloud-glance'), 'spec', 'tls');
     await applyObject({
       apiVersion: 'openstack.k8s.io/v1alpha1',
       kind: 'Heat',
       metadata: { namespace, name: 'cloud-heat' },
-      spec: { ...references, rabbitmqRef: 'cloud-rabbitmq', deletionPolicy: 'Delete' },
+      spec: { ...references, tls, rabbitmqRef: 'cloud-rabbitmq', deletionPolicy: 'Delete' },
     });
     await waitForMessage('heat', 'cloud-heat', 'cloud_heat__heat already exists');
     for (const resource of ['heat/cloud-heat', controlPlaneRef])
