@@ -69,6 +69,24 @@ describe('a Job that has never run', () => {
     expect(observeSyncJob({ objects: [runningJobPod] }).action).toBeUndefined();
   });
 
+  it('names the finished Pod that a previous Job left behind', () => {
+    const pod = { ...runningJobPod, status: { phase: 'Failed' } };
+    expect(observeSyncJob({ objects: [pod] }).message).toMatch(
+      new RegExp(`kubectl delete pod .* ${pod.metadata.name}$`),
+    );
+    expect(observeSyncJob({ objects: [runningJobPod] }).message).not.toContain('kubectl delete');
+  });
+
+  it('stalls if a Pod of the previous Job cannot terminate', () => {
+    const deletionTimestamp = new Date(jobRenderContext().now - 3_600_000).toISOString();
+    const pod = { ...runningJobPod, metadata: { ...runningJobPod.metadata, deletionTimestamp } };
+    expect(observeSyncJob({ objects: [pod] })).toMatchObject({
+      reason: 'PodStuckTerminating',
+      stalled: true,
+      involvedObject: { kind: 'Pod', name: pod.metadata.name },
+    });
+  });
+
   it('is not created while its inputs are blocked, and reports the reason', () => {
     const blocked = {
       reason: 'DependencyNotReady',

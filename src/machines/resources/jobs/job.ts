@@ -43,6 +43,7 @@ import {
   listComponentPods,
   terminationMessage,
   findPodFailure,
+  findStuckTerminatingPod,
 } from '../pods/pods.ts';
 
 /** The reason why a value, such as the inputs of a Job, cannot be computed yet. */
@@ -283,12 +284,15 @@ function observeRecordedRun<Spec>(job: JobState<Spec>, recorded: JobInputs, live
 function observeAbsentJob<Spec>(job: JobState<Spec>): Observation {
   const { scope, options, resource, involvedObject, desired, recorded, pods } = job;
   const jobRef = `Job/${involvedObject.name}`;
-  if (pods.length > 0)
-    return waitingObservation(
-      involvedObject,
-      `Waiting for the Pods of the previous ${jobRef} to be deleted`,
-      'PodsTerminating',
-    );
+  if (pods.length > 0) {
+    // Kubernetes does not delete the Pods of a Job that was deleted with `--cascade=orphan`.
+    const leftover = pods.find((pod) => hasPodFinished(pod) && pod.metadata.deletionTimestamp === undefined);
+    const advice = leftover
+      ? `. If they remain, run: kubectl delete pod -n ${scope.namespace} ${leftover.metadata.name}`
+      : '';
+    const message = `Waiting for the Pods of the previous ${jobRef} to be deleted${advice}`;
+    return withStuckPod(job, waitingObservation(involvedObject, message, 'PodsTerminating'));
+  }
   const object = buildJobManifest(scope, options, resource, desired);
   const writeAhead = recorded && { writeAhead: { jobs: { [options.id]: invalidateJobRun(recorded) } } };
   const action: Action = { verb: 'create', type: Builtin.Job, object, ...writeAhead };
@@ -296,10 +300,20 @@ function observeAbsentJob<Spec>(job: JobState<Spec>): Observation {
   return { health: recorded ? 'lost' : 'absent', completed: false, reason: 'NotRun', message, involvedObject, action };
 }
 
-function checkTerminating<Spec>({ involvedObject }: JobState<Spec>, live: CachedJob): Observation | undefined {
+function checkTerminating<Spec>(job: JobState<Spec>, live: CachedJob): Observation | undefined {
+  const { involvedObject } = job;
   if (live.metadata.deletionTimestamp === undefined) return undefined;
   const message = `Waiting for the previous Job/${involvedObject.name} to be deleted`;
-  return waitingObservation(involvedObject, message, 'JobTerminating');
+  return withStuckPod(job, waitingObservation(involvedObject, message, 'JobTerminating'));
+}
+
+/** Reports the wait for the previous run as stalled if one of its Pods cannot terminate. */
+function withStuckPod<Spec>({ scope, pods }: JobState<Spec>, waiting: Observation): Observation {
+  const stuck = findStuckTerminatingPod(pods, scope.now);
+  if (stuck === undefined) return waiting;
+  if (typeof stuck === 'number') return { ...waiting, requeueAt: stuck };
+  const { reason, message, involvedObject } = stuck;
+  return { ...waiting, reason, message, involvedObject, stalled: true };
 }
 
 function checkOwnership<Spec>({ scope, resource }: JobState<Spec>, live: CachedJob): Observation | undefined {
