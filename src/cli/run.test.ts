@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { Builtin } from '../kube/object.ts';
 import { isReady } from '../../test/support/test-cluster.ts';
 import { mentions, stableText } from '../../test/support/messages.ts';
 import {
@@ -351,6 +352,24 @@ describe('kubectl openstack', () => {
     await runCliCommand('retry', 'keystone/keystone');
     expect(cliTestCluster.cr('Keystone', 'keystone')?.metadata.annotations?.[Annotation.retry]).toMatch(/^\d{4}-/);
     expectOutputSnapshot();
+  });
+
+  it('retry reruns the failed cleanup Job of a paused resource', async () => {
+    await startCliFixtureWithKeystone();
+    const { admin, clock, world } = cliTestCluster;
+    const [type, ref] = [cliTestCluster.typeOf('Keystone'), { namespace: 'default', name: 'keystone' }];
+    await admin.mergePatch(type, ref, { spec: { deletionPolicy: 'Delete' } });
+    await runCliCommand('pause', 'keystone/keystone');
+    world.overridePodBehavior(({ metadata }) => metadata.name.includes('db-drop'), { exitCode: 1 });
+    await admin.delete(type, ref);
+    // The back-off delay is then longer than a minute.
+    await clock.advance(450_000);
+    const attempt = () =>
+      Number(cliTestCluster.get(Builtin.Job, 'keystone-db-drop')?.metadata.annotations?.[Annotation.attempt]);
+    const before = attempt();
+    expect(await runCliCommand('retry', 'keystone/keystone')).toBe(0);
+    await clock.advance(60_000);
+    expect(attempt() - before).toBe(1);
   });
 
   it('retry refuses an operation that has finished', async () => {

@@ -16,7 +16,8 @@ export const retryCommand: CommandDefinition = {
     const resourceName = resourceDisplayName(entry);
     if (['Succeeded', 'Failed'].includes(entry.summary.state))
       throw new CommandError(`${resourceName} runs only once, and has finished. To repeat it, create a new ${kind}`);
-    if (paused) {
+    // A pause does not stop a deletion or its cleanup Jobs.
+    if (paused && entry.cr.metadata.deletionTimestamp === undefined) {
       const resumeCommand = `kubectl openstack resume -n ${namespace} ${kind.toLowerCase()}/${name}`;
       throw new CommandError(
         `${resourceName} is paused, so its Jobs cannot be retried. To resume it, run: ${resumeCommand}`,
