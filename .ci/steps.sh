@@ -5,12 +5,32 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 logs=${CI_LOG_DIR:-$(mktemp -d)}
 mkdir -p "$logs"
-: >"$logs/steps"
 export NO_COLOR=1 CI=${CI:-true}
 # Hundreds of processes run the same TypeScript files. With this cache, Node.js strips and compiles each file once.
 NODE_COMPILE_CACHE=$(mktemp -d)
 export NODE_COMPILE_CACHE
 commit=$(git describe --always --dirty --exclude='*' 2>/dev/null)
+
+# start_run: discards the results of an earlier run in the log directory.
+start_run() {
+  rm -f "$logs"/{run,steps,summary,elapsed,repeated,*.result}
+}
+
+# resume_run: continues the run in the log directory, so that its passed steps are skipped. Starts a run if there is none.
+# Exits with 2 if that run can have tested something else.
+resume_run() {
+  local run="${commit:-unknown-dirty} $TEST_TIER $TEST_SEED"
+  if [ ! -f "$logs/run" ]; then
+    start_run
+  elif [ "$(<"$logs/run")" != "$run" ] || [[ $run == *-dirty* ]]; then
+    echo "Cannot resume the run '$(<"$logs/run")' as '$run'. Use the same commit, tier and seed without local changes," \
+      "or set CI_LOG_DIR to another directory." >&2
+    exit 2
+  fi
+  echo "$run" >"$logs/run"
+  rm -f "$logs/summary"
+  [ ! -s "$logs/elapsed" ] || SECONDS=$(<"$logs/elapsed")
+}
 
 launcher=()
 # lower_priority: makes the later steps of this subshell leave the CPU to the Pods. If the kernel groups processes by
@@ -34,14 +54,22 @@ count_tests() {
 
 # step NAME TIMEOUT_MINUTES COMMAND...: runs the command and returns its exit code. Steps can run concurrently.
 step() {
-  local name=$1 limit=$2 start=$SECONDS code report
+  local name=$1 limit=$2 start=$SECONDS code report failed=1 seconds=0
   shift 2
-  echo "$name" >>"$logs/steps"
+  grep -qsxF "$name" "$logs/steps" || echo "$name" >>"$logs/steps"
+  [ ! -f "$logs/$name.result" ] || read -r _ failed seconds <"$logs/$name.result"
+  if [ "$failed" = 0 ]; then echo "=== $name passed earlier"; return; fi
+  # A second attempt must not hide a flaky test.
+  if [ -f "$logs/$name.result" ] && [ "$seconds" != - ]; then
+    mv "$logs/$name.log" "$logs/$name.failed.log"
+    echo "$name" >>"$logs/repeated"
+  fi
   # A step that is killed before it finishes counts as failed.
-  echo "0 1 0" >"$logs/$name.result"
+  echo "0 1 -" >"$logs/$name.result"
   "${launcher[@]}" timeout --kill-after=30 "${limit}m" "$@" >"$logs/$name.log" 2>&1 </dev/null
   code=$?
   echo "$(count_tests "$logs/$name.log" $code) $((SECONDS - start))" >"$logs/$name.result"
+  echo $SECONDS >"$logs/elapsed"
   case $code in
     0) report="passed in $((SECONDS - start)) s"$'\n'$(tail -n 6 "$logs/$name.log") ;;
     124) report="FAILED: timed out after $limit minutes"$'\n'$(tail -n 200 "$logs/$name.log") ;;
@@ -54,14 +82,15 @@ step() {
 # finish: prints the time and the counts of each step, then "N passed, N failed". Exits with 0 only if all steps passed.
 finish() {
   local name passed failed seconds total_passed=0 total_failed=0
-  printf '\n%-24s %8s %8s %8s\n' STEP SECONDS PASSED FAILED
+  printf '\n%-44s %8s %8s %8s\n' STEP SECONDS PASSED FAILED
   while read -r name; do
     read -r passed failed seconds <"$logs/$name.result"
-    printf '%-24s %8s %8s %8s\n' "$name" "$seconds" "$passed" "$failed"
+    printf '%-44s %8s %8s %8s\n' "$name" "$seconds" "$passed" "$failed"
     [ "$failed" = 0 ] || grep -E '^ *(FAIL|[A-Za-z]*[Ee]rror:)' "$logs/$name.log" | sort -u | head -n 8 | cut -c1-300
     total_passed=$((total_passed + passed)) total_failed=$((total_failed + failed))
   done <"$logs/steps"
-  printf '%-24s %8s\nLogs: %s\n' 'total (steps overlap)' $SECONDS "$logs"
+  printf '%-44s %8s\nLogs: %s\n' 'total (steps overlap)' $SECONDS "$logs"
+  [ ! -f "$logs/repeated" ] || echo "Repeated after a failure: $(xargs <"$logs/repeated")"
   rm -rf "$NODE_COMPILE_CACHE"
   # scripts/test-results.ts reads this file.
   echo "$commit $TEST_TIER $TEST_SEED $(date +%F) $(nproc) $SECONDS" >"$logs/summary"

@@ -2,7 +2,7 @@
  * `node scripts/test-results.ts DIRECTORY…` writes docs/test-results/latest.md. Each directory holds the logs of one run
  * of `.ci/run` or `npm run test:nightly`, which print its path. All runs must have tested the same commit.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format } from 'prettier';
 import { parts } from '../test/e2e/plan.ts';
@@ -26,12 +26,14 @@ function readRun(directory: string) {
   const fileRows = steps
     .flatMap((step) => [...read(`${step}.log`).matchAll(/^ \S \|e2e:\S+\| test\/e2e\/(\S+) \((.*)\) (\d+)ms$/gm)])
     .map(([, file, counts = '', ms]) => [`\`${file}\``, counts.replaceAll(' |', ','), minutes(Number(ms) / 1000)]);
-  const partNames = Object.keys(parts).filter((part) => steps.includes(`${part}-e2e`));
+  const partNames = Object.keys(parts).filter((part) => steps.includes(`${part}-mutation`));
+  const repeated = existsSync(join(directory, 'repeated')) ? words('repeated') : [];
   const names = tier === 'gate' ? ['the gate'] : partNames.map((part) => `the ${tier} part \`${part}\``);
   const sections = [
     `## Results of ${names.join(' and ')}`,
     `The run on ${date} used the seed ${seed}, and took ${minutes(Number(seconds))} on ${cores} CPU cores. Some steps ran concurrently.`,
     table(['Step', 'Passed', 'Failed', 'Duration'], stepRows),
+    ...repeated.map((step) => `The step \`${step}\` failed and was repeated. The tables show its last attempt.`),
     table(['End-to-end file', 'Result', 'Duration'], fileRows),
   ];
   return { commit, covered: tier === 'gate' ? ['gate'] : partNames, sections };

@@ -100,14 +100,18 @@ export const toPlannedName = (path: string): string => relative(import.meta.dirn
 export function selectEndToEndFiles(name = process.env['TEST_PART']): string[] {
   if (isGate) return gateFiles.flat().map(toTestPath);
   if (name === undefined) return plannedFiles.map(toTestPath);
+  return selectClusters(name).flat().map(toTestPath);
+}
+
+/** Returns the files of a part that the tier and the seed select, by cluster. Throws if the part does not exist. */
+export function selectClusters(name: string): ClusterFiles[] {
   const part = (parts as Record<string, Part | undefined>)[name];
   if (part === undefined) throw new Error(`TEST_PART must be one of ${Object.keys(parts).join(', ')}`);
   const index = drawIndex(name, part.sampled.length);
   const sampled = isOnDemand ? part.sampled : part.sampled.slice(index, index + 1);
-  return [...part.always, ...sampled]
-    .flat()
-    .filter((file) => !optionalFiles.includes(file) || isInNightlySample(file))
-    .map(toTestPath);
+  return [...part.always, ...sampled].map((files) =>
+    files.filter((file) => !optionalFiles.includes(file) || isInNightlySample(file)),
+  );
 }
 
 /** Returns true if the file `next` can use the cluster that the file `previous` left behind. */

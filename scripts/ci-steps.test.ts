@@ -1,0 +1,50 @@
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, it } from 'vitest';
+
+let logs: string;
+beforeEach(() => {
+  logs = mkdtempSync(join(tmpdir(), 'ci-steps-'));
+  return () => rmSync(logs, { recursive: true });
+});
+
+function runSteps(steps: string, { commit = 'abc', seed = '1', start = 'resume_run' } = {}) {
+  const script = `. .ci/steps.sh; commit=${commit}; ${start}; ${steps}; finish`;
+  const env = { ...process.env, CI_LOG_DIR: logs, TMPDIR: logs, TEST_TIER: 'nightly', TEST_SEED: seed };
+  return spawnSync('bash', ['-c', script], { env, encoding: 'utf8' });
+}
+
+// The steps need GNU coreutils.
+describe.runIf(process.platform === 'linux')('a second run in a log directory', () => {
+  it('skips the passed steps, and runs the interrupted one', () => {
+    runSteps('step a 5 echo Tests 7 passed; step b 5 bash -c "kill -9 $$"');
+    const { stdout } = runSteps('step a 5 false; step b 5 echo Tests 2 passed');
+    expect(stdout).toMatch(/\n9 passed, 0 failed\n$/);
+    expect(stdout).not.toContain('Repeated');
+  });
+
+  it('reports a step that failed before, and keeps its log', () => {
+    expect(runSteps('step a 5 bash -c "echo broken; false"').status).toBe(1);
+    expect(runSteps('step a 5 true').stdout).toContain('Repeated after a failure: a\n');
+    expect(readFileSync(join(logs, 'a.failed.log'), 'utf8')).toBe('broken\n');
+  });
+
+  it.each([
+    [{}, { commit: 'def' }],
+    [{}, { seed: '2' }],
+    [{ commit: 'abc-dirty' }, { commit: 'abc-dirty' }],
+  ])('does not resume %j as %j', (first, second) => {
+    runSteps('step a 5 true', first);
+    expect(runSteps('step a 5 true', second)).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining('CI_LOG_DIR'),
+    });
+  });
+
+  it('runs every step of the gate again', () => {
+    runSteps('step a 5 true', { start: 'start_run' });
+    expect(runSteps('step a 5 false', { start: 'start_run' }).stdout).toMatch(/\n0 passed, 1 failed\n$/);
+  });
+});
