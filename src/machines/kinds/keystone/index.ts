@@ -64,7 +64,6 @@ import {
 import { keystoneRestrictedOptions } from './restricted-options.ts';
 import { withLogLevels } from './log-levels.ts';
 import { patchScript } from '../../openstack/patches/load.ts';
-import { isCacheTlsEnabled, memcachedReplicas } from '../../openstack/service/cache.ts';
 
 /**
  * Defaults for the `[token]` section: how long a token is valid, and how long services can still fetch it after it
@@ -220,7 +219,7 @@ export const keystone = defineOpenStackService({
       cache: {
         ...cacheConfigSection(scope),
         // A server that was unreachable has missed invalidations, such as those of revoked tokens.
-        ...((isCacheTlsEnabled(scope) || memcachedReplicas(scope) > 1) && { memcache_pool_flush_on_reconnect: true }),
+        memcache_pool_flush_on_reconnect: true,
       },
       ...ldapConfigSections(scope.cr.spec),
       ...oidcConfigSections(scope.cr.spec),

@@ -38,7 +38,7 @@ function certificateRef(scope: Scope, key: string): SecretValueRef {
 }
 
 /** A client switches to TLS once its certificate exists. A missing Memcached or Secret never switches it back. */
-export const isCacheTlsEnabled = cachedPerContext((scope: Scope): boolean => {
+const isCacheTlsEnabled = cachedPerContext((scope: Scope): boolean => {
   const { object } = scope.dependency('cache');
   if (object !== undefined && !isHardened(object.spec)) return false;
   if (getCachedSecret(scope, managedResourceName(scope, 'config'))?.digests[moduleFile] !== undefined) return true;
@@ -57,7 +57,7 @@ export function memcachedHosts(name: string, namespace: string, replicas: number
 export const memcachedSuffix = (index: number): string => (index === 0 ? '' : `server-${index}`);
 
 /** Returns the number of Pods that the service's Memcached runs. */
-export function memcachedReplicas(scope: Scope): number {
+function memcachedReplicas(scope: Scope): number {
   return Number(specFields(scope.dependency('cache').object)['replicas'] ?? 1);
 }
 
