@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { findLatestRelease } from '../operator-upgrade/version.ts';
+import { findPreviousRelease } from '../operator-upgrade/version.ts';
 import { startBareCluster, type BareCluster } from '../support/real-cluster.ts';
 import { createChartWithServices } from './larger-chart.ts';
 import { chartPath, helmReleaseName, runHelm } from './helm.ts';
@@ -30,10 +30,10 @@ function packageChart(source: string, version: keyof typeof digests): void {
   });
 }
 
-/** Extracts the chart of the latest release, with the targets of its symbolic links. Returns its directory. */
+/** Extracts the chart of the previous release, with the targets of its symbolic links. Returns its directory. */
 function releasedChart(): string {
   const file = join(directory, 'released.tar');
-  execFileSync('git', ['archive', '-o', file, findLatestRelease().commit, 'charts', 'config', 'crds']);
+  execFileSync('git', ['archive', '-o', file, findPreviousRelease().commit, 'charts', 'config', 'crds']);
   execFileSync('tar', ['-xf', file, '-C', directory]);
   return join(directory, chartPath);
 }

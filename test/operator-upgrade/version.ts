@@ -25,23 +25,26 @@ const repositoryRoot = join(import.meta.dirname, '..', '..');
 export const currentOperatorVersion: OperatorVersion = { name: 'this version', folder: repositoryRoot };
 
 /**
- * Returns the operator version before the upgrade. Defaults to the latest release. `UPGRADE_FROM` selects another Git
+ * Returns the operator version before the upgrade. Defaults to the previous release. `UPGRADE_FROM` selects another Git
  * revision. Throws if the clone does not contain the version.
  */
 export function checkOutBaselineVersion(): OperatorVersion {
   const revision = process.env['UPGRADE_FROM'];
   if (revision !== undefined) return checkOutOperatorVersion(git('rev-parse', `${revision}^{commit}`), revision);
-  const { version, commit } = findLatestRelease();
+  const { version, commit } = findPreviousRelease();
   return checkOutOperatorVersion(commit, `version ${version}`);
 }
 
-/** Returns the newest version in the committed changelog, and the commit that added its heading. */
-export function findLatestRelease(): { version: string; commit: string } {
+/**
+ * Returns the release before this version, and the commit that added its heading to the changelog. The first heading
+ * describes this version, whether it is released or not.
+ */
+export function findPreviousRelease(): { version: string; commit: string } {
   // In a shallow clone, the oldest available commit appears to add every heading.
   if (git('rev-parse', '--is-shallow-repository') === 'true') {
     throw new Error('The operator upgrade tests need the full Git history. Run: git fetch --unshallow');
   }
-  const version = /^## (\d\S*) /m.exec(git('show', 'HEAD:CHANGELOG.md'))?.[1];
+  const version = git('show', 'HEAD:CHANGELOG.md').match(/(?<=^## )\S+/gm)?.[1];
   if (version === undefined) throw new Error('CHANGELOG.md must have a heading of the form "## VERSION (DATE)".');
   const [commit = ''] = git('log', '--reverse', '--format=%H', `-S## ${version} `, '--', 'CHANGELOG.md').split('\n');
   return { version, commit };

@@ -1,4 +1,4 @@
-/** Upgrades the operator with Helm, in a reference cloud that the latest release has deployed. */
+/** Upgrades the operator with Helm, in a reference cloud that the previous release has deployed. */
 import { afterAll, expect, it } from 'vitest';
 import { checkOutBaselineVersion } from '../../operator-upgrade/version.ts';
 import { createImage, createServer } from '../smoke/workloads.ts';
