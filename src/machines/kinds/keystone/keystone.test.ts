@@ -65,7 +65,11 @@ describe('Keystone configuration', () => {
       ],
     });
     expect(config['DEFAULT']).toMatchObject({ use_stderr: 'true', debug: 'true' });
-    expect(config['cache']).toMatchObject({ enabled: 'false', backend: 'oslo_cache.memcache_pool' });
+    expect(config['cache']).toMatchObject({
+      enabled: 'false',
+      backend: 'oslo_cache.memcache_pool',
+      memcache_pool_flush_on_reconnect: 'true',
+    });
     expect(config['cors']).toEqual({ max_age: '$$x' });
   });
 
