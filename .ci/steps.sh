@@ -9,25 +9,37 @@ export NO_COLOR=1 CI=${CI:-true}
 # Hundreds of processes run the same TypeScript files. With this cache, Node.js strips and compiles each file once.
 NODE_COMPILE_CACHE=$(mktemp -d)
 export NODE_COMPILE_CACHE
-commit=$(git describe --always --dirty --exclude='*' 2>/dev/null)
+describe_checkout() { git describe --always --dirty --exclude='*' 2>/dev/null || echo unknown-dirty; }
+
+# running_steps: prints the process IDs of the steps that write to the log directory. Each has its own process group.
+running_steps() {
+  local pid
+  grep -lsx timeout /proc/[0-9]*/comm | cut -d/ -f3 | while read -r pid; do
+    [[ $(readlink "/proc/$pid/fd/1") != "$(realpath "$logs")"/*.log ]] || echo "$pid"
+  done
+}
+trap 'kill $(jobs -p) $(running_steps) 2>/dev/null; exit 130' INT TERM HUP
 
 # start_run: discards the results of an earlier run in the log directory.
 start_run() {
-  rm -f "$logs"/{run,steps,summary,elapsed,repeated,*.result}
+  rm -f "$logs"/{steps,summary,elapsed,repeated,*.result}
+  commit=$(describe_checkout)
+  echo "$commit $TEST_TIER $TEST_SEED" >"$logs/run"
 }
 
 # resume_run: continues the run in the log directory, so that its passed steps are skipped. Starts a run if there is none.
-# Exits with 2 if that run can have tested something else.
+# Exits with 2 if that run is still active, or can have tested something else.
 resume_run() {
-  local run="${commit:-unknown-dirty} $TEST_TIER $TEST_SEED"
-  if [ ! -f "$logs/run" ]; then
-    start_run
-  elif [ "$(<"$logs/run")" != "$run" ] || [[ $run == *-dirty* ]]; then
+  if [ ! -f "$logs/run" ]; then start_run; return; fi
+  commit=$(describe_checkout)
+  local run="$commit $TEST_TIER $TEST_SEED" pids
+  pids=$(running_steps | xargs)
+  [ -z "$pids" ] || { echo "Steps of this run are still active. To stop them, run: kill $pids" >&2; exit 2; }
+  if [ "$(<"$logs/run")" != "$run" ] || [[ $commit == *-dirty ]]; then
     echo "Cannot resume the run '$(<"$logs/run")' as '$run'. Use the same commit, tier and seed without local changes," \
       "or set CI_LOG_DIR to another directory." >&2
     exit 2
   fi
-  echo "$run" >"$logs/run"
   rm -f "$logs/summary"
   [ ! -s "$logs/elapsed" ] || SECONDS=$(<"$logs/elapsed")
 }
@@ -60,14 +72,16 @@ step() {
   [ ! -f "$logs/$name.result" ] || read -r _ failed seconds <"$logs/$name.result"
   if [ "$failed" = 0 ]; then echo "=== $name passed earlier"; return; fi
   # A second attempt must not hide a flaky test.
-  if [ -f "$logs/$name.result" ] && [ "$seconds" != - ]; then
-    mv "$logs/$name.log" "$logs/$name.failed.log"
-    echo "$name" >>"$logs/repeated"
+  if [ -f "$logs/$name.result" ]; then
+    mv --backup=numbered "$logs/$name.log" "$logs/$name.earlier.log"
+    if [ "$seconds" = - ]; then echo "$name (interrupted)"; else echo "$name (failed)"; fi >>"$logs/repeated"
   fi
   # A step that is killed before it finishes counts as failed.
   echo "0 1 -" >"$logs/$name.result"
-  "${launcher[@]}" timeout --kill-after=30 "${limit}m" "$@" >"$logs/$name.log" 2>&1 </dev/null
+  "${launcher[@]}" timeout --kill-after=30 "${limit}m" "$@" >"$logs/$name.log" 2>&1 </dev/null &
+  wait $!
   code=$?
+  [ "$(describe_checkout)" = "$commit" ] || echo "${commit%-dirty}-dirty $TEST_TIER $TEST_SEED" >"$logs/run"
   echo "$(count_tests "$logs/$name.log" $code) $((SECONDS - start))" >"$logs/$name.result"
   echo $SECONDS >"$logs/elapsed"
   case $code in
@@ -90,10 +104,10 @@ finish() {
     total_passed=$((total_passed + passed)) total_failed=$((total_failed + failed))
   done <"$logs/steps"
   printf '%-44s %8s\nLogs: %s\n' 'total (steps overlap)' $SECONDS "$logs"
-  [ ! -f "$logs/repeated" ] || echo "Repeated after a failure: $(xargs <"$logs/repeated")"
+  [ ! -f "$logs/repeated" ] || sed 's/^/Repeated: /' "$logs/repeated"
   rm -rf "$NODE_COMPILE_CACHE"
   # scripts/test-results.ts reads this file.
-  echo "$commit $TEST_TIER $TEST_SEED $(date +%F) $(nproc) $SECONDS" >"$logs/summary"
+  echo "$(<"$logs/run") $(date +%F) $(nproc) $SECONDS" >"$logs/summary"
   echo "$total_passed passed, $total_failed failed"
   [ "$total_failed" = 0 ] && [ "$total_passed" -gt 0 ]
   exit

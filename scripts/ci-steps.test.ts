@@ -11,24 +11,28 @@ beforeEach(() => {
 });
 
 function runSteps(steps: string, { commit = 'abc', seed = '1', start = 'resume_run' } = {}) {
-  const script = `. .ci/steps.sh; commit=${commit}; ${start}; ${steps}; finish`;
+  const script = `. .ci/steps.sh; describe_checkout() { echo ${commit}; }; ${start}; ${steps}; finish`;
   const env = { ...process.env, CI_LOG_DIR: logs, TMPDIR: logs, TEST_TIER: 'nightly', TEST_SEED: seed };
   return spawnSync('bash', ['-c', script], { env, encoding: 'utf8' });
 }
 
+const waitForNoSteps = () =>
+  expect.poll(() => runSteps('running_steps; exit', { start: ':' }).stdout, { timeout: 240_000 }).toBe('');
+
 // The steps need GNU coreutils.
 describe.runIf(process.platform === 'linux')('a second run in a log directory', () => {
-  it('skips the passed steps, and runs the interrupted one', () => {
-    runSteps('step a 5 echo Tests 7 passed; step b 5 bash -c "kill -9 $$"');
+  it('skips the passed steps, and runs the interrupted one', async () => {
+    runSteps('step a 5 echo Tests 7 passed; step b 5 bash -c "kill $$; exec sleep 300"');
+    await waitForNoSteps();
     const { stdout } = runSteps('step a 5 false; step b 5 echo Tests 2 passed');
     expect(stdout).toMatch(/\n9 passed, 0 failed\n$/);
-    expect(stdout).not.toContain('Repeated');
+    expect(stdout).toContain('Repeated: b (interrupted)\n');
   });
 
   it('reports a step that failed before, and keeps its log', () => {
     expect(runSteps('step a 5 bash -c "echo broken; false"').status).toBe(1);
-    expect(runSteps('step a 5 true').stdout).toContain('Repeated after a failure: a\n');
-    expect(readFileSync(join(logs, 'a.failed.log'), 'utf8')).toBe('broken\n');
+    expect(runSteps('step a 5 true').stdout).toContain('Repeated: a (failed)\n');
+    expect(readFileSync(join(logs, 'a.earlier.log'), 'utf8')).toBe('broken\n');
   });
 
   it.each([
@@ -41,6 +45,19 @@ describe.runIf(process.platform === 'linux')('a second run in a log directory', 
       status: 2,
       stderr: expect.stringContaining('CI_LOG_DIR'),
     });
+  });
+
+  it('does not resume a run during which the checkout changed', () => {
+    runSteps('describe_checkout() { echo def; }; step a 5 true');
+    expect(readFileSync(join(logs, 'summary'), 'utf8')).toMatch(/^abc-dirty /);
+    expect(runSteps('step a 5 true').status).toBe(2);
+  });
+
+  it('does not resume while a step of a killed run is active', async () => {
+    runSteps('step a 5 bash -c "kill -9 $$; exec sleep 300"');
+    process.kill(Number(/kill (\d+)/.exec(runSteps('step a 5 true').stderr)?.[1]));
+    await waitForNoSteps();
+    expect(runSteps('step a 5 true').status).toBe(0);
   });
 
   it('runs every step of the gate again', () => {

@@ -27,13 +27,13 @@ function readRun(directory: string) {
     .flatMap((step) => [...read(`${step}.log`).matchAll(/^ \S \|e2e:\S+\| test\/e2e\/(\S+) \((.*)\) (\d+)ms$/gm)])
     .map(([, file, counts = '', ms]) => [`\`${file}\``, counts.replaceAll(' |', ','), minutes(Number(ms) / 1000)]);
   const partNames = Object.keys(parts).filter((part) => steps.includes(`${part}-mutation`));
-  const repeated = existsSync(join(directory, 'repeated')) ? words('repeated') : [];
+  const repeated = existsSync(join(directory, 'repeated')) ? read('repeated').trim().split('\n') : [];
   const names = tier === 'gate' ? ['the gate'] : partNames.map((part) => `the ${tier} part \`${part}\``);
   const sections = [
     `## Results of ${names.join(' and ')}`,
     `The run on ${date} used the seed ${seed}, and took ${minutes(Number(seconds))} on ${cores} CPU cores. Some steps ran concurrently.`,
     table(['Step', 'Passed', 'Failed', 'Duration'], stepRows),
-    ...repeated.map((step) => `The step \`${step}\` failed and was repeated. The tables show its last attempt.`),
+    ...repeated.map((step) => `The tables omit an earlier attempt of the step ${step}.`),
     table(['End-to-end file', 'Result', 'Duration'], fileRows),
   ];
   return { commit, covered: tier === 'gate' ? ['gate'] : partNames, sections };

@@ -15,7 +15,7 @@ const volumes = { user: 'cinder', pool: 'volumes' };
 const waiting = { timeout: 600_000, interval: 200 };
 
 let ceph: RealCeph;
-beforeAll(() => void (ceph = new RealCeph({ name: 'ceph-check', address })));
+beforeAll(() => void (ceph = new RealCeph({ name: 'ceph-check', address, wipe: true })));
 afterAll(() => void ceph.control('wipe'));
 
 interface CheckInput {

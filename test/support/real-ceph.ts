@@ -7,9 +7,13 @@ export class RealCeph {
   readonly #flags: readonly string[];
   readonly #configPath: string;
 
-  /** Creates or starts the cluster. The default is the cluster that the Pods on the real node can reach. */
-  constructor({ name = 'ceph', address = '10.88.0.1' } = {}) {
+  /**
+   * Creates or starts the cluster. The default is the cluster that the Pods on the real node can reach. `wipe` first
+   * deletes what an interrupted run has left.
+   */
+  constructor({ name = 'ceph', address = '10.88.0.1', wipe = false } = {}) {
     this.#flags = ['--name', name, '--address', address];
+    if (wipe) this.control('wipe');
     this.#configPath = this.control('up');
     this.spec = { fsid: this.run('ceph', 'fsid'), monitors: [address] };
   }
