@@ -10,6 +10,8 @@ export NO_COLOR=1 CI=${CI:-true}
 NODE_COMPILE_CACHE=$(mktemp -d)
 export NODE_COMPILE_CACHE
 describe_checkout() { git describe --always --dirty --exclude='*' 2>/dev/null || echo unknown-dirty; }
+# describe_run COMMIT: prints the content of the file `run`, which identifies what a run tests.
+describe_run() { echo "$1 $TEST_TIER $TEST_SEED"; }
 
 # running_steps: prints the process IDs of the steps that write to the log directory. Each has its own process group.
 running_steps() {
@@ -24,7 +26,7 @@ trap 'kill $(jobs -p) $(running_steps) 2>/dev/null; exit 130' INT TERM HUP
 start_run() {
   rm -f "$logs"/{steps,summary,elapsed,repeated,*.result}
   commit=$(describe_checkout)
-  echo "$commit $TEST_TIER $TEST_SEED" >"$logs/run"
+  describe_run "$commit" >"$logs/run"
 }
 
 # resume_run: continues the run in the log directory, so that its passed steps are skipped. Starts a run if there is none.
@@ -32,7 +34,8 @@ start_run() {
 resume_run() {
   if [ ! -f "$logs/run" ]; then start_run; return; fi
   commit=$(describe_checkout)
-  local run="$commit $TEST_TIER $TEST_SEED" pids
+  local run pids
+  run=$(describe_run "$commit")
   pids=$(running_steps | xargs)
   [ -z "$pids" ] || { echo "Steps of this run are still active. To stop them, run: kill $pids" >&2; exit 2; }
   if [ "$(<"$logs/run")" != "$run" ] || [[ $commit == *-dirty ]]; then
@@ -81,7 +84,7 @@ step() {
   "${launcher[@]}" timeout --kill-after=30 "${limit}m" "$@" >"$logs/$name.log" 2>&1 </dev/null &
   wait $!
   code=$?
-  [ "$(describe_checkout)" = "$commit" ] || echo "${commit%-dirty}-dirty $TEST_TIER $TEST_SEED" >"$logs/run"
+  [ "$(describe_checkout)" = "$commit" ] || describe_run "${commit%-dirty}-dirty" >"$logs/run"
   echo "$(count_tests "$logs/$name.log" $code) $((SECONDS - start))" >"$logs/$name.result"
   echo $SECONDS >"$logs/elapsed"
   case $code in

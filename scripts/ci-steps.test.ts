@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -58,6 +58,15 @@ describe.runIf(process.platform === 'linux')('a second run in a log directory', 
     process.kill(Number(/kill (\d+)/.exec(runSteps('step a 5 true').stderr)?.[1]));
     await waitForNoSteps();
     expect(runSteps('step a 5 true').status).toBe(0);
+  });
+
+  it('does not continue the gate as a nightly run', () => {
+    writeFileSync(join(logs, 'run'), 'abc gate 1\n');
+    const env = { ...process.env, CI_LOG_DIR: logs, TMPDIR: logs, TEST_TIER: '' };
+    expect(spawnSync('.ci/nightly', { env, encoding: 'utf8' })).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining("the tier 'gate'"),
+    });
   });
 
   it('runs every step of the gate again', () => {

@@ -30,9 +30,9 @@ export const parts = {
       ['install/operator-upgrade'],
       ['site/site'],
       ['site/external-services'],
+      ['day2/harden'],
     ],
     sampled: [
-      ['day2/harden'],
       ['day2/other-releases'],
       ['day2/release-upgrade'],
       ['day2/slow-requests'],
