@@ -35,6 +35,10 @@ for number in "$@"; do
   is_running "$dir/run/node$number.pid" && continue
   home=$node_home-$number
   mkdir -p "$home"
+  # Each node would need minutes to import a new service image. A new copy takes seconds.
+  for marker in "$node_home"/containerd/.loaded-*; do
+    [[ $marker == */.loaded-operator-* || -f $home/containerd/${marker##*/} ]] || rm -rf "$home/containerd"
+  done
   if [ ! -d "$home/containerd" ]; then   # share the image layers by hard links, because they are read-only
     # The copy fails if a container is created or removed concurrently, so retry it.
     until rm -rf "$home/containerd.new"; cp -al "$node_home/containerd" "$home/containerd.new" 2>/dev/null; do
