@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Builtin } from '../kube/object.ts';
 import { isReady } from '../../test/support/test-cluster.ts';
+import { testObjectRef } from '../../test/support/keystone-stack.ts';
 import { mentions, stableText } from '../../test/support/messages.ts';
 import {
   cliTestCluster,
@@ -357,7 +358,7 @@ describe('kubectl openstack', () => {
   it('retry reruns the failed cleanup Job of a paused resource', async () => {
     await startCliFixtureWithKeystone();
     const { admin, clock, world } = cliTestCluster;
-    const [type, ref] = [cliTestCluster.typeOf('Keystone'), { namespace: 'default', name: 'keystone' }];
+    const [type, ref] = [cliTestCluster.typeOf('Keystone'), testObjectRef('keystone')];
     await admin.mergePatch(type, ref, { spec: { deletionPolicy: 'Delete' } });
     await runCliCommand('pause', 'keystone/keystone');
     world.overridePodBehavior(({ metadata }) => metadata.name.includes('db-drop'), { exitCode: 1 });

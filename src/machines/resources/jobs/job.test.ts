@@ -77,16 +77,6 @@ describe('a Job that has never run', () => {
     expect(observeSyncJob({ objects: [runningJobPod] }).message).not.toContain('kubectl delete');
   });
 
-  it('stalls if a Pod of the previous Job cannot terminate', () => {
-    const deletionTimestamp = new Date(jobRenderContext().now - 3_600_000).toISOString();
-    const pod = { ...runningJobPod, metadata: { ...runningJobPod.metadata, deletionTimestamp } };
-    expect(observeSyncJob({ objects: [pod] })).toMatchObject({
-      reason: 'PodStuckTerminating',
-      stalled: true,
-      involvedObject: { kind: 'Pod', name: pod.metadata.name },
-    });
-  });
-
   it('is not created while its inputs are blocked, and reports the reason', () => {
     const blocked = {
       reason: 'DependencyNotReady',
@@ -400,6 +390,30 @@ describe('a Job whose inputs changed', () => {
       reason: 'JobTerminating',
     });
     expect(observeSyncJob({ objects: [terminating] }).action).toBeUndefined();
+  });
+});
+
+describe('a Job whose Pod cannot terminate', () => {
+  const deletedAt = <T extends KubeObject>(time: number, object: T): T => ({
+    ...object,
+    metadata: { ...object.metadata, deletionTimestamp: toIsoTimestamp(time) },
+  });
+
+  it.each([
+    ['active', [buildLiveSyncJob('new')]],
+    ['outdated', [buildLiveSyncJob('old')]],
+    ['terminating', [deletedAt(now, buildLiveSyncJob('old'))]],
+    ['deleted', []],
+  ])('stalls after 30 seconds if the Job is %s', (_, jobs) => {
+    const observeAfter = (ms: number) => observeSyncJob({ objects: [...jobs, deletedAt(now - ms, runningJobPod)] });
+    expect(observeAfter(0).stalled).toBeUndefined();
+    expect(observeAfter(0).requeueAt).toBe(now + 30_000);
+    expect(observeAfter(30_000).action).toBeUndefined();
+    expect(observeAfter(30_000)).toMatchObject({
+      reason: 'PodStuckTerminating',
+      stalled: true,
+      involvedObject: { kind: 'Pod', name: runningJobPod.metadata.name },
+    });
   });
 });
 

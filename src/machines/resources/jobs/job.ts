@@ -258,13 +258,13 @@ function observeJob<Spec>(
     const observation = check(job, live);
     if (observation !== undefined) return observation;
   }
-  return {
+  return withStuckPod(job, {
     health: 'progressing',
     completed: false,
     involvedObject,
     ...describeActiveJob(job, live),
     ...repairJobMetadata(job, live),
-  };
+  });
 }
 
 /**
@@ -307,11 +307,11 @@ function checkTerminating<Spec>(job: JobState<Spec>, live: CachedJob): Observati
   return withStuckPod(job, waitingObservation(involvedObject, message, 'JobTerminating'));
 }
 
-/** Reports the wait for the previous run as stalled if one of its Pods cannot terminate. */
+/** Reports the wait for a run as stalled if one of its Pods cannot terminate, for example on a lost node. */
 function withStuckPod<Spec>({ scope, pods }: JobState<Spec>, waiting: Observation): Observation {
   const stuck = findStuckTerminatingPod(pods, scope.now);
   if (stuck === undefined) return waiting;
-  if (typeof stuck === 'number') return { ...waiting, requeueAt: stuck };
+  if (typeof stuck === 'number') return { ...waiting, requeueAt: Math.min(stuck, waiting.requeueAt ?? stuck) };
   const { reason, message, involvedObject } = stuck;
   return { ...waiting, reason, message, involvedObject, stalled: true };
 }
@@ -326,7 +326,7 @@ function checkOutdatedInputs<Spec>(job: JobState<Spec>, live: CachedJob): Observ
   const runReason = describeRunReason(job);
   if (!isJobFinished(live) && hasAnyPodStarted(pods)) {
     const message = `Job/${involvedObject.name} is still running with outdated settings. When it finishes, the operator will rerun it because ${runReason}`;
-    return waitingObservation(involvedObject, message, 'OldRunActive');
+    return withStuckPod(job, waitingObservation(involvedObject, message, 'OldRunActive'));
   }
   const message = `The operator will rerun Job/${involvedObject.name} because ${runReason}`;
   const health = recorded ? 'lost' : 'absent';
