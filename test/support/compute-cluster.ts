@@ -79,6 +79,12 @@ export async function startComputeCluster(spec: object = {}, nodeNames = compute
           neverReady: true,
         },
       ),
+    /** Like `breakCompute`, for the Pods of any one DaemonSet. */
+    breakAgent: (daemonSet: string, ...nodes: string[]) =>
+      world.overridePodBehavior(
+        (pod) => pod.metadata.ownerReferences?.[0]?.name === daemonSet && nodes.includes(nodeOf(pod)),
+        { neverReady: true },
+      ),
     /** Stops the operator while `run` executes, for example to let many days pass. */
     withOperatorStopped: async (run: () => Promise<unknown>) => {
       operator.kill();

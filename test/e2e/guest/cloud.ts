@@ -77,6 +77,10 @@ export async function ensureCloud(prepare?: () => Promise<object>): Promise<void
   if (routers.length === 0) await createSharedResources();
 }
 
+/** Applies a merge patch to the spec of the control plane. */
+export const patchSpec = (changes: object) =>
+  kubectl(['patch', '-n', namespace, controlPlane, '--type=merge', '-p', JSON.stringify({ spec: changes })]);
+
 /** Starts nodes that are not running, and connects them to the physical network. */
 export function powerOn(...nodes: readonly string[]): void {
   for (const script of ['node-join.sh', 'physical-network.sh']) runClusterScript(script, ...nodes.map(numberOf));

@@ -15,7 +15,6 @@ import {
   cloudName,
   computeNodes,
   consoleLog,
-  controlPlane,
   deleteInstance,
   ensureCloud,
   find,
@@ -23,6 +22,7 @@ import {
   namespace,
   outside,
   outsideCommand,
+  patchSpec,
   powerOn,
 } from './cloud.ts';
 import {
@@ -173,8 +173,6 @@ async function readSecret(suffix: string, key: string): Promise<string> {
   return atob((secret?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
 }
 
-const patchSpec = (spec: object) =>
-  kubectl(['patch', '-n', namespace, controlPlane, '--type=merge', '-p', JSON.stringify({ spec })]);
 const powerOff = (node: string) => execFileSync('bash', ['cluster/node-join.sh', '--power-off', node.slice(-1)]);
 
 describe('Instances on two compute nodes', () => {

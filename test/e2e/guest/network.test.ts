@@ -5,10 +5,11 @@ import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { Condition } from '../../../src/kube/object.ts';
 import { runKubectlPlugin } from '../../support/plugin.ts';
+import { isReady } from '../../support/test-cluster.ts';
 import { toolCacheDir } from '../../support/tools.ts';
 import { waitForCondition } from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
-import { getObject, kubectl, readClusterInfo, waitFor } from '../support/kubectl.ts';
+import { getObject, kubectl, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
 import {
   addFloatingIP,
   api,
@@ -30,6 +31,7 @@ import {
   outside,
   outsideAddress,
   outsideCommand,
+  patchSpec,
   type Instance,
 } from './cloud.ts';
 
@@ -197,6 +199,42 @@ it('resumes external traffic after the active gateway node is cut off', async ()
   expect(failover).toBeLessThan(15);
 });
 
+it('restarts ovn-controller on the gateway nodes only after Open vSwitch, and resumes traffic', async () => {
+  const rollout = String(Date.now());
+  const listUpdated = (component: string) =>
+    listObjects(namespace, 'pods', '-l', `app.kubernetes.io/component=${component},rollout=${rollout}`);
+  await patchSpec({ ovnNetwork: { podLabels: { rollout } } });
+  const isRolledOut = async () => {
+    const controllers = await listUpdated('controller');
+    if (controllers.length > 0) expect((await listUpdated('ovs')).filter(isReady)).toHaveLength(3);
+    return controllers.filter(isReady).length === 3;
+  };
+  await waitFor('the rollout of both agents', 150, isRolledOut, 2000);
+  await waitForCondition(namespace, controlPlane, 'Ready');
+  await waitForPage(floatingIP);
+  expect(await guestExec(floatingIP, `wget -q -O - http://${right.address}/`)).toBe(page);
+});
+
+it('reports that no gateway is available while ovs-vswitchd is suspended on every gateway node', async () => {
+  const gateways = [...computeNodes, networkOnlyNode];
+  const sendSignal = (signal: string) =>
+    Promise.all(
+      gateways.map((node) => runInOpenVSwitch(node, `kill -${signal} "$(cat /run/openvswitch/ovs-vswitchd.pid)"`)),
+    );
+  onTestFinished(async () => {
+    // The liveness probe may be restarting a container.
+    await waitFor('ovs-vswitchd to continue', 60, () => sendSignal('CONT').catch(() => undefined));
+    await waitForReason('GatewayAvailable', 'Available');
+    await waitForReason('ChassisAvailable', 'Available');
+    await waitForCondition(namespace, controlPlane, 'Ready');
+    await waitForPage(floatingIP);
+  }, 900_000);
+  await sendSignal('STOP');
+  expect(await waitForReason('GatewayAvailable', 'NotReady')).toMatchObject({ status: 'False' });
+  expect(await fetchPage(floatingIP)).toBeUndefined();
+  expect(await waitForReason('ChassisAvailable', 'NodeAgentNotReady')).toMatchObject({ status: 'False' });
+});
+
 describe('node groups', () => {
   const [defaultGroup, edge] = nodeGroups;
 
@@ -282,22 +320,12 @@ async function connectOutsideToVlan(vlan: number, address: string): Promise<void
 
 /** Changes the node groups for the duration of the test. */
 async function setNodeGroups(groups: readonly object[]): Promise<void> {
-  const patch = (value: readonly object[]) =>
-    kubectl([
-      'patch',
-      '-n',
-      namespace,
-      controlPlane,
-      '--type=merge',
-      '-p',
-      JSON.stringify({ spec: { nodeGroups: value } }),
-    ]);
   onTestFinished(async () => {
-    await patch(nodeGroups);
+    await patchSpec({ nodeGroups });
     await waitForReason('ChassisAvailable', 'Available');
     await waitForCondition(namespace, controlPlane, 'Ready');
   }, 900_000);
-  await patch(groups);
+  await patchSpec({ nodeGroups: groups });
 }
 
 function waitForReason(type: string, reason: string): Promise<Condition> {

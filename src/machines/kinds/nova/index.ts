@@ -12,7 +12,12 @@ import { defineServiceKind, type ServiceSpec } from '../../openstack/service/def
 import { castellanRestrictedOptions } from '../../openstack/config/forbidden-options.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import { messagingProbePorts } from '../../openstack/service/messaging.ts';
-import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../../openstack/nodes/node-availability.ts';
+import {
+  countReadyNodes,
+  findNodesWithoutAgent,
+  nodeAvailabilityCondition,
+  toNodesStatus,
+} from '../../openstack/nodes/node-availability.ts';
 import { findMisconfiguredNodes } from '../../openstack/nodes/node-network-diagnosis.ts';
 import { policyMounts, withPolicyDigest } from '../../openstack/service/policy.ts';
 import { desiredRelease } from '../../openstack/upgrade/releases.ts';
@@ -63,7 +68,7 @@ import { novaHousekeepingTasks } from './housekeeping.ts';
 import { libvirtDaemonSet } from './libvirt.ts';
 import { shutdownEnv } from './shutdown.ts';
 import { nodeMaintenance, nodeMaintenanceResources } from './maintenance.ts';
-import { migrationCARollovers, migrationSecrets } from './migration-credentials.ts';
+import { libvirtId, migrationCARollovers, migrationSecrets } from './migration-credentials.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
 import { availabilityZonesJob } from './node-groups.ts';
 import { novaControlComponents } from './option-readers.ts';
@@ -350,8 +355,16 @@ const computesAvailableCondition = nodeAvailabilityCondition<Spec>({
   pluralNoun: 'compute hosts',
   impact: 'Instances cannot be started',
   workload: (scope) => (usesFakeDriver(scope) ? fakeComputes : libvirtComputes),
-  unusable: (scope) => findComputesWithoutNetwork(scope) ?? findMisconfiguredNodes(scope, computeNodeId),
+  unusable: listUnusableComputes,
 });
+
+function listUnusableComputes(scope: RenderContext<Spec>) {
+  return [
+    findComputesWithoutNetwork(scope),
+    findMisconfiguredNodes(scope, computeNodeId),
+    findNodesWithoutAgent(scope, listComponentPods(scope, computeNodeId), { id: libvirtId, displayName: 'libvirt' }),
+  ].filter((problem) => problem !== undefined);
+}
 
 /** Returns the Jobs that map hosts to the cell, deregister them, and put them into availability zones. */
 function hostJobs(apiUrl: (scope: RenderContext<Spec>) => string): ManagedResource<Spec>[] {
@@ -371,7 +384,7 @@ function computeStatus(scope: RenderContext<Spec>) {
   const count = countReadyNodes(
     scope,
     usesFakeDriver(scope) ? fakeComputes : libvirtComputes,
-    findComputesWithoutNetwork(scope)?.nodes,
+    listUnusableComputes(scope),
   );
   return {
     computes: `${count.ready}/${count.total}`,

@@ -15,8 +15,7 @@ import { singleReplicaVolume } from '../../resources/data/volume.ts';
 import { nodeAvailabilityCondition, countReadyNodes, toNodesStatus } from '../../openstack/nodes/node-availability.ts';
 import { nodeAgentsStep } from '../../openstack/nodes/node-agent.ts';
 import { ovnNodeAgentResources } from './node-agents.ts';
-import { findMisconfiguredNodes } from '../../openstack/nodes/node-network-diagnosis.ts';
-import { gatewayConditions, ovnControllerId } from './node-network.ts';
+import { gatewayConditions, listUnusableChassis } from './node-network.ts';
 import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './spec.ts';
 import { addUpgradePathCheck } from './upgrade-path.ts';
 import { inactivityProbeMs } from './tuning.ts';
@@ -121,7 +120,7 @@ const chassisAvailableCondition = nodeAvailabilityCondition<Spec>({
   pluralNoun: 'OVN chassis',
   impact: 'Instance networking is unavailable',
   workload: ovnController,
-  unusable: (scope) => findMisconfiguredNodes(scope, ovnControllerId),
+  unusable: listUnusableChassis,
 });
 
 /** The certificate that the databases share with ovn-northd and Neutron. */
@@ -287,7 +286,7 @@ export const ovnNetwork = defineKind(
       // `dataID` identifies the volume of the northbound database. When it changes, Neutron resynchronizes its networks
       // into that database.
       ...optionalField('dataID', scope.checkpoint.volumes[`${northboundDb.id}-data`]),
-      nodes: toNodesStatus(countReadyNodes(scope, ovnController())),
+      nodes: toNodesStatus(countReadyNodes(scope, ovnController(), listUnusableChassis(scope))),
     }),
   },
 );

@@ -1,4 +1,7 @@
-import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { waitingFor, withHold } from '../../engine/holds.ts';
+import { isFault } from '../../engine/status/faults.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
+import type { Hold, ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
@@ -11,14 +14,21 @@ import {
   type HostMount,
 } from '../../openstack/pods/kolla-pod.ts';
 import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
-import { daemonSetResource, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
+import { podReadinessTimes } from '../../resources/pods/pods.ts';
+import { daemonSetResource, isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import { chassisSecretName, ovnTlsArgs } from '../../openstack/nodes/ovn-client.ts';
 import { asset, shellCommand } from '../../engine/asset.ts';
 import { getNodeGroup, nodeGroupDaemonSets, nodeGroupOf } from '../../openstack/nodes/node-groups.ts';
 import { withNodeNetworkDiagnosis } from '../../openstack/nodes/node-network-diagnosis.ts';
-import { listGatewayPods, nodeNetworkSidecar, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
+import {
+  listGatewayPods,
+  nodeNetworkSidecar,
+  openVSwitchAgent,
+  ovnControllerId,
+  type NodeNetworkSpec,
+} from './node-network.ts';
 import { inactivityProbeMs, type OvnTuningSpec } from './tuning.ts';
 
 const checkNoOtherOvsScript = asset(import.meta.url, 'scripts/check_no_other_ovs.sh');
@@ -72,53 +82,57 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
   const configSourceFor =
     (programs: (scope: RenderContext<Spec>) => KollaContainer[]) => (scope: RenderContext<Spec>) =>
       configSourceDigest(scope, () => renderKollaConfigJsonFiles(programs(scope)));
+  const openVSwitch = privilegedNodeAgent(
+    daemonSetResource<Spec>({
+      id: openVSwitchAgent.id,
+      isNodeLocal: true,
+      redundancyGroups: (scope) => Array.from(Map.groupBy(listGatewayPods(scope), nodeGroupOf).values(), nodeNamesOf),
+      updateStrategy: (spec) => spec.openVSwitchUpdateStrategy,
+      image: (scope) => image(scope, 'openvswitch-db-server'),
+      config: configSourceFor(openVSwitchContainers),
+      pod: (scope) =>
+        kollaPodSpec(scope, {
+          configId,
+          nodeSelector: networkNodeSelector(scope),
+          tolerations: scope.cr.spec.tolerations,
+          initContainers: [
+            {
+              name: 'check-no-other-ovs',
+              image: image(scope, 'openvswitch-db-server'),
+              script: checkNoOtherOvsScript,
+              mounts: [openVSwitchRunMount],
+            },
+            {
+              name: 'datapath',
+              image: image(scope, 'openvswitch-vswitchd'),
+              script: detectDatapathScript,
+              privileged: true,
+              mounts: [openVSwitchRunMount, kernelModules],
+            },
+          ],
+          containers: openVSwitchContainers(scope),
+        }),
+    }),
+    { displayName: openVSwitchAgent.displayName, nodeSelector: networkNodeSelector },
+  );
   return [
     configSecret<Spec>({ id: configId, files }),
-    privilegedNodeAgent(
-      daemonSetResource<Spec>({
-        id: 'ovs',
-        isNodeLocal: true,
-        redundantNodes: (scope) => nodeNamesOf(listGatewayPods(scope)),
-        updateStrategy: (spec) => spec.openVSwitchUpdateStrategy,
-        image: (scope) => image(scope, 'openvswitch-db-server'),
-        config: configSourceFor(openVSwitchContainers),
-        pod: (scope) =>
-          kollaPodSpec(scope, {
-            configId,
-            nodeSelector: networkNodeSelector(scope),
-            tolerations: scope.cr.spec.tolerations,
-            initContainers: [
-              {
-                name: 'check-no-other-ovs',
-                image: image(scope, 'openvswitch-db-server'),
-                script: checkNoOtherOvsScript,
-                mounts: [openVSwitchRunMount],
-              },
-              {
-                name: 'datapath',
-                image: image(scope, 'openvswitch-vswitchd'),
-                script: detectDatapathScript,
-                privileged: true,
-                mounts: [openVSwitchRunMount, kernelModules],
-              },
-            ],
-            containers: openVSwitchContainers(scope),
-          }),
-      }),
-      { displayName: 'Open vSwitch', nodeSelector: networkNodeSelector },
-    ),
+    openVSwitch,
     nodeGroupDaemonSets<Spec>({
       id: ovnControllerId,
       wrap: (resource, group) =>
-        privilegedNodeAgent(withNodeNetworkDiagnosis(resource, ovnControllerId, group), {
-          displayName: 'ovn-controller',
-          nodeSelector: networkNodeSelector,
-        }),
+        privilegedNodeAgent(
+          withHold(withNodeNetworkDiagnosis(resource, ovnControllerId, group), holdForOpenVSwitch(openVSwitch, group)),
+          {
+            displayName: 'ovn-controller',
+            nodeSelector: networkNodeSelector,
+          },
+        ),
       daemonSet: (group) => ({
         image: (scope) => image(scope, 'ovn-controller'),
         config: configSourceFor(controllerContainers),
         blockedBy,
-        redundantNodes: (scope) => nodeNamesOf(listGatewayPods(scope).filter((pod) => nodeGroupOf(pod) === group)),
+        redundancyGroups: (scope) => [nodeNamesOf(listGatewayPods(scope).filter((pod) => nodeGroupOf(pod) === group))],
         pod: (scope) =>
           kollaPodSpec(scope, {
             configId,
@@ -151,6 +165,30 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
       }),
     }),
   ];
+}
+
+/** ovn-controller can be unready for this long without a fault, because a change can also restart its database. */
+const reconnectGraceMs = 120_000;
+
+/**
+ * Postpones an update of ovn-controller on gateway nodes until Open vSwitch is rolled out. A gateway needs both agents to
+ * take over, and concurrent rollouts could stop one agent on each gateway. A fault of either agent ends the wait, because
+ * the update may be the repair.
+ */
+function holdForOpenVSwitch<Spec extends OvnNodeAgentSpec>(
+  openVSwitch: ManagedResource<Spec>,
+  group: string,
+): Hold<Spec> {
+  return waitingFor(({ scope, action }) => {
+    const gateways = listGatewayPods(scope);
+    const pods = gateways.filter((pod) => nodeGroupOf(pod) === group && !isPodNodeDown(scope, pod));
+    if (action.verb !== 'apply' || gateways.length < 2 || pods.length === 0) return undefined;
+    const isBroken = pods.some(
+      (pod) => (podReadinessTimes(pod, false).since ?? Infinity) + reconnectGraceMs <= scope.now,
+    );
+    if (isBroken || isFault(openVSwitch.observe(scope))) return undefined;
+    return findUnsettled(scope, [openVSwitch]) && `the rollout of DaemonSet/${openVSwitch.name(scope)}`;
+  });
 }
 
 function networkNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {

@@ -5,7 +5,8 @@ import { asset } from '../../engine/asset.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { KollaSidecar } from '../../openstack/pods/kolla-pod.ts';
-import { nodeNetworkContainerName } from '../../openstack/nodes/node-network-diagnosis.ts';
+import { findNodesWithoutAgent, type UnusableNodes } from '../../openstack/nodes/node-availability.ts';
+import { findMisconfiguredNodes, nodeNetworkContainerName } from '../../openstack/nodes/node-network-diagnosis.ts';
 import {
   availabilityZoneField,
   getNodeGroup,
@@ -15,7 +16,7 @@ import {
 } from '../../openstack/nodes/node-groups.ts';
 import { providerNetworkNameField } from '../../openstack/nodes/ovn-client.ts';
 import { celValidations, patternStringField, schedulingFields } from '../../openstack/config/spec-fields.ts';
-import { nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
+import { isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
 import { isPodReady, listComponentPods } from '../../resources/pods/pods.ts';
 
 const interfaceNameField = patternStringField(
@@ -112,6 +113,9 @@ export type NodeNetworkSpec = NodeGroupsSpec<OvnNodeGroup>;
 /** The component name of the ovn-controller Pods. */
 export const ovnControllerId = 'controller';
 
+/** The component name of the Open vSwitch Pods, and their name in messages. */
+export const openVSwitchAgent = { id: 'ovs', displayName: 'Open vSwitch' };
+
 const configureScript = asset(import.meta.url, 'scripts/configure_node_network.sh');
 
 /**
@@ -165,6 +169,14 @@ export function listGatewayPods(scope: RenderContext<NodeNetworkSpec>) {
   );
 }
 
+/** Returns the reachable network nodes that must not count as ready, by cause. */
+export function listUnusableChassis<Spec>(scope: RenderContext<Spec>): UnusableNodes[] {
+  return [
+    findMisconfiguredNodes(scope, ovnControllerId),
+    findNodesWithoutAgent(scope, listComponentPods(scope, ovnControllerId), openVSwitchAgent),
+  ].filter((problem) => problem !== undefined);
+}
+
 /** Returns the `GatewayAvailable` condition, or an empty list if no ovn-controller Pod exists. */
 export function gatewayConditions(scope: RenderContext<NodeNetworkSpec>): ConditionInput[] {
   if (listComponentPods(scope, ovnControllerId).length === 0) return [];
@@ -176,7 +188,8 @@ export function gatewayConditions(scope: RenderContext<NodeNetworkSpec>): Condit
     const message = `${impact}, because no node is a gateway. Add a group of gateway nodes to spec.nodeGroups`;
     return [{ type, status: 'False', reason: 'NoGatewayNodes', message }];
   }
-  const ready = nodeNamesOf(gateways.filter(isPodReady)).length;
+  const withController = nodeNamesOf(gateways.filter((pod) => isPodReady(pod) && !isPodNodeDown(scope, pod)));
+  const ready = withController.length - (findNodesWithoutAgent(scope, gateways, openVSwitchAgent)?.nodes.length ?? 0);
   const summary = `${ready} of ${total} gateway nodes ready`;
   if (ready === 0)
     return [{ type, status: 'False', reason: 'NotReady', message: `${summary}. ${impact} if this persists` }];

@@ -1,11 +1,11 @@
 import { asWorkload } from '../../../kube/object.ts';
 import { expandInstances, type ManagedResource } from '../../engine/managed-resource.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
+import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { MAX_LISTED_NODES, type NodesStatus } from '../../engine/status/nodes.ts';
-import { describeUnreachableNodes } from '../../resources/workloads/daemon-set-rollout.ts';
-import { getDaemonSetPods, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
-import { isPodReady } from '../../resources/pods/pods.ts';
+import { describeUnreachableNodes, formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
+import { getDaemonSetPods, isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
+import { isPodReady, listComponentPods } from '../../resources/pods/pods.ts';
 import { findNodeGroupOverlap } from './node-groups.ts';
 
 /**
@@ -20,8 +20,8 @@ interface NodeAvailabilityOptions<Spec> {
   /** The consequence of having no ready node, such as `Instances cannot be started`. */
   readonly impact: string;
   readonly workload: (scope: RenderContext<Spec>) => ManagedResource<Spec>;
-  /** Returns the nodes that cannot do their work even if their Pod is ready. */
-  readonly unusable?: (scope: RenderContext<Spec>) => UnusableNodes | undefined;
+  /** Returns the nodes that cannot do their work even if their Pod is ready. The first cause sets the reason. */
+  readonly unusable: (scope: RenderContext<Spec>) => readonly UnusableNodes[];
 }
 
 /** Lists reachable nodes that must not count as ready. `reason` and `message` explain why in the status condition. */
@@ -32,6 +32,25 @@ export interface UnusableNodes {
 }
 
 /**
+ * Returns the reachable nodes on which one of `pods` is ready, but the agent that it needs is not. For example,
+ * the readiness probe of ovn-controller does not test ovs-vswitchd. Returns undefined if there are no such nodes.
+ */
+export function findNodesWithoutAgent<Spec>(
+  scope: RenderContext<Spec>,
+  pods: readonly CachedPod[],
+  agent: { readonly id: string; readonly displayName: string },
+): UnusableNodes | undefined {
+  const agentPods = listComponentPods(scope, agent.id).filter(isPodReady);
+  const withAgent = new Set(agentPods.map(({ nodeName }) => nodeName));
+  const nodes = nodeNamesOf(
+    pods.filter((pod) => !withAgent.has(pod.nodeName) && isPodReady(pod) && !isPodNodeDown(scope, pod)),
+  );
+  if (nodes.length === 0) return undefined;
+  const message = `${agent.displayName} is not ready on ${formatNodeList(nodes)}`;
+  return { nodes, reason: 'NodeAgentNotReady', message };
+}
+
+/**
  * Returns the ready and total node counts of a DaemonSet, summed over all node groups. For other workloads, it counts
  * replicas. An unreachable or `unusable` node counts toward `total` but not toward `ready`. All counts are zero if the
  * workload does not exist.
@@ -39,9 +58,10 @@ export interface UnusableNodes {
 export function countReadyNodes<Spec>(
   scope: RenderContext<Spec>,
   workload: ManagedResource<Spec>,
-  unusable: readonly string[] = [],
+  unusable: readonly UnusableNodes[] = [],
 ): NodesStatus {
-  const counts = expandInstances([workload], scope).map((instance) => countNodesOf(scope, instance, unusable));
+  const excluded = new Set(unusable.flatMap(({ nodes }) => nodes));
+  const counts = expandInstances([workload], scope).map((instance) => countNodesOf(scope, instance, excluded));
   const sum = (field: 'ready' | 'total'): number => counts.reduce((total, count) => total + count[field], 0);
   const unreachable = counts.flatMap((count) => count.unreachable ?? []).sort();
   return { ready: sum('ready'), total: sum('total'), ...(unreachable.length === 0 ? {} : { unreachable }) };
@@ -50,14 +70,14 @@ export function countReadyNodes<Spec>(
 function countNodesOf<Spec>(
   scope: RenderContext<Spec>,
   workload: ManagedResource<Spec>,
-  unusable: readonly string[],
+  unusable: ReadonlySet<string>,
 ): NodesStatus {
   const ref = { namespace: scope.namespace, name: workload.name(scope) };
   const live = asWorkload(scope.lookup.get(workload.type, ref));
   if (live === undefined) return { ready: 0, total: 0 };
   if (live.kind !== 'DaemonSet') return { ready: live.status?.readyReplicas ?? 0, total: live.spec?.replicas ?? 0 };
   const { reachable, unreachableNodes, total } = getDaemonSetPods(scope, workload.id, live);
-  const ready = nodeNamesOf(reachable.filter(isPodReady)).filter((node) => !unusable.includes(node)).length;
+  const ready = nodeNamesOf(reachable.filter(isPodReady)).filter((node) => !unusable.has(node)).length;
   return { ready, total, unreachable: [...unreachableNodes] };
 }
 
@@ -76,13 +96,13 @@ export function nodeAvailabilityCondition<Spec>(
   const { type, pluralNoun, impact } = options;
   return (scope) => {
     const workload = options.workload(scope);
-    const unusable = options.unusable?.(scope);
-    const { ready, total, unreachable } = countReadyNodes(scope, workload, unusable?.nodes);
+    const unusable = options.unusable(scope);
+    const { ready, total, unreachable } = countReadyNodes(scope, workload, unusable);
     const problems = [
       ...(unreachable === undefined
         ? []
         : [{ reason: 'NodeUnreachable', message: describeUnreachableNodes(unreachable) }]),
-      ...[unusable, findNodeGroupOverlap(scope, workload.id)].filter((problem) => problem !== undefined),
+      ...[...unusable, findNodeGroupOverlap(scope, workload.id)].filter((problem) => problem !== undefined),
     ];
     const summary = [`${ready} of ${total} ${pluralNoun} ready`, ...problems.map(({ message }) => message)].join('; ');
     const [problem] = problems;

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import {
   computeNodeNames,
@@ -7,6 +7,7 @@ import {
   templateGeneration,
   type ComputeCluster,
 } from '../../../../test/support/compute-cluster.ts';
+import { numbersIn } from '../../../../test/support/messages.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { recordAt } from '../../../sandbox/json.ts';
 
@@ -166,25 +167,105 @@ describe('a rollout with maxUnavailable 100%', () => {
     await cloud.waitFor(() => generationOf(compute) !== before && cloud.updatedNodes(compute).length === 3);
   });
 
-  it('keeps Open vSwitch and ovn-controller running on one of two gateways', async () => {
-    const gateways = ['n2', 'n3'];
-    const group = {
-      name: 'edge',
-      roles: ['gateway'],
-      selector: { key: 'kubernetes.io/hostname', values: gateways },
-      networkMappings: [{ providerNetwork: 'physnet1', bridge: 'br-ex', interface: 'eth1' }],
-    };
-    cloud = await startComputeCluster();
-    await cloud.change({ nodeGroups: [group], neutron: { providerNetworks: [{ name: 'physnet1' }] } });
-    const daemonSets = ['c-ovn-ovs', 'c-ovn-controller-edge'];
-    const countGateways = (name: string) => listServing(name).filter((pod) => gateways.includes(nodeOf(pod))).length;
-    await cloud.waitFor(() => daemonSets.every((name) => countGateways(name) === 2) && isReady(cloud.controlPlane()));
-    const before = generationOf('c-ovn-ovs');
-    await cloud.change({ ovnNetwork: { nodeRollout, podLabels: { team: 'network' } } });
-    await cloud.waitFor(() => {
-      expect(daemonSets.map(countGateways)).not.toContain(0);
-      return generationOf('c-ovn-ovs') !== before && cloud.updatedNodes('c-ovn-ovs').length === 4;
+  describe('on gateway nodes', () => {
+    const groups = { east: ['n2', 'n3'], west: ['n4', 'n5'] };
+    const nodes = [...computeNodeNames, 'n5'];
+    const [ovs, eastController] = ['c-ovn-ovs', 'c-ovn-controller-east'];
+    const daemonSets = [ovs, eastController, 'c-ovn-controller-west'];
+    const podLabels = { team: 'network' };
+    const countWorkingGateways = () =>
+      Object.keys(groups).map((group) => {
+        const withController = listServing(`c-ovn-controller-${group}`).map(nodeOf);
+        return listServing(ovs).filter((pod) => withController.includes(nodeOf(pod))).length;
+      });
+
+    /** Waits for `predicate`, and fails if a group has no working gateway in the meantime. */
+    const waitSafely = (predicate: () => boolean) =>
+      cloud.waitFor(() => {
+        expect(countWorkingGateways()).not.toContain(0);
+        return predicate();
+      });
+
+    async function rollOutSafely(ovnNetwork: object, interrupt?: () => Promise<void>) {
+      const before = daemonSets.map(generationOf);
+      await cloud.change({ ovnNetwork });
+      await interrupt?.();
+      await waitSafely(() => {
+        const updated = daemonSets.filter((name, index) => generationOf(name) !== before[index]);
+        return (
+          updated.map((name) => cloud.updatedNodes(name).length).join() === '5,2,2' && isReady(cloud.controlPlane())
+        );
+      });
+    }
+
+    beforeEach(async () => {
+      const nodeGroups = Object.entries(groups).map(([name, values]) => ({
+        name,
+        roles: ['gateway'],
+        selector: { key: 'kubernetes.io/hostname', values },
+        networkMappings: [{ providerNetwork: name, bridge: 'br-ex', interface: 'eth1' }],
+      }));
+      cloud = await startComputeCluster({ release: '2026.1' }, nodes);
+      await cloud.change({ nodeGroups, neutron: { providerNetworks: Object.keys(groups).map((name) => ({ name })) } });
+      await cloud.waitFor(() => countWorkingGateways().join() === '2,2' && isReady(cloud.controlPlane()));
     });
+
+    it.each([
+      { name: 'a change of the Pods', ovnNetwork: { nodeRollout, podLabels } },
+      { name: 'a change of the Pods at the default limit', ovnNetwork: { podLabels } },
+    ])('keeps both agents running on one gateway of each group during $name', async ({ ovnNetwork }) => {
+      await rollOutSafely(ovnNetwork);
+    });
+
+    it('keeps both agents running on one gateway of each group during an OVN upgrade and its rollback', async () => {
+      await rollOutSafely({ nodeRollout, release: '2026.2' });
+      await rollOutSafely({ release: '2026.1' });
+    });
+
+    it('keeps both agents running on one gateway of each group across operator restarts and repeated applies', async () => {
+      const ovnNetwork = { nodeRollout, podLabels };
+      await rollOutSafely(ovnNetwork, async () => {
+        for (const daemonSet of [ovs, eastController]) {
+          const before = generationOf(daemonSet);
+          await waitSafely(() => generationOf(daemonSet) !== before);
+          await cloud.withOperatorStopped(() => cloud.change({ ovnNetwork }));
+        }
+      });
+    });
+
+    it.each([
+      { name: 'is unreachable', fail: (node: string) => cloud.loseNode(node) },
+      { name: 'has no ready Open vSwitch', fail: (node: string) => cloud.breakAgent(ovs, node) },
+    ])('does not count a gateway that $name as available', async ({ fail }) => {
+      const condition = () => conditionOf(cloud.controlPlane(), 'GatewayAvailable');
+      const repair = fail('n2');
+      await cloud.waitFor(() => numbersIn(condition()?.message)[0] === 3);
+      for (const node of ['n3', 'n4', 'n5']) fail(node);
+      await cloud.waitFor(() => condition()?.status === 'False');
+      repair();
+      await cloud.waitFor(() => condition()?.status === 'True');
+    });
+
+    it('makes ovn-controller wait for Open vSwitch although its Pods have just become unready', async () => {
+      cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith(eastController), { neverReady: true });
+      await cloud.waitFor(() => listServing(eastController).length === 0);
+      const before = generationOf(eastController);
+      await cloud.change({ ovnNetwork: { podLabels } });
+      await cloud.waitFor(() => generationOf(eastController) !== before);
+      expect(cloud.updatedNodes(ovs)).toEqual(nodes);
+    });
+
+    it.each([ovs, eastController])(
+      'does not make ovn-controller wait for Open vSwitch while %s has a fault',
+      async (broken) => {
+        cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith(broken), { neverReady: true });
+        await cloud.clock.advance(660_000);
+        const before = generationOf(eastController);
+        await cloud.change({ ovnNetwork: { podLabels } });
+        await cloud.waitFor(() => generationOf(eastController) !== before);
+        expect(cloud.updatedNodes(ovs)).toEqual([]);
+      },
+    );
   });
 });
 

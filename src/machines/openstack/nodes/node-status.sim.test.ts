@@ -97,6 +97,30 @@ it('reports a compute node without the network label, and does not count it as r
   await cloud.waitFor(() => computes() === '1/4');
 });
 
+it.each([
+  { agent: 'c-ovn-ovs', kind: 'OVNNetwork', name: 'c-ovn', type: 'ChassisAvailable' },
+  { agent: 'c-nova-libvirt', kind: 'Nova', name: 'c-nova', type: 'ComputesAvailable' },
+])('does not count a node in $type while its Pod of $agent is not ready', async ({ agent, kind, name, type }) => {
+  cloud = await startComputeCluster();
+  const waitForReadyNodes = (count: number) =>
+    cloud.waitFor(
+      () =>
+        numbersIn(condition(type)?.message)[0] === count &&
+        recordAt(cloud.cr(kind, name), 'status', 'nodes')['ready'] === count,
+    );
+  const repair = cloud.breakAgent(agent, 'n2');
+  await waitForReadyNodes(3);
+  const reason = 'NodeAgentNotReady';
+  expect(condition(type)).toMatchObject({ status: 'True', reason, message: mentioning('Node/n2') });
+  const repairOthers = cloud.breakAgent(agent, 'n1', 'n3', 'n4');
+  await waitForReadyNodes(0);
+  expect(condition(type)).toMatchObject({ status: 'False', reason });
+  repair();
+  repairOthers();
+  await waitForReadyNodes(4);
+  expect(condition(type)).toMatchObject({ status: 'True', reason: 'Available' });
+});
+
 describe.each([
   { kind: 'Nova', name: 'c-nova', target: 'service-password', secret: 'c-nova-service-password' },
   { kind: 'Nova', name: 'c-nova', target: 'db-password', secret: 'c-nova-db-password' },

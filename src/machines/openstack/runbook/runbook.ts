@@ -113,6 +113,12 @@ export const runbook: Runbook = {
     commands: ['kubectl get nodes -L openstack.k8s.io/compute,openstack.k8s.io/network'],
     docsPage: 'configure/nodes.md',
   },
+  NodeAgentNotReady: {
+    description:
+      'A node does not count as ready, because its Open vSwitch or libvirt Pod is not ready. This is expected while that Pod starts or is updated. If it persists, check the Events and the logs of that Pod.',
+    commands: ['kubectl -n $NS get pods --field-selector spec.nodeName=NODE'],
+    docsPage: 'configure/nodes.md',
+  },
   BackendUnavailable: {
     description:
       'The public URL of an OpenStack API is unavailable, because the API Pods cannot accept its requests yet. This is expected while the API Pods start, or while TLS is being enabled or disabled.',

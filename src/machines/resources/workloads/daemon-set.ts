@@ -20,8 +20,8 @@ export interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
   readonly isNodeLocal?: true;
   /** With `OnDelete`, outdated Pods run until a user deletes them. Defaults to `RollingUpdate`. */
   readonly updateStrategy?: (spec: Spec) => 'RollingUpdate' | 'OnDelete';
-  /** Returns nodes that take over from each other, such as gateways. A rollout does not stop all of them at once. */
-  readonly redundantNodes?: (scope: RenderContext<Spec>) => readonly string[];
+  /** Returns groups of nodes that take over from each other, such as gateways. A rollout stops no whole group. */
+  readonly redundancyGroups?: (scope: RenderContext<Spec>) => readonly (readonly string[])[];
 }
 
 /** Declares a DaemonSet that counts as ready once it is rolled out on all reachable nodes (ADR 32). */
@@ -55,7 +55,7 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
       live: getLive(scope),
       pods: getDaemonSetPods(scope, options.id, getLive(scope)),
       maxUnavailable: (scope.cr.spec as DaemonSpec).nodeRollout?.maxUnavailable ?? 1,
-      listRedundantNodes: () => options.redundantNodes?.(scope) ?? [],
+      listRedundancyGroups: () => options.redundancyGroups?.(scope) ?? [],
       hasPendingChange: () => withLiveBudget.observe(scope).action !== undefined,
     }),
   );

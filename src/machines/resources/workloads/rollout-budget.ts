@@ -10,8 +10,8 @@ interface RolloutBudgetInput {
   readonly pods: DaemonSetPods;
   /** The user's limit: a number of nodes, or a percentage such as `20%`. */
   readonly maxUnavailable: number | string;
-  /** Returns the nodes of which one must keep its Pod running. */
-  readonly listRedundantNodes: () => readonly string[];
+  /** Returns groups of nodes. One node of each group must keep its Pod running. */
+  readonly listRedundancyGroups: () => readonly (readonly string[])[];
   /** Returns true if the operator is about to change another field of the DaemonSet. */
   readonly hasPendingChange: () => boolean;
 }
@@ -35,9 +35,13 @@ export function computeRolloutBudget(input: RolloutBudgetInput): number {
   const canary = 1 + unreachable;
   if (limit <= canary || live === undefined) return Math.min(limit, canary);
 
-  const redundant = input.listRedundantNodes().filter((node) => !pods.unreachableNodes.includes(node));
-  const limitForRedundancy =
-    redundant.length === 0 ? limit : Math.min(limit, Math.max(1, redundant.length - 1) + unreachable);
+  const groups = input
+    .listRedundancyGroups()
+    .map((nodes) => nodes.filter((node) => !pods.unreachableNodes.includes(node)))
+    .filter((nodes) => nodes.length > 0);
+  const limitFor = (atRisk: typeof groups) =>
+    Math.min(limit, ...atRisk.map((nodes) => Math.max(1, nodes.length - 1) + unreachable));
+  const limitForRedundancy = limitFor(groups);
   // A node that was broken before the change must not take the place of the canary.
   if (input.hasPendingChange())
     return Math.min(limitForRedundancy, canary + pods.reachable.filter((pod) => !isServing(pod)).length);
@@ -50,7 +54,7 @@ export function computeRolloutBudget(input: RolloutBudgetInput): number {
   if (first === undefined) return Math.min(limitForRedundancy, Math.max(canary, Number(readRolloutBudget(live)) || 0));
   // Return to the canary at the end, so that `kubectl rollout restart` also starts with one node.
   if (pods.reachable.every((pod) => revisionOf(pod) === revisionOf(first))) return canary;
-  return updated.some(({ nodeName = '' }) => redundant.includes(nodeName)) ? limit : limitForRedundancy;
+  return limitFor(groups.filter((nodes) => !updated.some(({ nodeName = '' }) => nodes.includes(nodeName))));
 }
 
 /** Rounds a percentage up, as Kubernetes does. */
