@@ -63,7 +63,7 @@ describe.runIf(process.platform === 'linux')('a second run in a log directory', 
   it('does not continue the gate as a nightly run', () => {
     writeFileSync(join(logs, 'run'), 'abc gate 1\n');
     const env = { ...process.env, CI_LOG_DIR: logs, TMPDIR: logs, TEST_TIER: '' };
-    expect(spawnSync('.ci/nightly', { env, encoding: 'utf8' })).toMatchObject({
+    expect(spawnSync('bash', ['.ci/nightly'], { env, encoding: 'utf8' })).toMatchObject({
       status: 2,
       stderr: expect.stringContaining("the tier 'gate'"),
     });
