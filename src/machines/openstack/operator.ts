@@ -80,6 +80,7 @@ export const openStackOperator = defineOperator({
     'ComputesAvailable',
     'NodesDrainable',
     'ChassisAvailable',
+    'GatewayAvailable',
     'CertificateExpiring',
     'RotationPending',
     'BackedUp',
