@@ -1,7 +1,5 @@
-import { waitingFor, withHold } from '../../engine/holds.ts';
-import { isFault } from '../../engine/status/faults.ts';
-import { findUnsettled } from '../../resources/unsettled.ts';
-import type { Hold, ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { withHold } from '../../engine/holds.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
@@ -14,8 +12,8 @@ import {
   type HostMount,
 } from '../../openstack/pods/kolla-pod.ts';
 import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
-import { podReadinessTimes } from '../../resources/pods/pods.ts';
-import { daemonSetResource, isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
+import { isPodReady } from '../../resources/pods/pods.ts';
+import { daemonSetResource, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import { chassisSecretName, ovnTlsArgs } from '../../openstack/nodes/ovn-client.ts';
@@ -29,6 +27,7 @@ import {
   ovnControllerId,
   type NodeNetworkSpec,
 } from './node-network.ts';
+import { holdForControllers, holdForOpenVSwitch } from './gateway-rollout.ts';
 import { inactivityProbeMs, type OvnTuningSpec } from './tuning.ts';
 
 const checkNoOtherOvsScript = asset(import.meta.url, 'scripts/check_no_other_ovs.sh');
@@ -86,7 +85,11 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
     daemonSetResource<Spec>({
       id: openVSwitchAgent.id,
       isNodeLocal: true,
-      redundancyGroups: (scope) => Array.from(Map.groupBy(listGatewayPods(scope), nodeGroupOf).values(), nodeNamesOf),
+      // A gateway without a ready ovn-controller cannot take over.
+      redundancyGroups: (scope) =>
+        Array.from(Map.groupBy(listGatewayPods(scope), nodeGroupOf).values(), (pods) =>
+          nodeNamesOf(pods.some(isPodReady) ? pods.filter(isPodReady) : pods),
+        ),
       updateStrategy: (spec) => spec.openVSwitchUpdateStrategy,
       image: (scope) => image(scope, 'openvswitch-db-server'),
       config: configSourceFor(openVSwitchContainers),
@@ -115,14 +118,15 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
     }),
     { displayName: openVSwitchAgent.displayName, nodeSelector: networkNodeSelector },
   );
+  const orderedOpenVSwitch = withHold(openVSwitch, holdForControllers);
   return [
     configSecret<Spec>({ id: configId, files }),
-    openVSwitch,
+    orderedOpenVSwitch,
     nodeGroupDaemonSets<Spec>({
       id: ovnControllerId,
       wrap: (resource, group) =>
         privilegedNodeAgent(
-          withHold(withNodeNetworkDiagnosis(resource, ovnControllerId, group), holdForOpenVSwitch(openVSwitch, group)),
+          withHold(withNodeNetworkDiagnosis(resource, ovnControllerId, group), holdForOpenVSwitch(orderedOpenVSwitch)),
           {
             displayName: 'ovn-controller',
             nodeSelector: networkNodeSelector,
@@ -165,30 +169,6 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
       }),
     }),
   ];
-}
-
-/** ovn-controller can be unready for this long without a fault, because a change can also restart its database. */
-const reconnectGraceMs = 120_000;
-
-/**
- * Postpones an update of ovn-controller on gateway nodes until Open vSwitch is rolled out. A gateway needs both agents to
- * take over, and concurrent rollouts could stop one agent on each gateway. A fault of either agent ends the wait, because
- * the update may be the repair.
- */
-function holdForOpenVSwitch<Spec extends OvnNodeAgentSpec>(
-  openVSwitch: ManagedResource<Spec>,
-  group: string,
-): Hold<Spec> {
-  return waitingFor(({ scope, action }) => {
-    const gateways = listGatewayPods(scope);
-    const pods = gateways.filter((pod) => nodeGroupOf(pod) === group && !isPodNodeDown(scope, pod));
-    if (action.verb !== 'apply' || gateways.length < 2 || pods.length === 0) return undefined;
-    const isBroken = pods.some(
-      (pod) => (podReadinessTimes(pod, false).since ?? Infinity) + reconnectGraceMs <= scope.now,
-    );
-    if (isBroken || isFault(openVSwitch.observe(scope))) return undefined;
-    return findUnsettled(scope, [openVSwitch]) && `the rollout of DaemonSet/${openVSwitch.name(scope)}`;
-  });
 }
 
 function networkNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {

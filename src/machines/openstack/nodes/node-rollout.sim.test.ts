@@ -8,7 +8,7 @@ import {
   type ComputeCluster,
 } from '../../../../test/support/compute-cluster.ts';
 import { numbersIn } from '../../../../test/support/messages.ts';
-import { Builtin } from '../../../kube/object.ts';
+import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
 import { recordAt } from '../../../sandbox/json.ts';
 
 let cloud: ComputeCluster;
@@ -169,6 +169,12 @@ describe('a rollout with maxUnavailable 100%', () => {
 
   describe('on gateway nodes', () => {
     const groups = { east: ['n2', 'n3'], west: ['n4', 'n5'] };
+    const nodeGroups = Object.entries(groups).map(([name, values]) => ({
+      name,
+      roles: ['gateway'],
+      selector: { key: 'kubernetes.io/hostname', values },
+      networkMappings: [{ providerNetwork: name, bridge: 'br-ex', interface: 'eth1' }],
+    }));
     const nodes = [...computeNodeNames, 'n5'];
     const [ovs, eastController] = ['c-ovn-ovs', 'c-ovn-controller-east'];
     const daemonSets = [ovs, eastController, 'c-ovn-controller-west'];
@@ -186,6 +192,11 @@ describe('a rollout with maxUnavailable 100%', () => {
         return predicate();
       });
 
+    function passSafely(ms: number) {
+      const end = cloud.clock.now() + ms;
+      return waitSafely(() => cloud.clock.now() >= end);
+    }
+
     async function rollOutSafely(ovnNetwork: object, interrupt?: () => Promise<void>) {
       const before = daemonSets.map(generationOf);
       await cloud.change({ ovnNetwork });
@@ -199,15 +210,15 @@ describe('a rollout with maxUnavailable 100%', () => {
     }
 
     beforeEach(async () => {
-      const nodeGroups = Object.entries(groups).map(([name, values]) => ({
-        name,
-        roles: ['gateway'],
-        selector: { key: 'kubernetes.io/hostname', values },
-        networkMappings: [{ providerNetwork: name, bridge: 'br-ex', interface: 'eth1' }],
-      }));
       cloud = await startComputeCluster({ release: '2026.1' }, nodes);
       await cloud.change({ nodeGroups, neutron: { providerNetworks: Object.keys(groups).map((name) => ({ name })) } });
       await cloud.waitFor(() => countWorkingGateways().join() === '2,2' && isReady(cloud.controlPlane()));
+      // Slow Pods make any overlap of two rollouts visible.
+      const existing = new Set(daemonSets.flatMap(cloud.podsOf).map(({ metadata }) => metadata.uid));
+      cloud.world.overridePodBehavior(
+        ({ metadata }) => !existing.has(metadata.uid) && daemonSets.includes(metadata.ownerReferences?.[0]?.name ?? ''),
+        { readyAfterMs: 20_000 },
+      );
     });
 
     it.each([
@@ -233,6 +244,117 @@ describe('a rollout with maxUnavailable 100%', () => {
       });
     });
 
+    /** Starts a rollout that affects only the ovn-controller Pods of the group `east`. */
+    async function changeEastGroup() {
+      const before = generationOf(eastController);
+      await cloud.change({ nodeGroups: [{ ...nodeGroups[0], availabilityZone: 'east' }, nodeGroups[1]] });
+      await waitSafely(() => generationOf(eastController) !== before);
+    }
+
+    it.each([
+      { name: 'a change of the Pods', node: 'first', ovnNetwork: { nodeRollout, podLabels } },
+      { name: 'a change of the Pods', node: 'last', ovnNetwork: { nodeRollout, podLabels } },
+      { name: 'an OVN upgrade', node: 'first', ovnNetwork: { nodeRollout, release: '2026.2' } },
+    ])('postpones $name while ovn-controller starts on the $node gateway of a group', async ({ node, ovnNetwork }) => {
+      const old = new Set(cloud.podsOf(eastController).map(({ metadata }) => metadata.uid));
+      const isStarting = (pod: KubeObject) =>
+        pod.metadata.name.startsWith(eastController) &&
+        !old.has(pod.metadata.uid) &&
+        (node === 'first' || cloud.updatedNodes(eastController).some((updated) => updated !== nodeOf(pod)));
+      const finishStart = cloud.world.overridePodBehavior(isStarting, { neverReady: true });
+      await changeEastGroup();
+      await waitSafely(() => cloud.podsOf(eastController).some(isStarting));
+      const before = generationOf(ovs);
+      await rollOutSafely(ovnNetwork, async () => {
+        await passSafely(60_000);
+        expect(generationOf(ovs)).toBe(before);
+        finishStart();
+      });
+    });
+
+    it('keeps both agents running on one gateway of each group if Open vSwitch is broken on another node', async () => {
+      cloud.breakAgent(ovs, 'n1');
+      await passSafely(660_000);
+      const before = generationOf(eastController);
+      await cloud.change({ ovnNetwork: { nodeRollout, podLabels } });
+      await passSafely(660_000);
+      expect(generationOf(eastController)).toBe(before);
+      // One broken node uses the whole limit of a group of two, so the user replaces the first Pod of each group.
+      for (const node of ['n2', 'n4'])
+        await cloud.admin.delete(Builtin.Pod, refOf(cloud.podsOf(ovs).find((pod) => nodeOf(pod) === node)!));
+      await waitSafely(
+        () => generationOf(eastController) !== before && cloud.updatedNodes(eastController).length === 2,
+      );
+    });
+
+    it.each([
+      { broken: ovs, other: eastController },
+      { broken: eastController, other: ovs },
+    ])('updates $broken, but not $other, while the former is broken on a gateway', async ({ broken, other }) => {
+      const repair = cloud.breakAgent(broken, 'n3');
+      await passSafely(1000);
+      const before = [broken, other].map(generationOf);
+      await rollOutSafely({ nodeRollout, podLabels }, async () => {
+        await passSafely(900_000);
+        expect([broken, other].map((name, index) => generationOf(name) !== before[index])).toEqual([true, false]);
+        repair();
+      });
+    });
+
+    it('upgrades Open vSwitch on one working gateway at a time while ovn-controller is broken on a third', async () => {
+      const selector = { key: 'kubernetes.io/hostname', values: ['n1', ...groups.east] };
+      await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector }] });
+      await cloud.waitFor(() => cloud.updatedNodes(eastController).length === 3 && isReady(cloud.controlPlane()));
+      cloud.breakAgent(eastController, 'n3');
+      const before = generationOf(eastController);
+      await cloud.change({ ovnNetwork: { nodeRollout, release: '2026.2' } });
+      await cloud.waitFor(() => {
+        expect(countWorkingGateways()[0]).not.toBe(0);
+        return generationOf(eastController) !== before;
+      });
+      expect(cloud.updatedNodes(ovs)).toEqual(nodes);
+    });
+
+    it.each([ovs, eastController])('contains a failed canary of %s until the change is reverted', async (broken) => {
+      const isFaulty = ({ metadata }: KubeObject) =>
+        metadata.name.startsWith(broken) && metadata.labels?.['team'] !== undefined;
+      cloud.world.overridePodBehavior(isFaulty, { neverReady: true });
+      await cloud.change({ ovnNetwork: { podLabels } });
+      await waitSafely(() => cloud.podsOf(broken).some(isFaulty));
+      await passSafely(900_000);
+      expect(cloud.podsOf(broken).filter(isFaulty)).toHaveLength(1);
+      await cloud.change({ ovnNetwork: { podLabels: null } });
+      await waitSafely(() => !cloud.podsOf(broken).some(isFaulty) && isReady(cloud.controlPlane()));
+    });
+
+    it.each([
+      { broken: ovs, other: eastController },
+      { broken: 'c-ovn-controller', other: ovs },
+    ])('updates $other after two minutes if $broken is broken on all gateways', async ({ broken, other }) => {
+      cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith(broken), { neverReady: true });
+      await cloud.waitFor(() => countWorkingGateways().join() === '0,0');
+      const [before, start] = [generationOf(other), cloud.clock.now()];
+      await cloud.clock.advance(10_000);
+      await cloud.change({ ovnNetwork: { podLabels } });
+      await cloud.waitFor(() => generationOf(other) !== before);
+      expect(Math.floor((cloud.clock.now() - start + 1000) / 60_000)).toBe(2);
+    });
+
+    it('makes a new change of ovn-controller wait for Open vSwitch, unless a node joins the group', async () => {
+      const before = generationOf(ovs);
+      await cloud.change({ ovnNetwork: { podLabels } });
+      await waitSafely(() => generationOf(ovs) !== before);
+      const generation = generationOf(eastController);
+      await cloud.change({ nodeGroups: [{ ...nodeGroups[0], availabilityZone: 'east' }, nodeGroups[1]] });
+      await waitSafely(() => cloud.updatedNodes(ovs).length === 2);
+      expect(generationOf(eastController)).toBe(generation);
+
+      const selector = { key: 'kubernetes.io/hostname', values: ['n1', ...groups.east] };
+      await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector }, nodeGroups[1]] });
+      await cloud.waitFor(() => cloud.updatedNodes(eastController).includes('n1'));
+      expect(cloud.updatedNodes(ovs)).not.toEqual(nodes);
+    });
+
     it.each([
       { name: 'is unreachable', fail: (node: string) => cloud.loseNode(node) },
       { name: 'has no ready Open vSwitch', fail: (node: string) => cloud.breakAgent(ovs, node) },
@@ -245,27 +367,6 @@ describe('a rollout with maxUnavailable 100%', () => {
       repair();
       await cloud.waitFor(() => condition()?.status === 'True');
     });
-
-    it('makes ovn-controller wait for Open vSwitch although its Pods have just become unready', async () => {
-      cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith(eastController), { neverReady: true });
-      await cloud.waitFor(() => listServing(eastController).length === 0);
-      const before = generationOf(eastController);
-      await cloud.change({ ovnNetwork: { podLabels } });
-      await cloud.waitFor(() => generationOf(eastController) !== before);
-      expect(cloud.updatedNodes(ovs)).toEqual(nodes);
-    });
-
-    it.each([ovs, eastController])(
-      'does not make ovn-controller wait for Open vSwitch while %s has a fault',
-      async (broken) => {
-        cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith(broken), { neverReady: true });
-        await cloud.clock.advance(660_000);
-        const before = generationOf(eastController);
-        await cloud.change({ ovnNetwork: { podLabels } });
-        await cloud.waitFor(() => generationOf(eastController) !== before);
-        expect(cloud.updatedNodes(ovs)).toEqual([]);
-      },
-    );
   });
 });
 

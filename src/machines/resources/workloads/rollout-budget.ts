@@ -21,7 +21,8 @@ export function readRolloutBudget(live: DaemonSet | undefined): number | string 
   return live?.spec?.updateStrategy?.rollingUpdate?.maxUnavailable;
 }
 
-const isServing = (pod: CachedPod): boolean => isPodReady(pod) && !isPodTerminating(pod);
+/** Returns true if the Pod is ready and is not being deleted. */
+export const isServing = (pod: CachedPod): boolean => isPodReady(pod) && !isPodTerminating(pod);
 const revisionOf = (pod: CachedPod) => pod.metadata.labels?.[KubernetesLabel.revision];
 
 /**
