@@ -200,10 +200,7 @@ it('resumes external traffic after the active gateway node is cut off', async ()
 });
 
 it('restarts ovn-controller on the gateway nodes only after Open vSwitch, and resumes traffic', async () => {
-  const rollout = String(Date.now());
-  const listUpdated = (component: string) =>
-    listObjects(namespace, 'pods', '-l', `app.kubernetes.io/component=${component},rollout=${rollout}`);
-  await patchSpec({ ovnNetwork: { podLabels: { rollout } } });
+  const listUpdated = await restartOvnPods();
   const isRolledOut = async () => {
     const controllers = await listUpdated('controller');
     if (controllers.length > 0) expect((await listUpdated('ovs')).filter(isReady)).toHaveLength(3);
@@ -255,6 +252,23 @@ describe('node groups', () => {
     expect(message).toContain(cause);
     const node = /Node\/(\w+)/.exec(message)?.[1] ?? '';
     expect(await runInOpenVSwitch(node, 'ovs-vsctl list-ports br-ex')).toMatch(/^uplink0$/m);
+    await waitForPage(floatingIP);
+  });
+
+  it('postpone a restart of Open vSwitch until a failed canary of ovn-controller is repaired', async () => {
+    const [external, vlan] = edge.networkMappings;
+    await setNodeGroups([defaultGroup, { ...edge, networkMappings: [{ ...external, interface: 'uplnk0' }, vlan] }]);
+    await waitForReason('ChassisAvailable', 'NodeNetworkInvalid');
+    const listUpdated = await restartOvnPods();
+    const waitForUpdated = (component: string, count: number) =>
+      waitFor(component, 200, async () => (await listUpdated(component)).filter(isReady).length === count, 2000);
+    await waitForUpdated('northd', 1);
+    expect(await listUpdated('ovs')).toEqual([]);
+    await waitForPage(floatingIP);
+
+    await patchSpec({ nodeGroups });
+    await waitForUpdated('ovs', 3);
+    expect(await listUpdated('controller')).toHaveLength(3);
     await waitForPage(floatingIP);
   });
 
@@ -316,6 +330,14 @@ async function connectOutsideToVlan(vlan: number, address: string): Promise<void
      ovs-vsctl add-br br-switch -- set Bridge br-switch datapath_type="$(cat /run/openvswitch/datapath)" \\
        -- add-port br-switch trunk0 -- add-port br-switch access tag=${vlan}`,
   );
+}
+
+/** Changes a label of all OVN Pods. Returns a function that lists the Pods of a component that have the new label. */
+async function restartOvnPods() {
+  const rollout = String(Date.now());
+  await patchSpec({ ovnNetwork: { podLabels: { rollout } } });
+  return (component: string) =>
+    listObjects(namespace, 'pods', '-l', `app.kubernetes.io/component=${component},rollout=${rollout}`);
 }
 
 /** Changes the node groups for the duration of the test. */
