@@ -12,7 +12,7 @@ import { nameForGroup } from '../../openstack/nodes/node-groups.ts';
 import { isPodReady, podReadinessTimes } from '../../resources/pods/pods.ts';
 import { rollingDaemonSetStatus } from '../../resources/workloads/daemon-set-rollout.ts';
 import { getDaemonSetPods, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
-import { isServing } from '../../resources/workloads/rollout-budget.ts';
+import { isServing, readRolloutBudget } from '../../resources/workloads/rollout-budget.ts';
 import { openVSwitchAgent, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
 
 type Scope = RenderContext<NodeNetworkSpec>;
@@ -27,7 +27,9 @@ interface AgentState {
   readonly pods: readonly CachedPod[];
   /** True if Kubernetes still has to replace or create a Pod. */
   readonly isRolling: boolean;
-  /** True if an unfinished rollout has already replaced a Pod. */
+  /** True if a rollout can continue without an update of the DaemonSet. Lost nodes can use up its `maxUnavailable`. */
+  readonly canProgress: boolean;
+  /** True if an unfinished rollout has already replaced a Pod, or if a Pod is missing because it cannot be created. */
   readonly hasStarted: boolean;
 }
 
@@ -37,10 +39,11 @@ export function holdForControllers<Spec extends NodeNetworkSpec>(pending: Pendin
   if (action.verb !== 'apply') return undefined;
   const [desired, live] = [action.object, getLive(scope, managed.id)].map(podSpecOf);
   const { controller, openVSwitch, gateways } = readAgents(scope);
-  // An upgrade reaches ovn-controller only after Open vSwitch, and it may repair a broken ovn-controller.
   const isUpgrade = desired?.containers[0]?.image !== live?.containers[0]?.image;
-  if (isUpgrade && controller.pods.some((pod) => brokenAt(pod) <= scope.now)) return undefined;
-  return holdForAgent(pending, openVSwitch, controller, gateways);
+  if (!isUpgrade) return holdForAgent(pending, openVSwitch, controller, gateways);
+  // An upgrade updates ovn-controller only after Open vSwitch. It cannot wait for an ovn-controller that needs an update.
+  if (controller.pods.some((pod) => brokenAt(pod) <= scope.now)) return undefined;
+  return holdForAgent(pending, openVSwitch, { ...controller, isRolling: controller.canProgress }, gateways);
 }
 
 /** Makes an update of ovn-controller in a gateway group wait for Open vSwitch, which goes first if both have an update. */
@@ -95,6 +98,7 @@ function readAgents(scope: Scope): { controller: AgentState; openVSwitch: AgentS
       displayName: 'ovn-controller',
       pods,
       isRolling: groups.some(({ isRolling }) => isRolling),
+      canProgress: groups.some(({ canProgress }) => canProgress),
       hasStarted: groups.some(({ hasStarted }) => hasStarted),
     },
     openVSwitch: {
@@ -108,12 +112,18 @@ function readAgents(scope: Scope): { controller: AgentState; openVSwitch: AgentS
 
 function readDaemonSet(scope: Scope, id: string) {
   const live = getLive(scope, id);
-  if (live === undefined) return { pods: [], nodes: 0, isRolling: false, hasStarted: false };
+  if (live === undefined) return { pods: [], nodes: 0, isRolling: false, canProgress: false, hasStarted: false };
   const pods = getDaemonSetPods(scope, id, live);
   const isRolling = live.spec?.updateStrategy?.type !== 'OnDelete' && rollingDaemonSetStatus(live, pods).rolling;
   const revisions = new Set(pods.reachable.map(({ metadata }) => metadata.labels?.[KubernetesLabel.revision]));
   const nodes = pods.total - pods.unreachableNodes.length;
-  return { pods: pods.reachable, nodes, isRolling, hasStarted: isRolling && revisions.size > 1 };
+  return {
+    pods: pods.reachable,
+    nodes,
+    isRolling,
+    canProgress: isRolling && Number(readRolloutBudget(live)) > pods.unreachableNodes.length,
+    hasStarted: isRolling && (revisions.size > 1 || pods.reachable.length < nodes),
+  };
 }
 
 const listGatewayControllerIds = ({ cr }: Scope): string[] =>

@@ -8,6 +8,7 @@ import {
   type ComputeCluster,
 } from '../../../../test/support/compute-cluster.ts';
 import { numbersIn } from '../../../../test/support/messages.ts';
+import { forbiddenError } from '../../../sandbox/status-errors.ts';
 import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
 import { recordAt } from '../../../sandbox/json.ts';
 
@@ -313,6 +314,38 @@ describe('a rollout with maxUnavailable 100%', () => {
         return generationOf(eastController) !== before;
       });
       expect(cloud.updatedNodes(ovs)).toEqual(nodes);
+    });
+
+    it('applies the revert of a change whose ovn-controller Pod cannot be created', async () => {
+      const resources = { ovnController: { requests: { memory: '77Gi' } } };
+      const isTooLarge = () => JSON.stringify(cloud.get(Builtin.DaemonSet, eastController)?.spec).includes('77Gi');
+      cloud.world.api.admissionHooks.add(({ kind }, name) => {
+        if (kind === 'Pod' && name.startsWith(eastController) && isTooLarge())
+          throw forbiddenError('pods', name, 'exceeded quota');
+      });
+      await cloud.change({ nodeGroups: [{ ...nodeGroups[0], resources }, nodeGroups[1]] });
+      await passSafely(300_000);
+      expect(cloud.podsOf(eastController)).toHaveLength(1);
+      await cloud.change({ nodeGroups });
+      await waitSafely(() => countWorkingGateways().join() === '2,2' && isReady(cloud.controlPlane()));
+    });
+
+    it('completes an upgrade that waits for a rollout of ovn-controller when a gateway is lost', async () => {
+      const selector = { key: 'kubernetes.io/hostname', values: nodes };
+      await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector }] });
+      await cloud.waitFor(() => cloud.updatedNodes(eastController).length === 5 && isReady(cloud.controlPlane()));
+      await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector, availabilityZone: 'east' }] });
+      await cloud.waitFor(() => cloud.updatedNodes(eastController).length === 1);
+      await cloud.change({ ovnNetwork: { release: '2026.2' } });
+      await cloud.clock.advance(5000);
+      cloud.loseNode(
+        listServing(eastController)
+          .map(nodeOf)
+          .find((node) => !cloud.updatedNodes(eastController).includes(node))!,
+      );
+      await cloud.waitFor(() =>
+        JSON.stringify(cloud.get(Builtin.Deployment, 'c-ovn-northd')?.spec).includes(':2026.2'),
+      );
     });
 
     it.each([ovs, eastController])('contains a failed canary of %s until the change is reverted', async (broken) => {
