@@ -117,10 +117,10 @@ export default defineConfig({
         text: 'Secure',
         collapsed: true,
         items: [
-          page('Harden a control plane', '/secure/harden'),
+          page('Security defaults', '/secure/defaults'),
           page('Configure TLS', '/secure/tls'),
-          page('Enable network policies', '/secure/network-policies'),
-          page('Use least-privilege credentials', '/secure/least-privilege'),
+          page('Configure network policies', '/secure/network-policies'),
+          page('Least-privilege credentials', '/secure/least-privilege'),
           page('Secure the compute nodes', '/secure/compute-nodes'),
           page('Restrict container images', '/secure/restrict-images'),
           page('Apply security updates', '/secure/security-updates'),
