@@ -62,14 +62,7 @@ try {
 
 async function measureDeployment(): Promise<void> {
   const startedAt = Date.now();
-  // Version 0.1.0 does not have the field `securityProfile`.
-  const hasProfiles = (await kubectl(['explain', 'openstackcontrolplanes.spec'])).includes('securityProfile');
-  await applyControlPlane({
-    ...(!hasProfiles && { securityProfile: undefined }),
-    release: values.release,
-    ovnNetwork: {},
-    nova: { virtType: 'fake' },
-  });
+  await applyControlPlane({ release: values.release, ovnNetwork: {}, nova: { virtType: 'fake' } });
   await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 600);
   console.log(`the control plane is Ready after ${secondsSince(startedAt)} s`);
   console.log(await formatStateTimeline(startedAt));
@@ -115,6 +108,7 @@ async function measureLoad(): Promise<void> {
 }
 
 async function measureTlsChanges(): Promise<void> {
+  await changeSpec({ tls: { enabled: false } }, ({ spec }) => spec?.tls === undefined);
   for (const [name, label] of [
     ['first', 'TLS is enabled'],
     ['second', 'the CA is replaced'],

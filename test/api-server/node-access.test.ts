@@ -50,7 +50,7 @@ beforeAll(async () => {
   const ingress = { waitForAddress: false, waitForCertificate: false };
   const endpoints = { public: { domains: ['example.org'], ingress, consoles: true } };
   await scene.create('OpenStackControlPlane', 'cloud', {
-    spec: withCephIfUsed({ securityProfile: 'Hardened', ovnNetwork: {}, cinder: {}, nova: { rbd: {} }, endpoints }),
+    spec: withCephIfUsed({ ovnNetwork: {}, cinder: {}, nova: { rbd: {} }, endpoints }),
   });
   await scene.waitForReady('OpenStackControlPlane', 'cloud', TIMEOUT_SECONDS);
 });

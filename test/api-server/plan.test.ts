@@ -51,11 +51,7 @@ const debug = { extraConfig: [{ file: 'glance-api.conf', section: 'DEFAULT', key
 
 /** Each merge patch applies to the result of the previous ones. A held change is reverted. The gate runs the first five. */
 const changes: readonly (readonly [string, Plan['result'], object])[] = [
-  [
-    'a new cloud',
-    'Change',
-    { release: '2026.1', securityProfile: 'Legacy', ovnNetwork: {}, nova: { virtType: 'fake' } },
-  ],
+  ['a new cloud', 'Change', { release: '2026.1', ovnNetwork: {}, nova: { virtType: 'fake' } }],
   ['the same manifest', 'NoChange', {}],
   ['an option of Glance', 'Disruptive', { glance: debug }],
   ['a typo in the node selector', 'Held', { nodeSelector: { role: 'contrl' } }],
@@ -84,8 +80,8 @@ const changes: readonly (readonly [string, Plan['result'], object])[] = [
   ['a removed policy override', 'Change', { keystone: { policyOverrides: null } }],
   ['a missing password Secret', 'Held', { placement: { database: { secretName: 'absent' } } }],
   ['housekeeping', 'Change', { housekeeping: { schedule: '0 3 29 2 *' } }],
-  ['network policies', 'Change', { networkPolicy: {} }],
-  ['no network policies', 'Change', { networkPolicy: null }],
+  ['closed node ports', 'Change', { networkPolicy: {} }],
+  ['open node ports', 'Change', { networkPolicy: null }],
   ['the addition of Heat', 'Change', { heat: { deletionPolicy: 'Delete' } }],
   ['the removal of Heat and its data', 'Disruptive', { heat: null }],
   ['the addition of Horizon', 'Change', { horizon: {} }],
@@ -98,9 +94,8 @@ const changes: readonly (readonly [string, Plan['result'], object])[] = [
   ['the default release of Keystone', 'Change', { keystone: { release: null } }],
   ['an upgrade without the required backup', 'Held', { release: '2026.2', backupBeforeUpgrade: {} }],
   ['an upgrade', 'Disruptive', { release: '2026.2' }],
-  ['least privilege', 'Disruptive', { leastPrivilege: true }],
+  ['APIs without TLS', 'Disruptive', { tls: { enabled: false } }],
   ['TLS', 'Disruptive', { tls: { enabled: true } }],
-  ['the Hardened profile', 'Disruptive', { securityProfile: 'Hardened' }],
   ['high availability', 'Disruptive', { availability: 'HA' }],
   ['a Pod label of a Galera cluster', 'Change', { mariadb: { podLabels: { team: 'data' } } }],
   ['five RabbitMQ members on three nodes', 'Held', { rabbitmq: { replicas: 5 } }],

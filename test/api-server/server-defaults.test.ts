@@ -153,13 +153,7 @@ function dependenciesOf(kind: string): ResourceManifest[] {
   const spec = declaration.spec.parse(declaration.minimalSpec ?? {});
   const manifests = Object.values(plan.dependencies ?? {}).flatMap((use): ResourceManifest[] => {
     const name = use.ref(spec);
-    const { shape } = getKindDefinition(use).declaration.spec;
-    const dependency: ResourceManifest = [
-      use.kind,
-      name ?? '',
-      'leastPrivilege' in shape ? { leastPrivilege: true } : {},
-    ];
-    return name === undefined ? [] : [...dependenciesOf(use.kind), dependency];
+    return name === undefined ? [] : [...dependenciesOf(use.kind), [use.kind, name]];
   });
   return [...new Map(manifests.map((manifest) => [manifest[0], manifest])).values()];
 }

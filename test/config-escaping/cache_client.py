@@ -30,14 +30,11 @@ def log_in(password):
 
 
 def validate(api, token, count):
-    """Sends requests for which the API validates the token. Returns the duration of each in milliseconds."""
+    """Sends requests for which the API validates the token."""
     headers = {"X-Auth-Token": token, "X-Subject-Token": token, "OpenStack-API-Version": "placement 1.2"}
-    context, durations = api_context(), []
+    context = api_context()
     for _ in range(count):
-        start = time.perf_counter()
         urllib.request.urlopen(urllib.request.Request(URLS[api], headers=headers), context=context).read()
-        durations.append((time.perf_counter() - start) * 1000)
-    return durations
 
 
 def count_hits(port, identity):

@@ -51,6 +51,7 @@ describe('the catalog entry of a service', () => {
     secrets: {
       'placement-db-password': { password: 'x' },
       'placement-service-password': { password, 'cache-key': 'x' },
+      'placement-app-credential': { password: 'x' },
       'mariadb-admin-password': { password: adminSecretValue },
     },
   });
@@ -170,6 +171,7 @@ describe('the catalog entry of Heat', () => {
     secrets: {
       'heat-db-password': { password: 'x' },
       'heat-service-password': { password: 'x', 'cache-key': 'x' },
+      'heat-app-credential': { password: 'x' },
       'heat-domain-password': { password },
       'heat-encryption-key': { key: 'x' },
       broker: { transport_url: 'rabbit://user:password@host:5672/' },
@@ -216,6 +218,7 @@ describe('the catalog entry of Cinder', () => {
     secrets: {
       'cinder-db-password': { password: 'x' },
       'cinder-service-password': { password: 'x', 'cache-key': 'x' },
+      'cinder-app-credential': { password: 'x' },
       'ceph-cinder': { userKey: 'AQAAAAAAAAAAABAAY2luZGVyIHNhbXBsZSAgIA==' },
       broker: { transport_url: 'rabbit://user:password@host:5672/' },
       'mariadb-admin-password': { password: adminPassword },
@@ -251,6 +254,7 @@ describe('a second service of the same type', () => {
       secrets: {
         'other-db-password': { password: 'x' },
         'other-service-password': { password: 'x', 'cache-key': 'x' },
+        'other-app-credential': { password: 'x' },
         'mariadb-admin-password': { password: adminPassword },
       },
     };

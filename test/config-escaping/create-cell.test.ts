@@ -15,7 +15,9 @@ it.each(oldestAndNewestRelease)(
   async (release) => {
     const database = `nova_api${release.replace('.', '')}`;
     await server.query(`CREATE DATABASE ${database}; GRANT ALL ON ${database}.* TO nova@'%' IDENTIFIED BY 'secret'`);
-    const url = server.rewriteForHost(`mysql+pymysql://nova:secret@127.0.0.1:3306/${database}`);
+    const url = server.rewriteForHost(
+      `mysql+pymysql://nova:secret@127.0.0.1:3306/${database}?ssl_ca=/etc/openstack/database.crt`,
+    );
     const options = `[DEFAULT]\ntransport_url = rabbit://u:p@broker:5672/\n[api_database]\nconnection = ${url}\n[database]\nconnection = ${url}\n`;
     const config = ['--config-file', server.writeConfigFile('nova.conf', options)];
     const python = pythonPathForRelease(release);

@@ -10,7 +10,7 @@ const [release = ''] = Object.keys(supportedReleases);
 
 // The password in `schema-job.ts` needs percent-encoding. The nightly tests use it for other releases and services.
 it(`Keystone ${release} migrates its schema over TLS, also if the database password is percent-encoded`, async () => {
-  const server = await MariaDBTestServer.start('root', undefined, { securityProfile: 'Hardened' });
+  const server = await MariaDBTestServer.start('root');
   onTestFinished(() => server.stop());
   const runJob = await prepareSchemaJob(server, keystone, { release, bin: dirname(pythonPathForRelease(release)) });
   const { code, stdout, stderr } = await runJob();

@@ -150,7 +150,7 @@ export async function createLocalCloud(
       await start('keystone-api');
       await run('keystone-bootstrap');
       await run('placement-endpoint-create');
-      if (findPod('placement-app-credential-grant') !== undefined) await run('placement-app-credential-grant');
+      await run('placement-app-credential-grant');
       await run('placement-api', ['placement-manage', 'db', 'sync']);
       await start('placement-api');
     },

@@ -6,7 +6,7 @@ import { MariaDBTestServer } from './mariadb-server.ts';
 
 let server: MariaDBTestServer;
 beforeAll(async () => {
-  server = await MariaDBTestServer.start('pw', undefined, { securityProfile: 'Hardened' });
+  server = await MariaDBTestServer.start('pw');
 });
 afterAll(() => server.stop());
 
@@ -35,7 +35,7 @@ it('only clients that trust the CA of the server can connect over TLS', async ()
   expect(untrusted).toMatchObject({ code: 1, stderr: expect.stringContaining('TLS/SSL error') as string });
 });
 
-it('a Hardened server rejects a valid password without TLS', async () => {
+it('the server rejects a valid password without TLS', async () => {
   const logIn = (option: string) => runSubprocess([...server.clientCommand('admin.cnf'), option, '-e', 'DO 0']);
   expect(await logIn('--ssl')).toMatchObject({ code: 0 });
   expect((await logIn('--skip-ssl')).stderr).toMatch(/^ERROR (1045|3159) /m);

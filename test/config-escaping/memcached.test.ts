@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { Builtin } from '../../src/kube/object.ts';
 import { defaultRelease, supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
-import { createTestCluster, namespace } from '../support/test-cluster.ts';
+import { createTestCluster } from '../support/test-cluster.ts';
 import { createLocalCloud, type LocalCloud } from './local-cloud.ts';
 
 const ports = { plain: 11211, Placement: 11212, Keystone: 11213 };
@@ -32,7 +31,7 @@ function useCache(
 describe.each(Object.keys(supportedReleases))('Memcached of a new %s control plane', (release) => {
   let cloud: LocalCloud;
   beforeAll(async () => {
-    cloud = await createLocalCloud(await createTestCluster(), { release, securityProfile: 'Hardened' });
+    cloud = await createLocalCloud(await createTestCluster(), { release });
     await cloud.start('memcached');
   });
   afterAll(() => cloud.stop());
@@ -85,25 +84,8 @@ describe.each(Object.keys(supportedReleases))('Memcached of a new %s control pla
   });
 });
 
-it('shares one cache between the old and new Keystone Pods during the switch to client certificates', async () => {
-  const cluster = await createTestCluster();
-  const cloud = await createLocalCloud(cluster, { release: defaultRelease, securityProfile: 'Legacy' });
-  onTestFinished(() => cloud.stop());
-  const patch = { spec: { securityProfile: 'Hardened' } };
-  await cluster.admin.mergePatch(cluster.typeOf('OpenStackControlPlane'), { namespace, name: 'cloud' }, patch);
-  const hasTwoPods = (name: string) => cluster.get(Builtin.Deployment, name)?.status?.replicas === 2;
-  expect(await cluster.clock.advanceUntil(() => ['cloud-memcached', 'cloud-keystone-api'].every(hasTwoPods))).toBe(
-    true,
-  );
-  await cloud.start('memcached');
-
-  expect(await countHits(cloud, ports.plain, null)).toBe(0);
-  expect(await useCache(cloud, 'keystone-api', { write: 3 })).toBe(3);
-  expect(await countHits(cloud, ports.plain, null)).toBe(1);
-});
-
 it.each([1, 2])('drops an entry that Keystone invalidated while server 1 of %i was unreachable', async (replicas) => {
-  const spec = { release: defaultRelease, securityProfile: 'Hardened', memcached: { replicas } };
+  const spec = { release: defaultRelease, memcached: { replicas } };
   const cloud = await createLocalCloud(await createTestCluster(), spec);
   onTestFinished(() => cloud.stop());
   await cloud.start('memcached');

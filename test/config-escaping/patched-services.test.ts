@@ -61,7 +61,6 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
       const nova = { virtType: 'fake', disabledPatches: ['rpc-reply-polling'] };
       cloud = await createLocalCloud(cluster, {
         release,
-        securityProfile: 'Hardened',
         ceph: testCeph,
         cinder: {},
         nova,

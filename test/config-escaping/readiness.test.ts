@@ -30,6 +30,7 @@ async function readinessStatus(port?: number): Promise<number> {
   const secrets = {
     'glance-db-password': { password: 'pw' },
     'glance-service-password': { password: 'x', 'cache-key': 'x' },
+    'glance-app-credential': { password: 'x' },
   };
   const files = await renderConfigFiles({ kind: glance, name: 'glance', secrets }, (text) => {
     const rewritten = text.replaceAll('/etc/glance', folder);
@@ -79,6 +80,7 @@ describe("Barbican's project keys", () => {
     const secrets = {
       'barbican-db-password': { password: 'pw' },
       'barbican-service-password': { password: 'x', 'cache-key': 'x' },
+      'barbican-app-credential': { password: 'x' },
       'barbican-kek': keys,
     };
     const rewrite = (text: string) => server.rewriteForHost(text.replaceAll('/etc/barbican', folder));

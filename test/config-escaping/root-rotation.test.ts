@@ -7,7 +7,7 @@ const [oldPassword, newPassword] = ['old-password', String.raw`new '"\ password`
 let server: MariaDBTestServer;
 
 beforeEach(async () => {
-  server = await MariaDBTestServer.start(oldPassword, undefined, { securityProfile: 'Hardened' });
+  server = await MariaDBTestServer.start(oldPassword);
 });
 afterEach(() => server.stop());
 

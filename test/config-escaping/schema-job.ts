@@ -20,6 +20,8 @@ const secretData = {
   'db-password': { password: 'se+cr/et%=@' },
   'admin-password': { password: 'secret' },
   'service-password': { password: 'secret', 'cache-key': 'secret' },
+  'app-credential': { password: 'x' },
+  'node-user': { password: 'x' },
   'fernet-keys': { 0: key, 1: key },
   'credential-keys': { 0: key, 1: key },
   kek: { kek: key },

@@ -12,15 +12,12 @@ import { runSubprocess } from './subprocess.ts';
 const directory = mkdtempSync(join(tmpdir(), 'service-clients-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const clouds = new Map<boolean, RenderedSamples>();
-beforeAll(async () => {
-  for (const leastPrivilege of [false, true])
-    clouds.set(leastPrivilege, await renderControlPlane({ tls: { enabled: true }, leastPrivilege }));
-});
+let cloud: RenderedSamples;
+beforeAll(async () => void (cloud = await renderControlPlane({})));
 
 /** Writes a generated configuration file. Returns its path and the code that the API runs at startup. */
-function writeConfig(service: string, file: string, leastPrivilege = false) {
-  const files = clouds.get(leastPrivilege)?.secrets.get(`cloud-${service}-config`) ?? {};
+function writeConfig(service: string, file: string) {
+  const files = cloud.secrets.get(`cloud-${service}-config`) ?? {};
   writeFileSync(join(directory, file), files[file] ?? '');
   const { preload = '' } = JSON.parse(files['ready.json'] ?? '{}') as { preload?: string };
   return { path: join(directory, file), preload };
@@ -58,12 +55,11 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
   }
 
   it.each([
-    { service: 'cinder', file: 'cinder.conf', leastPrivilege: false, hasServiceToken: true },
-    { service: 'cinder', file: 'cinder.conf', leastPrivilege: true, hasServiceToken: true },
-    { service: 'nova', file: 'nova.conf', leastPrivilege: true, hasServiceToken: true },
-    { service: 'glance', file: 'glance-api.conf', leastPrivilege: true, hasServiceToken: false },
-  ])('$service calls only internal endpoints, with the CA (leastPrivilege: $leastPrivilege)', async (row) => {
-    const { path, preload } = writeConfig(row.service, row.file, row.leastPrivilege);
+    { service: 'cinder', file: 'cinder.conf', hasServiceToken: true },
+    { service: 'nova', file: 'nova.conf', hasServiceToken: true },
+    { service: 'glance', file: 'glance-api.conf', hasServiceToken: false },
+  ])('$service calls only internal endpoints, with the CA', async (row) => {
+    const { path, preload } = writeConfig(row.service, row.file);
     const sent = (await run('service_clients.py', [row.service, path, preload])) as { request: string; ca: unknown }[];
     expect(sent.find(({ request }) => request.startsWith('DELETE'))).toMatchObject({
       hasServiceToken: row.hasServiceToken,

@@ -77,7 +77,9 @@ describe.each(upgrades)('OpenStack $to', ({ from, to }) => {
   it('names outdated Nova compute services unless they are deleted or forced down', async () => {
     const database = `nova${to.replace('.', '')}`;
     await server.query(`CREATE DATABASE ${database}; GRANT ALL ON ${database}.* TO nova@'%' IDENTIFIED BY 'secret'`);
-    const url = server.rewriteForHost(`mysql+pymysql://nova:secret@127.0.0.1:3306/${database}`);
+    const url = server.rewriteForHost(
+      `mysql+pymysql://nova:secret@127.0.0.1:3306/${database}?ssl_ca=/etc/openstack/database.crt`,
+    );
     const config = ['--config-file', server.writeConfigFile('nova.conf', `[database]\nconnection = ${url}\n`)];
     const python = pythonPathForRelease(to);
     const sync = await runSubprocess([`${dirname(python)}/nova-manage`, ...config, 'db', 'sync', '--local_cell']);

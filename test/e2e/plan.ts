@@ -30,7 +30,6 @@ export const parts = {
       ['install/operator-upgrade'],
       ['site/site'],
       ['site/external-services'],
-      ['day2/harden'],
     ],
     sampled: [
       ['day2/other-releases'],

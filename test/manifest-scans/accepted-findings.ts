@@ -38,7 +38,7 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
   {
     checks: ['pod-networkpolicy', 'CKV2_K8S_6'],
     objects: ['*'],
-    reason: 'NetworkPolicies are optional (spec.networkPolicy), and the scan does not include them.',
+    reason: 'The scan does not include the NetworkPolicies that the operator creates.',
   },
   {
     checks: ['container-resources: CPU limit is not set', 'CKV_K8S_11'],

@@ -64,7 +64,7 @@ async function upgradeSlowly({ world, recording, change, cr, isSettled }: Cloud)
 }
 
 const scenarios: readonly Scenario[] = [
-  { title: 'a healthy cloud', spec: { tls: { enabled: true } }, run: withFaults(300), alerts: [] },
+  { title: 'a healthy cloud', run: withFaults(300), alerts: [] },
   { title: 'a planned upgrade', run: upgradeSlowly, alerts: [] },
   { title: 'a planned upgrade with high availability', spec: highAvailability, run: upgradeSlowly, alerts: [] },
   {

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import type { V1PodSpec, V1SecretVolumeSource, V1Volume } from '@kubernetes/client-node';
 import { expect } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
-import { createTestCluster, isReady, namespace, shippedSettings, type TestCluster } from '../support/test-cluster.ts';
+import { defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
+import { createTestCluster, isReady, namespace, type TestCluster } from '../support/test-cluster.ts';
 
 /**
  * Writes the content of the node's `/srv` to `directory`: `pods/NAME.json` for each DaemonSet of a control plane named
@@ -41,7 +42,7 @@ async function deployCloud(): Promise<TestCluster> {
   const cluster = await createTestCluster({ epoch: Date.now() - 86_400_000 });
   const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
   await cluster.admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels } });
-  const operator = await cluster.start({ settings: { ...shippedSettings, allowPrivileged: true } });
+  const operator = await cluster.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
   await cluster.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'kvm' } });
   expect(await cluster.clock.advanceUntil(() => isReady(cluster.cr('OpenStackControlPlane', 'cloud')))).toBe(true);
   operator.kill();

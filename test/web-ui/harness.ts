@@ -124,7 +124,7 @@ export class WebUiHarness {
       clock: systemClock,
       random: systemRandom,
       kinds,
-      settings: { ...defaultOperatorConfig, legacyDefaults: true },
+      settings: defaultOperatorConfig,
       identity: 'stage',
       ownNamespace: 'operator',
       log: silentLogger,

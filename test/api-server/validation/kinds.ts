@@ -347,18 +347,6 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
           },
         ],
       },
-      securityProfile: {
-        ...enumFieldCases('securityProfile', ['Hardened', 'Legacy']),
-        invalidUpdates: [
-          {
-            description: 'a change to the Hardened profile that leaves TLS disabled',
-            spec: { tls: { enabled: false } },
-            patch: { securityProfile: 'Hardened' },
-            field: 'spec',
-            expectedError: celRuleMatching('oldSelf.spec.securityProfile'),
-          },
-        ],
-      },
       networkBackend: enumFieldCases('networkBackend', ['ovn']),
       ceph: controlPlaneCephCases,
       endpoints: publicEndpointCases,

@@ -450,13 +450,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
   }),
   consoleEndpoint: endpointUrlCases('consoleEndpoint'),
   availability: enumFieldCases('availability', ['Single', 'HA']),
-  securityProfile: enumFieldCases('securityProfile', ['Hardened', 'Legacy']),
   scratchSizeGiB: integerFieldCases('scratchSizeGiB', 65_536, 1),
-  leastPrivilege: {
-    invalid: [invalidValueCase('leastPrivilege', 'yes', 'must be of type boolean: "string"')],
-    typical: true,
-    boundary: false,
-  },
   region: withImmutabilityCases(
     stringFieldCases('region', 64, ['', 'eu/west', 'Zürich', 'eu-'], {
       typical: 'eu_West-1.a',

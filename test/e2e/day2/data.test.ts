@@ -88,7 +88,11 @@ describe('Control plane data', () => {
     expect(after.data).toBe(before.data);
     // Every Job must run again after the restore, because the backup may be older than the changes that the Job made.
     const restoreJobs = ['glance-audit', 'neutron-ovn-sync'].map((suffix) => `${controlPlaneName}-${suffix}`);
-    const allJobs = new Set([...Object.keys(before.jobs), ...restoreJobs]);
+    // A new deployment skips the revoke Jobs, but a backup can contain older credentials.
+    const revokeJobs = Object.keys(before.jobs)
+      .filter((job) => job.endsWith('-grant'))
+      .map((job) => job.replace(/grant$/, 'revoke'));
+    const allJobs = new Set([...Object.keys(before.jobs), ...restoreJobs, ...revokeJobs]);
     expect(findChangedJobs(before.jobs, after.jobs)).toEqual([...allJobs].toSorted());
   });
 
@@ -217,7 +221,7 @@ async function deleteControlPlane(): Promise<void> {
 async function hashGeneratedSecrets(): Promise<Record<string, string>> {
   const names = (await listObjects(controlPlaneNamespace, 'secrets'))
     .map(({ metadata }) => metadata.name)
-    .filter((secretName) => /-(password|keys|secret|credentials)$/.test(secretName));
+    .filter((secretName) => /-(password|keys|secret|credentials?|user)$/.test(secretName));
   expect(names.length).toBeGreaterThan(10);
   const digest = async (secretName: string): Promise<[string, string]> => {
     const data = JSON.stringify(Object.entries(await readSecretData(controlPlaneNamespace, secretName)).toSorted());

@@ -17,7 +17,13 @@ import {
 import { readOnlyApiChecks, type ApiCheckName } from '../support/requests.ts';
 import { rerunJobPod, controlPlaneNamespace, controlPlaneName } from '../support/minimal-control-plane.ts';
 import { patchControlPlaneSpec } from '../support/control-plane.ts';
-import { setOperatorAnnotation, deployControlPlaneWithTraffic, tagKollaImages, listUids } from './harness.ts';
+import {
+  setOperatorAnnotation,
+  deployControlPlaneWithTraffic,
+  tagKollaImages,
+  listUids,
+  listIdentityJobs,
+} from './harness.ts';
 
 const glanceChecks = ['glance', 'image download'] as const;
 /** For each service with a database, the API checks that may fail while that service is down. */
@@ -243,7 +249,7 @@ function rotationScenarios(): (Disruption & { onLeader?: boolean })[] {
           {
             description: `service-password of ${service}`,
             change: () => rotateSecretAndWait(service, service, 'service-password', `${service}-service-password`),
-            reruns: [`${service}-endpoint-create`],
+            reruns: listIdentityJobs(service),
             mayFail,
             onLeader: service === 'nova',
           },

@@ -32,6 +32,13 @@ export function tagKollaImages(tag: string, ...names: string[]): void {
   }
 }
 
+/** Returns a service's `endpoint-create` Job, and the Jobs that recreate its Keystone credentials after each run. */
+export function listIdentityJobs(service: string): string[] {
+  const credentials = service === 'nova' ? ['app-credential', 'node-user'] : ['app-credential'];
+  const credentialJobs = ['grant', 'revoke'].flatMap((verb) => credentials.map((id) => `${service}-${id}-${verb}`));
+  return [`${service}-endpoint-create`, ...credentialJobs];
+}
+
 export async function listUids(types: string, ...selectors: string[]): Promise<(string | undefined)[]> {
   return (await listObjects(controlPlaneNamespace, types, ...selectors)).map(({ metadata }) => metadata.uid).toSorted();
 }

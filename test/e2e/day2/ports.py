@@ -48,7 +48,8 @@ def sql(server, host, port, ca_file):
 
 def broker(server, host, port, ca_file):
     options = ca_file and {"ca_certs": ca_file, "cert_reqs": ssl.CERT_REQUIRED}
-    with amqp.Connection(f"{host}:{port}", server["user"], server["password"], ssl=options or False):
+    login = f"{host}:{port}", server["user"], server["password"]
+    with amqp.Connection(*login, ssl=options or False, connect_timeout=20):
         pass
 
 

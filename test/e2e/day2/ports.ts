@@ -19,8 +19,8 @@ const apiPorts = {
  */
 export const expectedTlsResults = {
   ...Object.fromEntries(Object.keys(apiPorts).map((api) => [api, 'accepted rejected rejected rejected rejected'])),
-  mariadb: 'accepted rejected accepted rejected rejected',
-  rabbitmq: 'accepted rejected accepted rejected accepted',
+  mariadb: 'accepted rejected rejected rejected rejected',
+  rabbitmq: 'accepted rejected rejected rejected accepted',
   'ovn-nb-db': 'accepted rejected rejected rejected accepted',
   'ovn-sb-db': 'accepted rejected rejected rejected accepted',
 };

@@ -29,7 +29,7 @@ const uidOf = async (pod: string): Promise<string | undefined> =>
 
 /** Whether the server in `pod` accepts this root password over TCP. Throws if the login fails for another reason. */
 async function acceptsRootPassword(pod: string, password: string): Promise<boolean> {
-  const login = `mariadb --defaults-file=/tmp/login.cnf --host=127.0.0.1 --skip-ssl --execute 'DO 0' 2>&1 || true`;
+  const login = `mariadb --defaults-file=/tmp/login.cnf --host=127.0.0.1 --ssl --skip-ssl-verify-server-cert --execute 'DO 0' 2>&1 || true`;
   const output = await inPod(pod, `cat >/tmp/login.cnf; ${login}`, `[client]\nuser = root\npassword = ${password}\n`);
   if (output !== '' && !output.startsWith('ERROR 1045 ')) throw new Error(output);
   return output === '';

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { send } from '../site/pod-client.ts';
 import { getRunningContainerId, killContainer } from '../support/cluster.ts';
 import { deployControlPlane } from '../support/control-plane.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
@@ -24,10 +25,10 @@ it('the Nova API serves other requests while one request waits for a frozen Glan
   let isPending = true;
   const creation = nova.createServer().finally(() => (isPending = false));
   try {
-    // In /proc/net/tcp, 244C is Glance's port and 01 is an established connection.
+    // In /proc/net/tcp, 33EC is Glance's port 13292 and 01 is an established connection.
     await waitFor('Nova to connect to Glance', 60, async () =>
       (await kubectl(['exec', '-n', controlPlaneNamespace, api.pod, '--', 'cat', '/proc/net/tcp'])).includes(
-        ':244C 01 ',
+        ':33EC 01 ',
       ),
     );
     expect((await nova.listServers()).status).toBe(200);
@@ -111,11 +112,10 @@ async function connectToNova(name: string) {
   );
   const service = `service/${controlPlaneName}-nova-api`;
   const address = await kubectl(['get', '-n', controlPlaneNamespace, service, '-o', 'jsonpath={.spec.clusterIP}']);
-  const servers = `http://${address.trim()}:8774/v2.1/servers`;
-  const headers = { 'X-Auth-Token': token, 'Content-Type': 'application/json' };
-  const body = JSON.stringify({ server: { name, imageRef: image, flavorRef: flavor } });
+  const servers = `https://${address.trim()}:13774/v2.1/servers`;
+  const body = { server: { name, imageRef: image, flavorRef: flavor } };
   return {
-    createServer: () => fetch(servers, { method: 'POST', headers, body }),
-    listServers: () => fetch(servers, { headers }),
+    createServer: () => send(token, 'POST', servers, body),
+    listServers: () => send(token, 'GET', servers),
   };
 }

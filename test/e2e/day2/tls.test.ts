@@ -20,10 +20,10 @@ import {
   expectedVerifyResults,
   runVerifyCommand,
 } from '../support/minimal-control-plane.ts';
-import { capturePodTraffic } from './packet-capture.ts';
+import { expectNoPlaintextCredentials } from '../smoke/plaintext.ts';
 import { patchControlPlaneSpec } from '../support/control-plane.ts';
 import { watchStates } from '../support/workflow-states.ts';
-import { deployControlPlaneWithTraffic } from './harness.ts';
+import { deployControlPlaneWithTraffic, listIdentityJobs } from './harness.ts';
 import { expectedTlsResults, probeTlsPorts } from './ports.ts';
 
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
@@ -50,7 +50,10 @@ describe('API TLS', () => {
       public: { domains: [domain], consoles: true, gateway: { name: 'public', namespace: 'gateways' } },
     };
     const spec = { ovnNetwork: {}, ...replicaOverrides, nova: { ...twoSmallPods, virtType: 'fake' }, endpoints };
-    await deployControlPlaneWithTraffic(spec, { caBundle: testCas.first.crt + testCas.second.crt });
+    await deployControlPlaneWithTraffic(
+      { ...spec, tls: { enabled: false } },
+      { caBundle: testCas.first.crt + testCas.second.crt },
+    );
     for (const [caName, { crt, key }] of Object.entries(testCas)) {
       const metadata = { name: caName, namespace: controlPlaneNamespace };
       await applyObject({ apiVersion: 'v1', kind: 'Secret', metadata, stringData: { 'tls.crt': crt, 'tls.key': key } });
@@ -74,39 +77,8 @@ describe('API TLS', () => {
     expect(await probeTlsPorts('first')).toEqual(expectedTlsResults);
   });
 
-  it('sends no plaintext password over the Pod network, and sends plaintext tokens only to Memcached', async () => {
-    const canaryToken = `gAAAAA${'planted'.repeat(20)}`;
-    const captures = await capturePodTraffic(async () => {
-      const script = `exec 3<>/dev/tcp/${controlPlaneName}-nova-novncproxy/6080; printf 'GET / HTTP/1.0\\r\\nX-Auth-Token: ${canaryToken}\\r\\n\\r\\n' >&3; read -r <&3 || true`;
-      await kubectl([
-        'exec',
-        '-n',
-        controlPlaneNamespace,
-        `deployment/${controlPlaneName}-placement-api`,
-        '--',
-        'bash',
-        '-c',
-        script,
-      ]);
-      expect(await runVerifyCommand()).toEqual(expectedVerifyResults);
-    }, ['not port 11211', 'port 11211']);
-    const [tokensElsewhere = [], tokensToMemcached = []] = captures.map((packets) => [
-      ...new Set(packets.match(/gAAAAA[-\w]{100,}/g)),
-    ]);
-    const passwords = (await listObjects(controlPlaneNamespace, 'secrets')).flatMap(({ metadata, data }) => {
-      const password = (data as { password?: string } | undefined)?.password;
-      return password === undefined ? [] : [[metadata.name, atob(password)] as const];
-    });
-    console.log(
-      `${captures.map(({ length }) => length).join(' and ')} bytes; ${passwords.length} passwords; tokens to Memcached: ${tokensToMemcached.length}`,
-    );
-    expect(tokensElsewhere.map((token) => token === canaryToken)).toEqual([true]);
-    expect(
-      passwords
-        .filter(([, value]) => captures.some((packets) => packets.includes(value)))
-        .map(([secretName]) => secretName),
-    ).toEqual([]);
-  });
+  it('sends no plaintext credential over the Pod network after the migration', () =>
+    expectNoPlaintextCredentials(async () => expect(await runVerifyCommand()).toEqual(expectedVerifyResults)));
 
   it('fails no request while the APIs migrate to a cert-manager issuer with a different CA', () =>
     disruptWithGatewayTraffic({
@@ -127,7 +99,7 @@ describe('API TLS', () => {
   it('disables TLS with one replica of each API, using a surge Pod', async () => {
     await patchControlPlaneSpec(Object.fromEntries(replicatedApis.map((api) => [api, { replicas: 1 }])));
     await waitForStableReady(180);
-    await migrateTls(null, undefined);
+    await migrateTls({ enabled: false, issuerRef: null }, undefined);
   });
 
   it('enables TLS again while the previous certificates still exist', () =>
@@ -135,7 +107,7 @@ describe('API TLS', () => {
 });
 
 /** Enables or disables TLS and waits until every API has reached `targetMode`. */
-function migrateTls(tls: object | null, targetMode: string | undefined): Promise<void> {
+function migrateTls(tls: object, targetMode: string | undefined): Promise<void> {
   return disruptWithGatewayTraffic({
     description: `TLS of the APIs: ${targetMode ?? 'none'}`,
     change: () =>
@@ -143,7 +115,7 @@ function migrateTls(tls: object | null, targetMode: string | undefined): Promise
         await patchControlPlaneSpec({ tls });
         await waitForAllApis(`to be in mode ${targetMode}`, (current) => current?.mode === targetMode);
       }),
-    reruns: ['keystone-bootstrap', ...apis.slice(1).map((api) => `${api}-endpoint-create`)],
+    reruns: ['keystone-bootstrap', ...apis.slice(1).flatMap(listIdentityJobs)],
     // Ignore the endpoint URLs when comparing the Keystone catalog before and after, because switching TLS changes
     // them.
     ignoredData: /https?:\/\/\S+\.svc:\d+/g,

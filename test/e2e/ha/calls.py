@@ -12,6 +12,7 @@ from oslo_config import cfg
 
 with open("/tmp/calls.conf", "w") as file:
     file.write("[oslo_messaging_rabbit]\nrabbit_quorum_queue = true\nrabbit_transient_quorum_queue = true\n")
+    file.write(f"ssl = true\nssl_ca_file = {os.environ['CA_FILE']}\n")
 conf = cfg.CONF
 conf(["--config-file", "/tmp/calls.conf"], project="calls")
 transport = oslo_messaging.get_rpc_transport(conf, os.environ["TRANSPORT_URL"])

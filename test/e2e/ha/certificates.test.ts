@@ -1,54 +1,31 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { installOperator } from '../support/cluster.ts';
 import { getObject, listObjects, waitFor } from '../support/kubectl.ts';
 import {
   findChangedJobs,
   persistentDataQuery,
-  ensureTestImage,
   waitForStableReady,
   rotateSecretAndWait,
   runControlPlaneSql,
   readPersistentState,
 } from '../support/disruption.ts';
-import {
-  findApiOutages,
-  readApiCheckResults,
-  startTrafficGenerator,
-  stopTrafficGenerator,
-} from '../support/requests.ts';
-import { applyControlPlane, controlPlaneNamespace, controlPlaneName } from '../support/minimal-control-plane.ts';
+import { findApiOutages, readApiCheckResults } from '../support/requests.ts';
+import { controlPlaneNamespace, controlPlaneName } from '../support/minimal-control-plane.ts';
 import {
   formatOutages,
   failoverWindowSeconds,
-  prepareWorkerNodes,
+  deployHaControlPlane,
   waitForAllChecksToPass,
   formatElapsedSeconds,
   singleReplicaChecks,
-  haTestBaseSpec,
   finishHaTests,
   addReportRow,
 } from './harness.ts';
 
 /** Certificate renewal in a highly available cloud with TLS, under continuous requests. */
 
-const tls = { mode: 'Required' } as const;
-
 beforeAll(async () => {
-  await prepareWorkerNodes();
-  await installOperator();
-  await applyControlPlane({ ...haTestBaseSpec, availability: 'HA', tls: { enabled: true } });
-  await waitForStableReady(900);
-  await ensureTestImage(tls);
-  await stopTrafficGenerator(controlPlaneNamespace);
-  const authority = await readSecretKey('authority', 'tls.crt');
   // Use a long request timeout. The test host has two CPU cores, so responses can be slow during a rollout.
-  await startTrafficGenerator(controlPlaneNamespace, `${controlPlaneName}-keystone`, {
-    nodeName: 'node1',
-    writes: true,
-    timeoutSeconds: 60,
-    caBundle: authority,
-    tls,
-  });
+  await deployHaControlPlane(60);
   await waitForAllChecksToPass(Date.now());
 });
 afterAll(finishHaTests);

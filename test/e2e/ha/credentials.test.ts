@@ -1,11 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { kubectl, waitFor } from '../support/kubectl.ts';
-import {
-  expectRecoveryFrom,
-  waitForStableReady,
-  rotateSecretAndWait,
-  runControlPlaneSql,
-} from '../support/disruption.ts';
+import { kubectl } from '../support/kubectl.ts';
+import { expectRecoveryFrom, rotateSecretAndWait, runControlPlaneSql } from '../support/disruption.ts';
 import { controlPlaneNamespace, controlPlaneName } from '../support/minimal-control-plane.ts';
 import { deployHaControlPlane, singleReplicaChecks, finishHaTests } from './harness.ts';
 
@@ -13,7 +8,7 @@ import { deployHaControlPlane, singleReplicaChecks, finishHaTests } from './harn
 
 // Use a request timeout of 60 seconds. The test replaces all control plane Pods on two CPU cores, which slows
 // responses.
-beforeAll(() => deployHaControlPlane(60, { leastPrivilege: true }));
+beforeAll(() => deployHaControlPlane(60));
 afterAll(finishHaTests);
 
 it('has one broker administrator, and no service connects as that user', async () => {
@@ -75,29 +70,6 @@ it.each([
     expect(after.filter((entry) => before.includes(entry))).toEqual([]);
   },
 );
-
-it('removes all application credentials and broker users when leastPrivilege is disabled', async () => {
-  await kubectl([
-    'patch',
-    '-n',
-    controlPlaneNamespace,
-    `oscp/${controlPlaneName}`,
-    '--type=merge',
-    '-p',
-    '{"spec":{"leastPrivilege":false}}',
-  ]);
-  const secrets = () => kubectl(['get', 'secrets', '-n', controlPlaneNamespace, '-o', 'name']);
-  await waitFor(
-    'the Secrets to be deleted',
-    1200,
-    async () => !/app-credential|broker-user/.test(await secrets()),
-    5000,
-  );
-  await waitForStableReady(400);
-  expect(await listBrokerUsers()).toEqual([]);
-  expect((await listApplicationCredentials()).filter((entry) => entry.startsWith('openstack-operator-'))).toEqual([]);
-  expect(await rabbitmqctl('list_vhosts')).toEqual(['/']);
-});
 
 async function rabbitmqctl(...args: string[]): Promise<string[]> {
   const ctl = ['/usr/lib/rabbitmq/bin/rabbitmqctl', '--silent', ...args];

@@ -48,10 +48,10 @@ export const haTestBaseSpec = {
  * Deploys an HA control plane on the worker nodes and starts the traffic. `timeoutSeconds` is the timeout of each
  * request.
  */
-export async function deployHaControlPlane(timeoutSeconds: number, overrides: object = {}): Promise<void> {
+export async function deployHaControlPlane(timeoutSeconds: number): Promise<void> {
   await prepareWorkerNodes();
   await installOperator();
-  await applyAndStartTraffic(timeoutSeconds, { ...haTestBaseSpec, availability: 'HA', ...overrides });
+  await applyAndStartTraffic(timeoutSeconds, { ...haTestBaseSpec, availability: 'HA' });
 }
 
 /** Starts the worker nodes, cordons `node1` and creates the namespace of the control plane. */
@@ -65,7 +65,7 @@ export async function prepareWorkerNodes(): Promise<void> {
 export async function applyAndStartTraffic(timeoutSeconds: number, spec: object): Promise<void> {
   const start = Date.now();
   await applyControlPlane(spec);
-  addReportRow(`all is Ready ${formatElapsedSeconds(start, await waitForStableReady(600))} s after it was applied`);
+  addReportRow(`all is Ready ${formatElapsedSeconds(start, await waitForStableReady(900))} s after it was applied`);
   await ensureTestImage();
   await stopTrafficGenerator(controlPlaneNamespace);
   await startTrafficGenerator(controlPlaneNamespace, `${controlPlaneName}-keystone`, {

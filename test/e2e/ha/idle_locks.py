@@ -10,7 +10,13 @@ import pymysql
 
 
 def connect():
-    return pymysql.connect(host=os.environ["DATABASE"], user="root", password=os.environ["PASSWORD"], read_timeout=45)
+    return pymysql.connect(
+        host=os.environ["DATABASE"],
+        user="root",
+        password=os.environ["PASSWORD"],
+        ssl={"ca": os.environ["CA_FILE"]},
+        read_timeout=45,
+    )
 
 
 def lock_row(row):

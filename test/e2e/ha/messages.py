@@ -1,11 +1,12 @@
 """Publishes numbered messages with publisher confirms until /tmp/stop exists, and then consumes them.
 
 Creates /tmp/filled when each queue has its first 1000 messages. Prints a JSON object with the counts of each queue type.
-Environment: BROKER (host:port), USER and PASSWORD.
+Environment: BROKER (host:port), USER, PASSWORD and CA_FILE.
 """
 
 import json
 import os
+import ssl
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -21,7 +22,8 @@ filled = Barrier(len(queue_types), Path("/tmp/filled").touch)
 
 def connect() -> Any:
     login = [os.environ[name] for name in ("BROKER", "USER", "PASSWORD")]
-    return amqp.Connection(*login, confirm_publish=True, read_timeout=10, write_timeout=10)
+    tls = {"ca_certs": os.environ["CA_FILE"], "cert_reqs": ssl.CERT_REQUIRED}
+    return amqp.Connection(*login, ssl=tls, confirm_publish=True, read_timeout=10, write_timeout=10)
 
 
 def publish_and_consume(queue: str) -> dict[str, float]:

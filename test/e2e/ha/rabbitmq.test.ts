@@ -15,10 +15,10 @@ beforeAll(async () => {
   await createRestrictedNamespace(namespace);
   await applyRabbitMQ({});
   const fromSecret = (key: string) => ({ valueFrom: { secretKeyRef: { name: 'q-credentials', key } } });
-  await startClientPod(namespace, [
+  await startClientPod(namespace, 'q', [
     { name: 'USER', ...fromSecret('username') },
     { name: 'PASSWORD', ...fromSecret('password') },
-    { name: 'TRANSPORT_URL', value: `rabbit://$(USER):$(PASSWORD)@q.${namespace}.svc:5672//` },
+    { name: 'TRANSPORT_URL', value: `rabbit://$(USER):$(PASSWORD)@q.${namespace}.svc:5671//` },
   ]);
   await waitForReadyMembers(namespace, 'rabbitmq/q', 1);
 });

@@ -48,8 +48,7 @@ it('scales down to one member of each cluster', () =>
 it('scales up again with the previous volumes', () => expectSafeScaling('1 → 3', 3, () => applyControlPlane(haSpec)));
 
 /**
- * Applies a scaling change. No Job may run again, and no acknowledged write may be lost. All Galera members must end
- * with the same data.
+ * Applies a scaling change. No acknowledged write may be lost, and all Galera members must end with the same data.
  */
 async function expectSafeScaling(
   description: string,
@@ -70,9 +69,9 @@ async function expectSafeScaling(
   );
   expect(pods).toHaveLength(4 * members);
   expect(outageSummary).not.toContain(lostNetworksError);
-  expect(findChangedJobs(before.jobs, (await readPersistentState()).jobs).filter((job) => job in before.jobs)).toEqual(
-    [],
-  );
+  const reruns = findChangedJobs(before.jobs, (await readPersistentState()).jobs).filter((job) => job in before.jobs);
+  // The Jobs that create RabbitMQ users must run again when RabbitMQ gets a new volume.
+  expect(reruns.filter((job) => !job.includes('-broker-user-'))).toEqual([]);
   for (let member = 0; member < members; member++)
     expect(await runControlPlaneSql(persistentDataQuery, member)).toBe(before.data);
 }

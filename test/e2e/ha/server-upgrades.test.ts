@@ -46,10 +46,10 @@ it('upgrades three brokers from RabbitMQ 4.0 to 4.3 and loses no confirmed messa
   await waitForReady('rabbitmq', 'q');
   expect(await listVersions()).toEqual(['4.0', '4.0', '4.0']);
   expect(await listDisabledFlags()).toEqual(['khepri_db']);
-  await startClientPod(namespace, [
+  await startClientPod(namespace, 'q', [
     { name: 'USER', ...fromSecret('username') },
     { name: 'PASSWORD', ...fromSecret('password') },
-    { name: 'BROKER', value: `q.${namespace}.svc:5672` },
+    { name: 'BROKER', value: `q.${namespace}.svc:5671` },
   ]);
   const program = readFileSync(new URL('messages.py', import.meta.url), 'utf8');
   const publisher = runPythonInClientPod<Record<string, { confirmed: number; lost: number }>>(namespace, program);

@@ -86,6 +86,10 @@ describe('The documented installation commands', () => {
           'Secret mariadb-root-password',
           'Secret mariadb-tls',
           'Secret mariadb-tls-ca',
+          'Secret memcached-identity-tls',
+          'Secret memcached-identity-tls-ca',
+          'Secret memcached-tls',
+          'Secret memcached-tls-ca',
         ].map((object) => `${object} in ${namespace}`),
         `Namespace ${operatorNamespace}`,
         ...[...createdByKubernetes, 'Lease openstack-operator', 'Secret openstack-operator-digest-key'].map(

@@ -204,13 +204,22 @@ describe('Keystone with MariaDB and Memcached', () => {
     await waitForCondition(namespace, 'keystone/keystone', 'Ready');
     expect(await listApiPodUids()).toEqual(pods);
     // Flush Memcached first. Otherwise, Keystone would validate the old token from its cache.
+    const flush = `import socket, ssl
+context = ssl.create_default_context(cafile="/etc/keystone/memcached-ca.crt")
+context.load_cert_chain("/etc/keystone/memcached-tls.crt", "/etc/keystone/memcached-tls.key")
+host = "memcached.${namespace}.svc"
+connection = context.wrap_socket(socket.create_connection((host, 11213)), server_hostname=host)
+connection.sendall(b"flush_all\\r\\n")
+print(connection.recv(100).decode().strip())`;
+    expect(await kubectl(['exec', '-n', namespace, 'deployment/keystone-api', '--', 'python3', '-c', flush])).toBe(
+      'OK\n',
+    );
     const { ok, text } = await runOpenStackScript(
       namespace,
-      `exec 3<>/dev/tcp/memcached.${namespace}.svc/11211; printf 'flush_all\\r\\n' >&3; head -n 1 <&3
-       new=$(openstack token issue -f value -c id)
+      `new=$(openstack token issue -f value -c id)
        curl -s -o /dev/null -w '%{http_code}' -H "X-Auth-Token: $new" -H 'X-Subject-Token: ${old}' $OS_AUTH_URL/auth/tokens`,
     );
-    expect({ ok, text: text.replaceAll('\r', '') }).toEqual({ ok: true, text: 'OK\n200' });
+    expect({ ok, text }).toEqual({ ok: true, text: '200' });
   });
 
   it('serves a request that is queued behind a slow one when its Pod is deleted', async () => {

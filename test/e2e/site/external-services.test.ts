@@ -1,4 +1,4 @@
-/** A minimal Hardened control plane that keeps its data on servers outside the cluster. The tests run in order. */
+/** A minimal control plane that keeps its data on servers outside the cluster. The tests run in order. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { recordAt } from '../../../src/sandbox/json.ts';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
@@ -22,7 +22,6 @@ function applyControlPlane(): Promise<string> {
     kind: 'OpenStackControlPlane',
     metadata: { namespace, name: 'cloud' },
     spec: {
-      securityProfile: 'Hardened',
       deletionPolicy: 'Delete',
       mariadb: { external },
       glance: glanceOnS3,

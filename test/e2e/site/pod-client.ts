@@ -1,4 +1,4 @@
-/** Sends requests to individual API Pods of a Hardened control plane named `cloud`. */
+/** Sends requests to the IP addresses of the API Pods and Services of a control plane named `cloud`. */
 import { randomUUID } from 'node:crypto';
 import { Agent, fetch } from 'undici';
 import { tlsPort } from '../../../src/machines/engine/ingress-rules.ts';

@@ -1,6 +1,7 @@
 /** Glance and Cinder on a real Ceph cluster, with fake compute nodes. */
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
+import { createImage, send, sendJson } from '../site/pod-client.ts';
 import { isOnDemand } from '../../support/tier.ts';
 import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
 import { runKubectlPlugin } from '../../support/plugin.ts';
@@ -43,20 +44,17 @@ const plugin = (...args: string[]) => runKubectlPlugin(readClusterInfo().kubecon
 async function createImageClient() {
   const [token = ''] = await runAdminScript('openstack token issue -f value -c id');
   const address = await kubectl(['get', '-n', namespace, 'service/cloud-glance-api', '-o=jsonpath={.spec.clusterIP}']);
-  const send = async (method: string, path: string, body?: string | Buffer<ArrayBuffer>): Promise<Response> => {
-    const type = typeof body === 'string' ? 'application/json' : 'application/octet-stream';
-    const headers = { 'X-Auth-Token': token, 'Content-Type': type };
-    const response = await fetch(`http://${address}:9292/v2/images${path}`, { method, headers, ...(body && { body }) });
-    if (!response.ok) throw new Error(`${method} ${path}: HTTP ${response.status} ${await response.text()}`);
-    return response;
-  };
+  const glanceUrl = `https://${address}:13292`;
   return async () => {
     const data = randomBytes(16 << 20);
-    const created = await send('POST', '', JSON.stringify({ disk_format: 'raw', container_format: 'bare' }));
-    const { id } = (await created.json()) as { id: string };
-    await send('PUT', `/${id}/file`, data);
-    const isIntact = async () => data.equals(Buffer.from(await (await send('GET', `/${id}/file`)).arrayBuffer()));
-    return { id, isIntact, remove: () => send('DELETE', `/${id}`) };
+    const url = glanceUrl + (await createImage(token, glanceUrl, 'raw'));
+    await sendJson(token, 'PUT', `${url}/file`, data);
+    const isIntact = async () => {
+      const { status, content } = await send(token, 'GET', `${url}/file`);
+      if (status !== 200) throw new Error(`GET ${url}/file: HTTP ${status}: ${String(content)}`);
+      return data.equals(content);
+    };
+    return { isIntact, remove: () => sendJson(token, 'DELETE', url) };
   };
 }
 

@@ -31,16 +31,27 @@ export async function waitForReadyMembers(
   });
 }
 
-/** Starts a Pod named `client` that has the database and messaging libraries of the OpenStack services. */
-export async function startClientPod(namespace: string, env: readonly object[]): Promise<void> {
+/**
+ * Starts a Pod named `client` that has the database and messaging libraries of the OpenStack services. The variable
+ * `CA_FILE` has the path of the CA certificate of `server`, which is the name of a MariaDB or RabbitMQ resource.
+ */
+export async function startClientPod(namespace: string, server: string, env: readonly object[]): Promise<void> {
   const securityContext = { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
-  const container = { name: 'client', image: keystoneImage, command: ['sleep', 'infinity'], env, securityContext };
+  const container = {
+    name: 'client',
+    image: keystoneImage,
+    command: ['sleep', 'infinity'],
+    env: [...env, { name: 'CA_FILE', value: '/etc/server/ca.crt' }],
+    volumeMounts: [{ name: 'ca', mountPath: '/etc/server' }],
+    securityContext,
+  };
+  const volumes = [{ name: 'ca', secret: { secretName: `${server}-tls`, items: [{ key: 'ca.crt', path: 'ca.crt' }] } }];
   const restricted = { runAsNonRoot: true, runAsUser: 42425, seccompProfile: { type: 'RuntimeDefault' } };
   await applyObject({
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { name: 'client', namespace },
-    spec: { containers: [container], securityContext: restricted, terminationGracePeriodSeconds: 0 },
+    spec: { containers: [container], volumes, securityContext: restricted, terminationGracePeriodSeconds: 0 },
   });
   await kubectl(['wait', '-n', namespace, 'pod/client', '--for=condition=Ready', kubectlTimeoutFlag(90)]);
 }

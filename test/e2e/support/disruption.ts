@@ -144,7 +144,7 @@ SELECT uuid, host FROM ${controlPlaneName}_nova__nova.compute_nodes WHERE delete
 `;
 
 /** Uploads a 1 MiB Glance image named `picture`, unless it exists. */
-export async function ensureTestImage(tls?: { readonly mode: 'Required' }): Promise<void> {
+export async function ensureTestImage(): Promise<void> {
   if (
     (await runControlPlaneSql(
       `SELECT id FROM ${controlPlaneName}_glance__glance.images WHERE status = 'active' AND name = 'picture'`,
@@ -154,7 +154,6 @@ export async function ensureTestImage(tls?: { readonly mode: 'Required' }): Prom
   await runAdminScript(
     `cd /tmp; head -c 1048576 /dev/urandom >picture
      openstack image create --disk-format raw --container-format bare --file picture picture -f value -c status`,
-    tls,
   );
 }
 

@@ -26,7 +26,7 @@ export async function deploySingleMariaDB(spec: object = {}): Promise<void> {
   await installOperator();
   await createRestrictedNamespace(galeraNamespace);
   await applyMariaDB(spec);
-  await startClientPod(galeraNamespace, [
+  await startClientPod(galeraNamespace, 'm', [
     { name: 'DATABASE', value: `m.${galeraNamespace}.svc` },
     { name: 'PASSWORD', valueFrom: { secretKeyRef: { name: 'm-root-password', key: 'password' } } },
   ]);
@@ -108,7 +108,8 @@ export function findGaleraWriter(): Promise<string> {
   return runPythonInClientPod(
     galeraNamespace,
     `import json, os, pymysql
-cursor = pymysql.connect(host=os.environ['DATABASE'], user='root', password=os.environ['PASSWORD']).cursor()
+tls = {'ca': os.environ['CA_FILE']}
+cursor = pymysql.connect(host=os.environ['DATABASE'], user='root', password=os.environ['PASSWORD'], ssl=tls).cursor()
 cursor.execute('SELECT @@hostname')
 print(json.dumps(cursor.fetchone()[0]))`,
   );

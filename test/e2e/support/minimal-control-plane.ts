@@ -28,6 +28,7 @@ export const controlPlaneServices = [
 /** The sorted names of the Jobs that run during a new deployment. */
 export const expectedJobNames = [
   ...['glance', 'neutron', 'nova', 'placement'].flatMap((service) => [
+    `${service}-app-credential-grant`,
     `${service}-db-create`,
     `${service}-db-sync`,
     `${service}-endpoint-create`,
@@ -42,16 +43,13 @@ export const expectedJobNames = [
   .map((suffix) => `${controlPlaneName}-${suffix}`)
   .toSorted();
 
-/**
- * Applies the control plane. The default spec is the minimal one, with Nova's fake driver. The profile defaults to
- * Legacy, because these tests enable TLS themselves or connect to the servers without it.
- */
+/** Applies the control plane. The default spec is the minimal one, with Nova's fake driver. */
 export function applyControlPlane(spec: object = { ovnNetwork: {}, nova: { virtType: 'fake' } }): Promise<string> {
   return applyObject({
     apiVersion: 'openstack.k8s.io/v1alpha1',
     kind: 'OpenStackControlPlane',
     metadata: { name: controlPlaneName, namespace: controlPlaneNamespace },
-    spec: { securityProfile: 'Legacy', ...spec },
+    spec,
   });
 }
 
@@ -61,10 +59,9 @@ export function fakeComputeHostName(ordinal: number): string {
 }
 
 /** Runs a script as the OpenStack admin user and returns its output lines. Throws if the script fails. */
-export async function runAdminScript(script: string, tls?: { readonly mode: 'Required' }): Promise<string[]> {
+export async function runAdminScript(script: string): Promise<string[]> {
   const { ok, text } = await runOpenStackScript(controlPlaneNamespace, script, {
     keystone: `${controlPlaneName}-keystone`,
-    ...(tls && { tls }),
   });
   if (!ok) throw new Error(`the client script failed: ${text}`);
   return text.trim().split('\n');

@@ -17,16 +17,18 @@ import requests
 
 IDENTITY = os.environ.get("PUBLIC_AUTH_URL", os.environ["OS_AUTH_URL"])
 INTERFACE, ROLE = ("public", "member") if "PUBLIC_AUTH_URL" in os.environ else ("internal", "admin")
-# Connect and read timeouts in seconds. With TLS, connecting includes the handshake, which a busy worker can delay.
-TIMEOUTS = (int(sys.argv[1]) if "CA_BUNDLE" in os.environ else 3, int(sys.argv[1]))
+# The timeout also applies to connecting, because a busy worker can delay the TLS handshake.
+TIMEOUT = int(sys.argv[1])
 NAME = "requests"
 PASSWORD = secrets.token_urlsafe(24)
 
-session = {"timeout": (10, 60)}  # also stores the current token and the catalog URLs
+session = {"timeout": 60}  # also stores the current token and the catalog URLs
 if "CA_BUNDLE" in os.environ:
     with open("/tmp/ca-bundle.crt", "w") as file:
         file.write(os.environ["CA_BUNDLE"])
     os.environ["REQUESTS_CA_BUNDLE"] = file.name
+elif "OS_CACERT" in os.environ:
+    os.environ["REQUESTS_CA_BUNDLE"] = os.environ["OS_CACERT"]
 output_lock = threading.Lock()
 
 
@@ -197,7 +199,7 @@ while True:
     except UnexpectedResponse:
         del session["first"]
         time.sleep(0.5)
-session["timeout"] = TIMEOUTS
+session["timeout"] = TIMEOUT
 placement_version = {"OpenStack-API-Version": "placement 1.9"}
 usages_path = f"/usages?project_id={session['project']}"
 probes = [

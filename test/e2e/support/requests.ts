@@ -79,15 +79,12 @@ export async function startTrafficGenerator(
     writes = false,
     timeoutSeconds = 60,
     caBundle,
-    tls,
     publicDomain,
   }: {
     readonly nodeName?: string;
     readonly writes?: boolean;
     readonly timeoutSeconds?: number;
     readonly caBundle?: string;
-    /** Set if Keystone serves only TLS. */
-    readonly tls?: { readonly mode: 'Required' };
     /** If set, the requests go through the Gateway, as a user with the role `member`. */
     readonly publicDomain?: string;
   } = {},
@@ -101,7 +98,7 @@ export async function startTrafficGenerator(
       namespace,
       pod,
       ['/var/lib/kolla/venv/bin/python3', '-c', program, String(timeoutSeconds), ...(writes ? ['writes'] : [])],
-      { keystone, ...detected, ...(tls && { tls }) },
+      { keystone, ...detected },
     );
     const spec = manifest['spec'] as V1PodSpec;
     if (caBundle !== undefined) spec.containers[0]?.env?.push({ name: 'CA_BUNDLE', value: caBundle });

@@ -20,6 +20,7 @@ def connect():
         host=os.environ["DATABASE"],
         user="root",
         password=os.environ["PASSWORD"],
+        ssl={"ca": os.environ["CA_FILE"]},
         connect_timeout=5,
         read_timeout=30,
         write_timeout=30,

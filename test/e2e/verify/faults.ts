@@ -42,8 +42,8 @@ export const verifyFaults: readonly VerifyFault[] = [
     description: 'the catalog has a wrong Glance endpoint',
     step: 'image',
     messagePattern: /glance\.invalid/,
-    inject: () => setGlanceEndpoint('http://glance.invalid:9292'),
-    repair: () => setGlanceEndpoint(`http://${controlPlaneName}-glance-api.${controlPlaneNamespace}.svc:9292`),
+    inject: () => setGlanceEndpoint('https://glance.invalid:13292'),
+    repair: () => setGlanceEndpoint(`https://${controlPlaneName}-glance-api.${controlPlaneNamespace}.svc:13292`),
   },
   {
     description: 'Glance is down',
