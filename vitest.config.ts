@@ -59,7 +59,7 @@ const sim: ProjectOptions[] = [
         'kinds/cinder/control-plane',
         'kinds/control-plane/exposure-changes',
         'kinds/control-plane/pod-settings',
-        'kinds/control-plane/security-profile',
+        'kinds/control-plane/security-settings',
         'kinds/control-plane/tls-migration',
         'kinds/control-plane/tls-workflows',
         'kinds/horizon/control-plane',

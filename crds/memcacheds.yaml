@@ -303,14 +303,8 @@ spec:
                   additionalProperties:
                     type: string
                     maxLength: 1024
-                securityProfile:
-                  description: Set of security defaults. With Hardened, Memcached requires client certificates, runs a dedicated server for Keystone and has a NetworkPolicy. With Legacy, it accepts any client. A change restarts the services that use it. Defaults to Legacy.
-                  type: string
-                  enum:
-                    - Hardened
-                    - Legacy
                 networkPolicy:
-                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, the Hardened profile creates a policy that leaves the ports for nodes open, and the Legacy profile creates none.
+                  description: Settings of the NetworkPolicies, which allow incoming connections only from known clients. If set, the ports for nodes accept only the addresses in nodeCIDRs and the known clients. If omitted, these ports are open to all sources.
                   type: object
                   properties:
                     nodeCIDRs:

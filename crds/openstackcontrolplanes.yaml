@@ -59,10 +59,6 @@ spec:
           jsonPath: .status.computes
           type: string
           priority: 0
-        - name: Security
-          jsonPath: .status.securityProfile
-          type: string
-          priority: 1
         - name: Age
           jsonPath: .metadata.creationTimestamp
           type: date
@@ -873,19 +869,14 @@ spec:
                   additionalProperties:
                     type: string
                     maxLength: 1024
-                securityProfile:
-                  description: Set of security defaults. Hardened enables API TLS, least-privilege credentials, NetworkPolicies and limits for tenants, and makes the databases and the message broker require TLS. Legacy keeps the defaults of operator version 0.1.0. If omitted, a new control plane is Hardened, and an existing one keeps its profile. The profile in effect is in status.securityProfile.
-                  type: string
-                  enum:
-                    - Hardened
-                    - Legacy
                 tls:
                   description: TLS configuration of all OpenStack APIs. The operator generates a CA unless issuerRef or caSecretName is set. You can change these settings on a running control plane.
                   default: {}
                   type: object
                   properties:
                     enabled:
-                      description: Whether the OpenStack APIs serve TLS. Defaults to true if the security profile is Hardened.
+                      default: true
+                      description: Whether the OpenStack APIs serve TLS. Defaults to true.
                       type: boolean
                     issuerRef:
                       description: Reference to the cert-manager issuer that issues and renews the API certificates.
@@ -1011,7 +1002,7 @@ spec:
                             - RSA-3072
                             - RSA-4096
                 networkPolicy:
-                  description: If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, the Hardened profile creates policies that leave the ports for nodes open, and the Legacy profile creates none.
+                  description: Settings of the NetworkPolicies, which allow incoming connections only from known clients. If set, the ports for nodes accept only the addresses in nodeCIDRs and the known clients. If omitted, these ports are open to all sources.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -1025,9 +1016,6 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
-                leastPrivilege:
-                  description: Whether OpenStack services use restricted credentials. If true, each service gets its own Keystone application credential and RabbitMQ user, which can be rotated without downtime. If false, each service uses its Keystone password and the shared RabbitMQ administrator account. Defaults to true if the security profile is Hardened.
-                  type: boolean
                 housekeeping:
                   description: If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova, Heat and Octavia. The field `housekeeping` of a service overrides single settings.
                   type: object
@@ -1371,7 +1359,7 @@ spec:
                       minimum: 1
                       maximum: 8760
                     scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                       type: integer
                       minimum: 1
                       maximum: 65536
@@ -2332,7 +2320,7 @@ spec:
                         type: string
                         maxLength: 1024
                     scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                       type: integer
                       minimum: 1
                       maximum: 65536
@@ -3282,7 +3270,7 @@ spec:
                         type: string
                         maxLength: 1024
                     scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                       type: integer
                       minimum: 1
                       maximum: 65536
@@ -3699,7 +3687,7 @@ spec:
                         type: string
                         maxLength: 1024
                     scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                       type: integer
                       minimum: 1
                       maximum: 65536
@@ -4164,7 +4152,7 @@ spec:
                         type: string
                         maxLength: 1024
                     scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                       type: integer
                       minimum: 1
                       maximum: 65536
@@ -4636,7 +4624,7 @@ spec:
                         type: string
                         maxLength: 1024
                     scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                       type: integer
                       minimum: 1
                       maximum: 65536
@@ -4968,7 +4956,7 @@ spec:
                         type: string
                         maxLength: 1024
                     scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                       type: integer
                       minimum: 1
                       maximum: 65536
@@ -5450,7 +5438,7 @@ spec:
                         type: string
                         maxLength: 1024
                     scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                       type: integer
                       minimum: 1
                       maximum: 65536
@@ -5924,7 +5912,7 @@ spec:
                         type: string
                         maxLength: 1024
                     scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                       type: integer
                       minimum: 1
                       maximum: 65536
@@ -6247,7 +6235,7 @@ spec:
                         type: string
                         maxLength: 1024
                     scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                       type: integer
                       minimum: 1
                       maximum: 65536
@@ -6625,7 +6613,7 @@ spec:
                         type: string
                         maxLength: 1024
                     scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                       type: integer
                       minimum: 1
                       maximum: 65536
@@ -6968,7 +6956,7 @@ spec:
                         type: string
                         maxLength: 1024
                     scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                       type: integer
                       minimum: 1
                       maximum: 65536
@@ -7558,12 +7546,6 @@ spec:
                   enum:
                     - Single
                     - HA
-                securityProfile:
-                  description: Security profile that the operator applies to the components.
-                  type: string
-                  enum:
-                    - Hardened
-                    - Legacy
                 publicEndpoint:
                   description: URL of the Keystone API for clients outside the cluster.
                   type: string
@@ -7780,7 +7762,4 @@ spec:
               fieldPath: .metadata.name
             - rule: (has(self.spec.availability) && self.spec.availability == 'HA') || !(has(oldSelf.spec.availability) && oldSelf.spec.availability == 'HA') || (has(oldSelf.status) && has(oldSelf.status.availability) && oldSelf.status.availability == 'Single')
               message: availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas
-              fieldPath: .spec
-            - rule: "!has(self.spec.securityProfile) || self.spec.securityProfile != 'Hardened' || !has(self.spec.tls) || !has(self.spec.tls.enabled) || self.spec.tls.enabled || (has(oldSelf.spec.securityProfile) && oldSelf.spec.securityProfile == 'Hardened') || (has(oldSelf.status) && has(oldSelf.status.securityProfile) && oldSelf.status.securityProfile == 'Hardened')"
-              message: tls.enabled must not be false when securityProfile changes to Hardened. Operator version 0.1.0 stored false as the default. Set tls.enabled to true in the same change
               fieldPath: .spec

@@ -502,19 +502,13 @@ spec:
                         - Advertised
                         - Preferred
                         - Required
-                securityProfile:
-                  description: Set of security defaults. Hardened adds restrictions, such as a NetworkPolicy and size limits for scratch volumes. Legacy keeps the defaults of operator version 0.1.0. A control plane sets this field on its components. Defaults to Legacy.
-                  type: string
-                  enum:
-                    - Hardened
-                    - Legacy
                 scratchSizeGiB:
-                  description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20 if the security profile is Hardened, and to no limit otherwise.
+                  description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
                   type: integer
                   minimum: 1
                   maximum: 65536
                 networkPolicy:
-                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, the Hardened profile creates a policy that leaves the ports for nodes open, and the Legacy profile creates none.
+                  description: Settings of the NetworkPolicies, which allow incoming connections only from known clients. If set, the ports for nodes accept only the addresses in nodeCIDRs and the known clients. If omitted, these ports are open to all sources.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -561,9 +555,6 @@ spec:
                           message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                   required:
                     - url
-                leastPrivilege:
-                  description: Whether OpenStack services use restricted credentials. If true, each service gets its own Keystone application credential and RabbitMQ user, which can be rotated without downtime. If false, each service uses its Keystone password and the shared RabbitMQ administrator account. Defaults to false.
-                  type: boolean
                 availability:
                   description: "Tuning profile of the service: HA or Single. HA raises the CPU request of the API Pods and shortens the MariaDB and RabbitMQ timeouts for faster failover. Single does neither. If omitted, the operator uses HA when a dependency of the service, such as MariaDB, runs as a cluster."
                   type: string

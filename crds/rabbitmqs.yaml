@@ -366,14 +366,8 @@ spec:
                     required:
                       - key
                       - value
-                securityProfile:
-                  description: Set of security defaults. Hardened adds restrictions, such as a NetworkPolicy and size limits for scratch volumes. Legacy keeps the defaults of operator version 0.1.0. A control plane sets this field on its components. Defaults to Legacy.
-                  type: string
-                  enum:
-                    - Hardened
-                    - Legacy
                 networkPolicy:
-                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, the Hardened profile creates a policy that leaves the ports for nodes open, and the Legacy profile creates none.
+                  description: Settings of the NetworkPolicies, which allow incoming connections only from known clients. If set, the ports for nodes accept only the addresses in nodeCIDRs and the known clients. If omitted, these ports are open to all sources.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -387,9 +381,6 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
-                leastPrivilege:
-                  description: Whether to allow a separate RabbitMQ user for each OpenStack service, instead of one shared administrator account. If true, the RabbitMQ management API accepts only TLS (port 15671) and not plain HTTP (port 15672), because the passwords of the new users are sent through that API. Defaults to false.
-                  type: boolean
                 notifications:
                   description: If set, the broker has the virtual host `notifications`, with users for the services and for a consumer.
                   type: object
@@ -861,7 +852,7 @@ spec:
                           - Held
                         description: Progress of the claim. The work proceeds only in the phase Held.
                 dataID:
-                  description: Identifier that changes when a RabbitMQ volume is replaced. The operator then recreates the RabbitMQ users of the OpenStack services. Present only if spec.leastPrivilege is true.
+                  description: Identifier that changes when a RabbitMQ volume is replaced. The operator then recreates the RabbitMQ users of the OpenStack services.
                   type: string
                   maxLength: 64
                 replicas:

@@ -1,4 +1,4 @@
-# The reference cloud: nine services, the default Hardened security profile, a Gateway, Ceph and backups.
+# The reference cloud: nine services, a Gateway, Ceph and backups.
 # Before you apply this file, create the Secrets and replace the marked values. See docs/configure/reference-cloud.md.
 apiVersion: openstack.k8s.io/v1alpha1
 kind: OpenStackControlPlane

@@ -17,7 +17,6 @@ export interface OperatorFlags {
   readonly release?: string;
   readonly jobDeadline: number;
   readonly allowPrivileged?: true;
-  readonly legacyDefaults?: true;
   readonly imagePrefix: string;
   readonly distro: string;
   readonly allowedImages?: string[];
@@ -72,10 +71,6 @@ export const operatorFlagGroups: FlagGroups = {
     new Option(
       '--allow-privileged',
       'Allow the privileged Pods that compute and network nodes require. These Pods run only in namespaces that enforce the Pod Security level privileged.',
-    ),
-    new Option(
-      '--legacy-defaults',
-      'Use the security profile Legacy instead of Hardened for new control planes that do not specify a profile. Existing control planes keep their profile.',
     ),
   ],
   'Container images': [
@@ -141,14 +136,7 @@ export function addFlags(program: Command, flagGroups: FlagGroups): Command {
 /** The command-line flags that affect the Kubernetes objects that the operator creates. */
 export type OperatorConfigFlags = Pick<
   OperatorFlags,
-  | 'imagePrefix'
-  | 'allowedImages'
-  | 'distro'
-  | 'release'
-  | 'pullSecret'
-  | 'jobDeadline'
-  | 'allowPrivileged'
-  | 'legacyDefaults'
+  'imagePrefix' | 'allowedImages' | 'distro' | 'release' | 'pullSecret' | 'jobDeadline' | 'allowPrivileged'
 >;
 
 export function operatorConfigFromFlags(flags: OperatorConfigFlags): OperatorConfig {
@@ -161,7 +149,6 @@ export function operatorConfigFromFlags(flags: OperatorConfigFlags): OperatorCon
     pullSecret,
     jobDeadlineSeconds: jobDeadline,
     allowPrivileged,
-    ...(flags.legacyDefaults && { legacyDefaults: true }),
   };
 }
 

@@ -46,7 +46,6 @@ const sharedFlags = new Set<string>([
   'release',
   'jobDeadline',
   'allowPrivileged',
-  'legacyDefaults',
   'imagePrefix',
   'distro',
   'allowedImages',

@@ -1,11 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import {
-  shippedSettings,
-  createReadyCluster,
-  createTestCluster,
-  isReady,
-  type TestCluster,
-} from '../../test/support/test-cluster.ts';
+import { createReadyCluster, createTestCluster, isReady, type TestCluster } from '../../test/support/test-cluster.ts';
 import { startTestWebServer, type TestWebServer } from '../../test/support/web-server.ts';
 import { DEMO_DELAYS } from '../sandbox/nodes/delays.ts';
 import { loopbackAuthenticator } from '../web/access/access.ts';
@@ -91,7 +85,7 @@ it('rotates a password', () =>
 
 it('makes the sample control plane Ready within 12 simulated seconds, which leaves time for the operator to start', async () => {
   const demo = await createTestCluster({ delays: DEMO_DELAYS });
-  await demo.start({ settings: shippedSettings });
+  await demo.start();
   await demo.apply('OpenStackControlPlane', 'cloud', sampleSpec);
   expect(await demo.clock.advanceUntil(() => isReady(demo.cr('OpenStackControlPlane', 'cloud')), 12_000)).toBe(true);
   demo.world.stop();

@@ -4,7 +4,7 @@ import type { IconName } from '../web/pages/icon-shapes.ts';
 import { Annotation } from '../machines/openstack/operator.ts';
 
 /** The fields of an OpenStackControlPlane that the scenarios read. */
-export type ControlPlane = StoredResource<{ tls: { enabled?: boolean } }, { securityProfile: string }>;
+export type ControlPlane = StoredResource<{ tls: { enabled?: boolean } }>;
 
 export interface Scenario {
   readonly id: string;
@@ -65,13 +65,10 @@ export function listFaultScenarios({ metadata: { name } }: ControlPlane): FaultS
 }
 
 /** Returns the changes that the playground offers for a control plane. `requestId` makes a rotation request unique. */
-export function listChangeScenarios(
-  { metadata: { name }, spec, status }: ControlPlane,
-  requestId: string,
-): ChangeScenario[] {
+export function listChangeScenarios({ metadata: { name }, spec }: ControlPlane, requestId: string): ChangeScenario[] {
   const release = spec?.release ?? defaultRelease;
   const [next] = allowedUpgradeTargets(release);
-  const hasTls = spec?.tls?.enabled ?? status?.securityProfile === 'Hardened';
+  const hasTls = spec?.tls?.enabled !== false;
   const rotate = (credential: string) => ({
     metadata: { annotations: { [Annotation.rotate]: `${credential}=${requestId}` } },
   });

@@ -18,12 +18,10 @@ const minimal = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 const profiles = [
   { profile: 'the minimal spec', spec: minimal },
   {
-    profile: 'HA, TLS, least privilege, network policies and public endpoints',
+    profile: 'HA, closed node ports and public endpoints',
     spec: {
       ...minimal,
       availability: 'HA',
-      tls: { enabled: true },
-      leastPrivilege: true,
       networkPolicy: {},
       endpoints: {
         public: {

@@ -14,7 +14,7 @@ import { specRelease } from '../machines/openstack/upgrade/releases.ts';
 
 const controlPlane = 'OpenStackControlPlane';
 const basic = { ovnNetwork: {}, nova: { virtType: 'fake' }, deletionPolicy: 'Delete' };
-const secure = { ...basic, availability: 'HA', tls: { enabled: true }, leastPrivilege: true };
+const highlyAvailable = { ...basic, availability: 'HA' };
 const children = [
   'MariaDB',
   'RabbitMQ',
@@ -76,7 +76,7 @@ function setPaused(cloud: TestCluster, isPaused: boolean) {
 describe('a deleted child of a control plane with deletionPolicy Delete', () => {
   it.each([
     ...children.map((kind) => ({ kind, propagation: 'Background' as const, profile: 'default', spec: basic })),
-    ...children.map((kind) => ({ kind, propagation: 'Background' as const, profile: 'HA and TLS', spec: secure })),
+    ...children.map((kind) => ({ kind, propagation: 'Background' as const, profile: 'HA', spec: highlyAvailable })),
     { kind: 'Glance', propagation: 'Orphan' as const, profile: 'default', spec: basic },
   ])('$kind is recreated without a new Pod or Job ($propagation, $profile)', async ({ kind, propagation, spec }) => {
     const { cloud, created } = await start(spec);
@@ -98,7 +98,7 @@ describe('a deleted child of a control plane with deletionPolicy Delete', () => 
   it.each(['MariaDB', 'OVNNetwork', 'Keystone', 'Neutron'])(
     'restarts no dependent Pod while %s is absent',
     async (kind) => {
-      const { cloud, created } = await start(secure);
+      const { cloud, created } = await start(highlyAvailable);
       await setPaused(cloud, true);
       await cloud.admin.delete(cloud.typeOf(kind), { namespace, name: nameOf(kind) });
       await waitFor(cloud, () => cloud.cr(kind, nameOf(kind)) === undefined && !isReady(cloud.cr('Nova', 'c-nova')));

@@ -3,21 +3,14 @@ import { join } from 'node:path';
 import { parse as parseYaml } from 'yaml';
 import { memoizeByIdentity } from '../../src/kube/memoize.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { mergeSpecs, type ModelKind } from '../../src/testing/model/specs.ts';
+import type { ModelKind } from '../../src/testing/model/specs.ts';
 import { cephKeySecrets } from '../support/ceph.ts';
 import { clusteredSpecByKind } from '../support/clustered-specs.ts';
-
-/** Extra spec fields that make a kind store data, so that the effect of the deletion policy is observable. */
-const statefulSpecs: Readonly<Record<string, object>> = {
-  Memcached: { securityProfile: 'Hardened' },
-  // The profile changes only the components, and Legacy deploys them with fewer Jobs.
-  OpenStackControlPlane: { securityProfile: 'Legacy', tls: { enabled: true } },
-};
 
 /** Returns the kind with the spec of its sample, or its minimal spec if it has no sample, as the fixture. */
 export const withFixture = memoizeByIdentity((kind: KindDefinition): ModelKind => {
   const { kind: name, minimalSpec = {} } = kind.declaration;
-  const spec = mergeSpecs(readSampleSpec(name) ?? minimalSpec, statefulSpecs[name] ?? {});
+  const spec = readSampleSpec(name) ?? minimalSpec;
   return { ...kind, fixture: { spec, secrets: 'ceph' in minimalSpec ? cephKeySecrets : [] } };
 });
 

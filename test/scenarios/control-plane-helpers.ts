@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../src/kube/object.ts';
 import { ScenarioContext } from './harness.ts';
 
-export const minimalControlPlaneSpec = { securityProfile: 'Legacy', ovnNetwork: {}, nova: { virtType: 'fake' } };
+export const minimalControlPlaneSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 
 /**
  * The custom resources that the control plane `cloud` creates, grouped by deployment phase. Each phase starts when the

@@ -60,7 +60,6 @@ describe('a highly available cloud with all services', () => {
     await cluster.apply(kind, 'cloud', {
       ...spec,
       availability: 'HA',
-      securityProfile: 'Hardened',
       keystone: { lockoutPolicy: {} },
     });
     const isDeployed = await cluster.clock.advanceUntil(() => isReady(cluster.cr(kind, 'cloud')), 1_200_000);

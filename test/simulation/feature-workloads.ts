@@ -12,14 +12,12 @@ import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /** The first values form the combination that the gate runs. */
 export const features = {
-  /** `enable` adds the features to a running minimal control plane. The other operations deploy them first. */
+  /** `enable` adds the features to a minimal control plane without TLS. The other operations deploy them first. */
   operation: ['deploy', 'enable', 'upgrade', 'delete'],
   exposure: ['gateway', 'ingress', 'service', false],
   cinder: ['cinder-backup', 'cinder', false],
   ha: [false, true],
-  hardened: [true, false],
   tls: [true, false],
-  leastPrivilege: [true, false],
   networkPolicy: [true, false],
   glanceOnCeph: [true, false],
   barbican: [true, false],
@@ -50,19 +48,12 @@ const buildBaseSpec = ({ glanceOnCeph }: Features) => ({
   ...(glanceOnCeph && { glance: { rbd: {} } }),
 });
 
-/** Sets only the fields that differ from the defaults of the profile. */
-const buildSecuritySpec = ({ hardened, tls, leastPrivilege }: Features) => ({
-  ...(hardened && { securityProfile: 'Hardened' }),
-  ...(tls !== hardened && { tls: { enabled: tls } }),
-  ...(leastPrivilege !== hardened && { leastPrivilege }),
-});
-
 function buildSpec(row: Features): object {
   const { exposure } = row;
   return {
     ...buildBaseSpec(row),
     availability: row.ha ? 'HA' : 'Single',
-    ...buildSecuritySpec(row),
+    tls: { enabled: row.tls },
     ...(exposure && { endpoints: { public: { domains: ['example.org'], [exposure]: exposureMethods[exposure] } } }),
     ...(row.cinder && { cinder: row.cinder === 'cinder' ? {} : { backup: {} } }),
     ...(row.networkPolicy && { networkPolicy: {} }),
@@ -131,25 +122,24 @@ function checkService(ctx: ScenarioContext, row: Features, kind: string, release
     contains(getPath(status, 'publicEndpoint'), `${service}.example.org`),
     row.exposure !== false,
   );
-  const hasPolicies = row.networkPolicy || row.hardened;
-  check('NetworkPolicy', ctx.find(Builtin.NetworkPolicy, name) !== undefined, hasPolicies);
+  check('NetworkPolicy', ctx.find(Builtin.NetworkPolicy, name) !== undefined);
   for (const { metadata, spec } of ctx.list(Builtin.Deployment))
     if (metadata.name.startsWith(name)) check(`release ${release} in ${metadata.name}`, contains(spec, `:${release}-`));
 
   const isAdmittedBy = (server: string) => contains(ctx.find(Builtin.NetworkPolicy, `cloud-${server}`), `"${service}"`);
-  check('MariaDB ingress rule', isAdmittedBy('mariadb'), hasPolicies && kind !== 'Horizon');
+  check('MariaDB ingress rule', isAdmittedBy('mariadb'), kind !== 'Horizon');
   check(
     'RabbitMQ ingress rule',
     isAdmittedBy('rabbitmq'),
-    hasPolicies && /Cinder|Designate|Heat|Neutron|Nova/.test(kind),
+    /Cinder|Designate|Heat|Neutron|Nova/.test(kind),
   );
   if (['Horizon', 'Keystone'].includes(kind)) return;
   const config = decodeSecretValue(
     ctx.find(Builtin.Secret, `${name}-config`),
     kind === 'Glance' ? 'glance-api.conf' : `${service}.conf`,
   );
-  check('application credential', contains(config, 'v3applicationcredential'), row.leastPrivilege);
-  check('service password', contains(config, 'project_name = service'), !row.leastPrivilege);
+  check('application credential', contains(config, 'v3applicationcredential'));
+  check('service password', contains(config, 'project_name = service'), false);
 }
 
 /** Checks that each Cinder worker has its own image, and that only the scheduler ever runs two Pods. */
@@ -174,9 +164,8 @@ function buildWorkload(row: Features): SimulationWorkload {
       for (const type of [HTTPRoute, BackendTLSPolicy]) await installStubCrd({ admin: ctx.userClient }, type);
       await createCephKeySecrets(ctx.userClient, 'cloud');
       await createIdentitySecret(ctx.userClient, 'cloud');
-      // Validation rejects a change to the Hardened profile without TLS, so such a cloud starts with that profile.
       if (row.operation === 'enable')
-        await deploy(ctx, { ...buildBaseSpec(row), ...(row.hardened && !row.tls && buildSecuritySpec(row)) });
+        await deploy(ctx, { ...buildBaseSpec(row), tls: { enabled: false } });
       if (row.operation === 'upgrade') await deploy(ctx, buildSpec(row));
     },
     run: async (ctx) => {

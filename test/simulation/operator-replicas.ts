@@ -147,7 +147,7 @@ export class OperatorReplicas {
       clock: operatorClock,
       random,
       kinds: injection.kinds?.(kinds) ?? kinds,
-      settings: { ...defaultOperatorConfig, legacyDefaults: true },
+      settings: defaultOperatorConfig,
       identity: process.identity,
       ownNamespace: namespace,
       log,

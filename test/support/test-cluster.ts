@@ -24,23 +24,8 @@ export { cachedCrdFor, conditionOf, isReady, namespace, silentLogger, type TestC
 await loadX509();
 
 /** Creates a simulated cluster that has the OpenStack kinds by default. No operator is running in it: call `start`. */
-export async function createTestCluster(options: Partial<TestClusterOptions> = {}): Promise<TestCluster> {
-  return withLegacyDefaults(await createCluster({ kinds: allKinds, ...options }));
-}
-
-/** The settings of an operator without flags. New control planes get the Hardened profile. */
-export const shippedSettings: OperatorConfig = { ...defaultOperatorConfig, legacyDefaults: false };
-
-/**
- * Starts operators with `--legacy-defaults`, so that a test pays only for the security features that it enables. For
- * the Hardened profile, set `spec.securityProfile` or pass `shippedSettings`.
- */
-function withLegacyDefaults(cluster: TestCluster): TestCluster {
-  return {
-    ...cluster,
-    start: ({ settings = defaultOperatorConfig, ...options } = {}) =>
-      cluster.start({ ...options, settings: { legacyDefaults: true, ...settings } }),
-  };
+export function createTestCluster(options: Partial<TestClusterOptions> = {}): Promise<TestCluster> {
+  return createCluster({ kinds: allKinds, ...options });
 }
 
 /** A custom resource to apply. */
@@ -101,7 +86,7 @@ export async function createReadyCluster(
   const random = seededRandom(2);
   const world = startSimulatedCluster({ clock, random, ...options });
   world.restore(snapshot);
-  return withLegacyDefaults(wrapSandbox(world, clock, random, allKinds));
+  return wrapSandbox(world, clock, random, allKinds);
 }
 
 async function bringUp(resources: readonly ResourceManifest[], options: ReadyClusterOptions) {

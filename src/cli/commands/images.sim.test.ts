@@ -7,13 +7,7 @@ import { backupSpec, confirmRestore, createBackupObjects } from '../../../test/s
 import { createCephKeySecrets } from '../../../test/support/ceph.ts';
 import { createTestCli } from '../../../test/support/cli.ts';
 import { createIdentitySecret, testProvider } from '../../../test/support/identity.ts';
-import {
-  conditionOf,
-  createTestCluster,
-  isReady,
-  namespace,
-  shippedSettings,
-} from '../../../test/support/test-cluster.ts';
+import { conditionOf, createTestCluster, isReady, namespace } from '../../../test/support/test-cluster.ts';
 import { isGate } from '../../../test/support/tier.ts';
 import { Builtin, ofType } from '../../kube/object.ts';
 import { runCli } from '../run.ts';
@@ -92,7 +86,7 @@ it.skipIf(isGate)(
     await createCephKeySecrets(admin, namespace);
     await createIdentitySecret(admin, namespace);
     await createBackupObjects(admin);
-    const operator = await cluster.start({ settings: { ...shippedSettings, allowPrivileged: true } });
+    const operator = await cluster.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
     onTestFinished(() => {
       operator.kill();
       world.stop();

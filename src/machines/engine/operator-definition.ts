@@ -18,8 +18,6 @@ export interface OperatorConfig {
   readonly jobDeadlineSeconds: number;
   /** True if privileged node agents may run. The namespace must also allow them. */
   readonly allowPrivileged: boolean;
-  /** True if new custom resources get the same defaults as those that an earlier operator version created. */
-  readonly legacyDefaults?: boolean;
 }
 
 /** The input of `defineOperator`. */

@@ -28,6 +28,8 @@ export interface CachedSecret extends KubeObject, Pick<Secret, 'type' | 'immutab
    * key name, it must be a Fernet key.
    */
   invalidKeys?: readonly string[];
+  /** The TCP ports of the hosts in the key `transport_url`. No other part of the URL is cached. */
+  transportPorts?: readonly number[];
   certificates?: SecretCertificates;
   /** Maps each key of an operator-managed Secret to the IDs (`certificateID`) of the certificates under that key. */
   certificateIDs?: Readonly<Record<string, readonly string[]>>;

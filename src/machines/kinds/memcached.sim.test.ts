@@ -1,14 +1,7 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { expect, it, onTestFinished } from 'vitest';
-import {
-  conditionOf,
-  createReadyCluster,
-  isReady,
-  namespace,
-  type ResourceManifest,
-} from '../../../test/support/test-cluster.ts';
+import { createReadyCluster, isReady, namespace, type ResourceManifest } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
-import { Annotation } from '../openstack/operator.ts';
 import { dayMs } from '../tls/lifetime.ts';
 
 async function start(manifests: readonly ResourceManifest[], downtimeMs = 0) {
@@ -42,15 +35,15 @@ async function start(manifests: readonly ResourceManifest[], downtimeMs = 0) {
   };
 }
 
-const stack = (securityProfile: string): ResourceManifest[] => [
+const stack: ResourceManifest[] = [
   ['MariaDB', 'mariadb'],
-  ['Memcached', 'memcached', { securityProfile }],
+  ['Memcached', 'memcached'],
   ['Keystone', 'keystone', { release: '2025.1' }],
   ['Placement', 'placement'],
 ];
 
 it("copies the key of Keystone's cache only to Keystone, and the other key only to the other services", async () => {
-  const { world, read } = await start(stack('Hardened'));
+  const { world, read } = await start(stack);
   const holdersOf = (secret: string) =>
     world.api.store
       .list(Builtin.Secret, namespace)
@@ -64,57 +57,33 @@ it("copies the key of Keystone's cache only to Keystone, and the other key only 
 });
 
 it('admits only Keystone to its server, even without spec.networkPolicy', async () => {
-  const { get } = await start(stack('Hardened'));
+  const { get } = await start(stack);
   const { ingress } = get(Builtin.NetworkPolicy, 'memcached')!['spec'] as { ingress: { ports?: { port: number }[] }[] };
   expect(ingress.filter(({ ports }) => ports?.some(({ port }) => port === 11213))).toMatchObject([
     { from: [{ podSelector: { matchExpressions: [{ operator: 'In', values: ['keystone'] }] } }] },
   ]);
 });
 
-it('keeps the plain port open until all Keystone Pods have a certificate', async () => {
-  const cloud = await start(stack('Legacy'));
-  const pause = (value: string | null) =>
-    cloud.admin.mergePatch(
-      cloud.typeOf('Keystone'),
-      { namespace, name: 'keystone' },
-      { metadata: { annotations: { [Annotation.paused]: value } } },
-    );
-  const authenticated = () => conditionOf(cloud.cr('Memcached', 'memcached'), 'ClientsAuthenticated')?.status;
-  await pause('true');
-  await cloud.apply('Memcached', 'memcached', { securityProfile: 'Hardened' });
-  await cloud.waitFor(() => cloud.isReplaced('placement-api') && cloud.isReplaced('memcached'));
-  expect([cloud.ports(), authenticated()]).toEqual(['11212 11213 11211', 'False']);
-
-  await pause(null);
-  await cloud.waitFor(() => authenticated() === undefined);
-  expect(cloud.isReplaced('keystone-api')).toBe(true);
-  await cloud.waitFor(() => cloud.ports() === '11212 11213' && cloud.areReady());
-
-  await cloud.apply('Memcached', 'memcached', { securityProfile: 'Legacy' });
-  await cloud.waitFor(() => cloud.ports() === '11211' && cloud.areReady());
-  expect(cloud.read('keystone-config', 'keystone.conf')).toContain('.svc:11211');
-});
-
 it('renews the certificates in the servers and in their clients', async () => {
-  const cloud = await start(stack('Hardened'), 61 * dayMs);
+  const cloud = await start(stack, 61 * dayMs);
   await cloud.waitFor(() => ['memcached', 'keystone-api', 'placement-api'].every(cloud.isReplaced) && cloud.areReady());
   expect(cloud.read('keystone-config', 'memcached-tls.key')).not.toBe(cloud.initialKey);
   expect(cloud.ports()).toBe('11212 11213');
 });
 
 it('keeps the cache and its client settings during an upgrade from 2025.1', async () => {
-  const cloud = await start(stack('Hardened'));
+  const cloud = await start(stack);
   const config = cloud.read('keystone-config', 'keystone.conf');
   await cloud.apply('Keystone', 'keystone', { release: '2025.2' });
   await cloud.waitFor(() => cloud.isReplaced('keystone-api') && cloud.areReady());
   expect([cloud.isReplaced('memcached'), cloud.read('keystone-config', 'keystone.conf')]).toEqual([false, config]);
 });
 
-it('does not fall back to the plain port when a certificate is deleted', async () => {
-  const cloud = await start(stack('Hardened'));
+it('keeps the certificate of a client until a deleted one is reissued', async () => {
+  const cloud = await start(stack);
   await cloud.admin.delete(Builtin.Secret, { namespace, name: 'memcached-identity-tls' });
   await cloud.waitFor(() => {
-    expect(cloud.ports() + cloud.read('keystone-config', 'keystone.conf')).not.toContain('11211');
+    expect(cloud.read('keystone-config', 'memcached-tls.crt')).toContain('BEGIN CERTIFICATE');
     return cloud.isReplaced('keystone-api') && cloud.areReady();
   });
 });

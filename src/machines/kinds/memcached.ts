@@ -1,10 +1,8 @@
 import * as z from 'zod';
 import { imagePinsField } from '../openstack/pods/image-tags.ts';
 import { Builtin } from '../../kube/object.ts';
-import { Label } from '../engine/annotations.ts';
-import { shortKeyID } from '../engine/certificates.ts';
-import { defineKind, type ConditionInput } from '../engine/kind.ts';
-import { cachedPerContext, managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { defineKind } from '../engine/kind.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import { secretDigest } from '../resources/data/secret.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../resources/network/network-policy.ts';
 import {
@@ -25,10 +23,7 @@ import {
 } from '../openstack/config/spec-fields.ts';
 import { imageFor } from '../openstack/pods/images.ts';
 import { openStackOperator } from '../openstack/operator.ts';
-import { isHardened, securityProfileField } from '../resources/security-profile.ts';
-import { cacheServers, memcachedHosts, memcachedSuffix, plainCachePort } from '../openstack/service/cache.ts';
-import { findPodByCertificates } from '../tls/ca-rollover.ts';
-import { getCachedSecret } from '../tls/candidate-certificate.ts';
+import { cacheServers, memcachedHosts, memcachedSuffix } from '../openstack/service/cache.ts';
 import { certificateWithDedicatedCA } from '../tls/internal-certificate.ts';
 import { optionalResource, optionalWorkload } from '../resources/optional-resource.ts';
 import { type ManagedResource, unneeded } from '../engine/managed-resource.ts';
@@ -49,9 +44,6 @@ const spec = z.strictObject({
   release: releaseField,
   ...schedulingFields,
   ...serviceMetadataFields,
-  securityProfile: securityProfileField.describe(
-    'Set of security defaults. With Hardened, Memcached requires client certificates, runs a dedicated server for Keystone and has a NetworkPolicy. With Legacy, it accepts any client. A change restarts the services that use it. Defaults to Legacy.',
-  ),
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
 });
@@ -59,19 +51,14 @@ const spec = z.strictObject({
 type Spec = z.output<typeof spec>;
 type Scope = RenderContext<Spec>;
 
-const certificateOptions = {
-  usage: 'peer',
-  isUnused: (cr: Spec) => !isHardened(cr),
-} as const;
-
 const certificates = [
   certificateWithDedicatedCA<Spec>({
-    ...certificateOptions,
+    usage: 'peer',
     id: cacheServers.services.certificate,
     dnsNames: ({ name, namespace, cr }) => memcachedHosts(name, namespace, cr.spec.replicas),
   }),
   certificateWithDedicatedCA<Spec>({
-    ...certificateOptions,
+    usage: 'peer',
     id: cacheServers.keystone.certificate,
     qualifier: 'Identity',
     dnsNames: ({ name, namespace }) => memcachedHosts(name, namespace, 1),
@@ -94,11 +81,10 @@ export const memcached = defineKind(
     version: 1,
     scaleTarget: 'server',
     allowFrom: {
-      dependents: [plainCachePort, cacheServers.services.port],
+      dependents: [cacheServers.services.port],
       otherKinds: { Keystone: [cacheServers.keystone.port] },
     },
     workflows: certificates.map(({ caRollover }) => caRollover),
-    conditions: plainPortConditions,
     status: (scope) => ({ replicas: countPods(scope) }),
     steps: {
       Deployed: {
@@ -139,7 +125,7 @@ export const memcached = defineKind(
 function additionalServer(index: number): ManagedResource<Spec>[] {
   const id = memcachedSuffix(index);
   const isEnabled = (cr: Spec): boolean => index < cr.replicas;
-  const container = (scope: Scope) => serverContainers(scope)[0];
+  const container = (scope: Scope) => serverContainer(scope, 'services');
   const service = serviceResource<Spec>({
     id: `${id}-service`,
     suffix: id,
@@ -180,7 +166,6 @@ function countPods(scope: Scope): number {
 }
 
 function checkCertificatesExist(scope: Scope) {
-  if (!isHardened(scope.cr.spec)) return undefined;
   const name = Object.values(cacheServers)
     .map(({ certificate }) => managedResourceName(scope, certificate))
     .find((secret) => secretDigest(scope, { secret, key: 'tls.crt' }) === undefined);
@@ -189,68 +174,27 @@ function checkCertificatesExist(scope: Scope) {
   return { unknown: { reason: 'Waiting', message, involvedObject: { kind: 'Secret', name } } } as const;
 }
 
-/**
- * Returns a Keystone Pod for which the plain port must stay open during the switch to TLS. All Keystone Pods must share
- * one cache, or a token that one of them revokes stays valid in the others. A closed port never reopens. Closing it
- * restarts Memcached, which discards everything that unauthenticated clients wrote.
- */
-const findPlainClient = cachedPerContext((scope: Scope) => {
-  if (!isHardened(scope.cr.spec)) return undefined;
-  const live = scope.lookup.get(Builtin.Deployment, { namespace: scope.namespace, name: scope.name });
-  const livePorts = live?.spec?.template.spec?.containers.flatMap(({ ports = [] }) => ports) ?? [];
-  if (!livePorts.some(({ containerPort }) => containerPort === plainCachePort)) return undefined;
-  const secret = getCachedSecret(scope, managedResourceName(scope, cacheServers.keystone.certificate));
-  const caIDs = secret?.certificates?.caCertificates.map(({ subjectKeyID }) => shortKeyID(subjectKeyID)) ?? [];
-  const keystones = scope.dependents().filter(({ kind }) => kind === 'Keystone');
-  return findPodByCertificates(
-    scope,
-    ({ leaves }, { metadata: { labels = {} } }) =>
-      labels[Label.name] === 'keystone' &&
-      labels[Label.component] === 'api' &&
-      keystones.some(({ metadata }) => metadata.name === labels[Label.instance]) &&
-      !leaves.some(({ issuerID }) => caIDs.includes(issuerID)),
-  );
-});
-
-/** Reports an open plain port. It also polls, because the Pods of Keystone do not trigger a reconcile. */
-function plainPortConditions(scope: Scope): ConditionInput[] {
-  const pod = findPlainClient(scope);
-  if (pod === undefined) return [];
-  const message = `Memcached/${scope.name} also accepts clients without a certificate until Pod/${pod.metadata.name} is replaced`;
-  return [{ type: 'ClientsAuthenticated', status: 'False', reason: 'Waiting', message, requeueAt: scope.now + 5000 }];
+function serverContainers(scope: Scope): [ContainerOptions, ContainerOptions] {
+  return [serverContainer(scope, 'services'), serverContainer(scope, 'keystone')];
 }
 
-function serverContainers(scope: Scope): [ContainerOptions, ...ContainerOptions[]] {
-  if (!isHardened(scope.cr.spec)) return [serverContainer(scope, 'memcached', plainCachePort)];
-  const [services, keystone] = [tlsServerContainer(scope, 'services'), tlsServerContainer(scope, 'keystone')];
-  if (findPlainClient(scope) === undefined) return [services, keystone];
-  const command = [...keystone.command, '-l', `notls:0.0.0.0:${plainCachePort}`];
-  return [services, { ...keystone, command, ports: { ...keystone.ports, memcached: plainCachePort } }];
-}
-
-function tlsServerContainer(scope: Scope, server: keyof typeof cacheServers): ContainerOptions {
+function serverContainer(scope: Scope, server: keyof typeof cacheServers): ContainerOptions {
   const { port, certificate } = cacheServers[server];
-  const base = serverContainer(scope, server === 'services' ? 'memcached' : `memcached-${server}`, port);
   const path = '/etc/memcached';
   // Mode 2 rejects a client that has no certificate from the CA.
   const options = `ssl_chain_cert=${path}/tls.crt,ssl_key=${path}/tls.key,ssl_ca_cert=${path}/ca.crt,ssl_verify_mode=2`;
+  // With `-v`, Memcached would log each probe as a failed handshake.
+  const command = ['memcached', '-l', '0.0.0.0', '-p', String(port), '-c', '5000', '-U', '0', '-m', '256'];
   return {
-    ...base,
-    // With `-v`, Memcached would log each probe as a failed handshake.
-    command: [...base.command.filter((argument) => argument !== '-v'), '--enable-ssl', '-o', options],
-    ports: { [server]: port },
-    mounts: [...base.mounts, { path, secret: managedResourceName(scope, certificate) }],
-  };
-}
-
-function serverContainer(scope: Scope, name: string, port: number): ContainerOptions {
-  return {
-    name,
+    name: server === 'services' ? 'memcached' : `memcached-${server}`,
     image: imageFor(scope, 'memcached'),
     user: 42457,
-    command: ['memcached', '-v', '-l', '0.0.0.0', '-p', String(port), '-c', '5000', '-U', '0', '-m', '256'],
-    ports: { memcached: port },
-    mounts: [{ path: '/tmp', empty: true }],
+    command: [...command, '--enable-ssl', '-o', options],
+    ports: { [server]: port },
+    mounts: [
+      { path: '/tmp', empty: true },
+      { path, secret: managedResourceName(scope, certificate) },
+    ],
     readiness: { tcpSocket: { port }, periodSeconds: 2, timeoutSeconds: 2 },
     liveness: { tcpSocket: { port }, periodSeconds: 10, failureThreshold: 3, timeoutSeconds: 5 },
     requests: minimalResourceRequests,

@@ -12,8 +12,6 @@ import { ShellScriptRunner } from '../../../test/support/shell.ts';
 import { Builtin, HTTPRoute, type KubeObject } from '../../kube/object.ts';
 import type { SecretCertificates, ParsedCertificate } from '../engine/certificates.ts';
 import type { ManagedResource } from '../engine/managed-resource.ts';
-import { rabbitmq } from '../kinds/rabbitmq/index.ts';
-import { rabbitmqUserCredential } from '../openstack/credentials/rabbitmq-user.ts';
 import { serverSideAppliedResource } from './applied-resource.ts';
 import { observeSkippedCleanup } from '../openstack/service/cleanup.ts';
 import { configSecret } from '../openstack/config/config-secret.ts';
@@ -255,18 +253,5 @@ describe('public endpoint', () => {
     'Ingress without an address': () => check(buildLiveObject(Builtin.Ingress, 'c-nova', { spec: {} })),
     'load balancer without an address': () =>
       check(buildLiveObject(Builtin.Service, 'c-nova', { spec: { type: 'LoadBalancer' } })),
-  });
-});
-
-describe('least privilege', () => {
-  snapshotMessages({
-    'broker without per-service users': () => {
-      const peer = () => ({
-        kind: 'RabbitMQ',
-        name: 'rabbitmq',
-        object: buildLiveObject(rabbitmq.type, 'rabbitmq', { spec: {} }),
-      });
-      return rabbitmqUserCredential({}).blocker?.({ ...scope(), dependency: peer })?.message;
-    },
   });
 });

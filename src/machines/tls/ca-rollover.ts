@@ -171,7 +171,7 @@ const terminationMarginMs = 60_000;
  * The search skips exited Pods, Pods stuck terminating and Pods on unreachable nodes, so that they cannot block a CA
  * rollover.
  */
-export function findPodByCertificates<Spec>(
+function findPodByCertificates<Spec>(
   { operator, lookup, now }: RenderContext<Spec>,
   matches: (certificates: ReturnType<typeof certificatesOfPod>, pod: CachedPod) => boolean,
 ): KubeObject | undefined {

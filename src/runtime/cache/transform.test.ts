@@ -22,6 +22,16 @@ describe('cacheTransform', () => {
     expect(Object.keys(cached)).toEqual(['apiVersion', 'kind', 'metadata', 'unreadBytes']);
   });
 
+  it.each([
+    ['rabbit://u:1234@a:5673,u:1234@b:5673,u:p@c:30000/v@h:1?x=y', [5673, 30_000]],
+    ['rabbit://u:1234/5@a:5673/', undefined],
+    ['rabbit://u:p@ss:1234,word@a:5673/', undefined],
+    ['rabbit://u:p@a:70000/', undefined],
+  ])('keeps only the valid ports of the transport URL %s', (url, ports) => {
+    const secret = buildObject(Builtin.Secret, 's', { data: { transport_url: btoa(url) } });
+    expect((transform(Builtin.Secret)(secret) as CachedSecret).transportPorts).toEqual(ports);
+  });
+
   it('replaces the data of a Secret with one digest per key', () => {
     const lastApplied = JSON.stringify({ data: { password: value } });
     const secret = buildObject(Builtin.Secret, 's', {

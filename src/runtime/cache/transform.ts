@@ -230,12 +230,24 @@ function trimSecret(
       keys.flatMap((key) => (data[key] === undefined ? [] : [[key, digestOf(data[key])] as const])),
     ),
     ...(invalidKeys.length === 0 ? {} : { invalidKeys }),
+    ...parseTransportPorts(data['transport_url']),
     ...omitUndefined(
       isManaged ? parseManagedCertificates(operator, data, keys, metadata) : parseUserCertificates(data),
     ),
     ...omitUndefined({ externallyModifiedAt: externalWriteTime?.slice(0, 32) }),
     ...(isManaged && hasRestoredCheckpoint(operator, secret) ? { hasRestoredCheckpoint: true } : {}),
   };
+}
+
+const maxTransportPorts = 16;
+
+/** Returns the ports of a base64-encoded URL of the form `scheme://user:password@host:port,…/path`. */
+function parseTransportPorts(value: string | undefined): Pick<CachedSecret, 'transportPorts'> {
+  if (value === undefined) return {};
+  const [, hosts = ''] = /^\w+:\/\/([^/?]*)/.exec(Buffer.from(value, 'base64').toString()) ?? [];
+  const ports = hosts.split(',').map((host) => Number(/^[^@]*@[\w.-]+:(\d+)$/.exec(host)?.[1]));
+  if (!ports.every((port) => port >= 1 && port <= 65_535)) return {};
+  return { transportPorts: [...new Set(ports)].slice(0, maxTransportPorts) };
 }
 
 type CachedCertificates = { readonly [Key in 'certificates' | 'certificateIDs']?: CachedSecret[Key] | undefined };

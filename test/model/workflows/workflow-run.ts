@@ -317,7 +317,7 @@ export class WorkflowRun implements ScenarioCluster {
       clock: process.clock,
       random: seededRandom((this.now() % 2 ** 31) + 1),
       kinds,
-      settings: { ...defaultOperatorConfig, legacyDefaults: true, ...settings },
+      settings: { ...defaultOperatorConfig, ...settings },
       identity: process.identity,
       ownNamespace: 'operator',
       log: silentLogger,

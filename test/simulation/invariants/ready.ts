@@ -221,8 +221,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
     );
 
   function isJobRequired(id: string, cr: KubeObject): boolean {
-    if (id.startsWith('node-user-')) return getPath(cr, 'spec', 'securityProfile') === 'Hardened';
-    if (/-(grant|revoke)$/.test(id)) return getPath(cr, 'spec', 'leastPrivilege') === true;
+    if (id.startsWith('broker-user-')) return getPath(cr, 'spec', 'messageQueue', 'secretName') === undefined;
     if (id === 'notifications-setup') return getPath(cr, 'spec', 'notifications') !== undefined;
     // The object store has its own condition, which does not affect Ready (ADR 81).
     if (id === 'object-store') return false;

@@ -31,6 +31,9 @@ describe('OpenStackBackup', () => {
     expect(backup()?.status?.['backupID']).toMatch(/^b-\w{8}$/);
     expect(backup()?.status).toMatchObject({ release: '2025.2', sizeBytes: 250_000 });
     expect(job('b-prune')).toBeDefined();
+    // A size limit would evict the Pods of a large backup.
+    for (const name of ['b-upload', 'b-verify'])
+      expect(job(name)?.spec?.template.spec?.volumes?.flatMap(({ emptyDir }) => emptyDir ?? [])).toEqual([{}]);
   });
 
   it('does not run again when it is exported from version 0.1.0 and imported', async () => {

@@ -91,7 +91,7 @@ export function databaseContainer(
     servers: [serviceAddress(scope, componentName(scope, 'mariadb'), 3306)],
     env: { WORK: workDirectory, ...env },
     mounts: [
-      { path: workDirectory, empty: true },
+      { path: workDirectory, empty: true, hasNoSizeLimit: true },
       ...['admin.cnf', 'ca.crt'].map((file) => ({ path: `/etc/database/${file}`, secret, file })),
       ...mounts,
     ],

@@ -190,7 +190,7 @@ describe('the Jobs after a restore', () => {
   const always = ['c-glance-audit', 'c-neutron-ovn-sync'];
 
   it('repeat only the runs that the backup lacks, also after an earlier restore', async () => {
-    const cloud = await startCloud({ leastPrivilege: true });
+    const cloud = await startCloud();
     await backUp(cloud, 'old');
     await rotate(cloud, 'Glance', 'app-credential');
     await rotate(cloud, 'Keystone', 'db-password');
@@ -202,10 +202,10 @@ describe('the Jobs after a restore', () => {
     expect(await restore(cloud, 'r3', { backupRef: 'old' })).toEqual([...credential, ...always, ...own('r3')]);
   });
 
-  it.skipIf(isGate)('recreate the HTTPS endpoints and the node user of a cloud that was hardened since', async () => {
-    const cloud = await startCloud();
+  it.skipIf(isGate)('recreate the HTTPS endpoints of a cloud that has enabled TLS since', async () => {
+    const cloud = await startCloud({ tls: { enabled: false } });
     await backUp(cloud);
-    await cloud.patch('OpenStackControlPlane', 'c', { spec: { securityProfile: 'Hardened' } });
+    await cloud.patch('OpenStackControlPlane', 'c', { spec: { tls: { enabled: true } } });
     await cloud.until(() => isReadyAtCurrentGeneration(cloud.controlPlane()!));
     const novaJobs = ['endpoint-create', 'app-credential-grant', 'node-user-grant', 'node-user-revoke'];
     expect(await restore(cloud, 'r', { backupRef: 'b' })).toEqual(
@@ -214,13 +214,15 @@ describe('the Jobs after a restore', () => {
   });
 
   it('register every service again if another installation wrote the backup', async () => {
-    const cloud = await startCloud({ leastPrivilege: true });
+    const cloud = await startCloud();
     cloud.override('check', checkOutput());
     const jobs = await restore(cloud, 'r', {});
     const registrations = services
       .slice(1)
       .flatMap((name) => [`c-${name}-endpoint-create`, `c-${name}-app-credential-grant`]);
-    expect(jobs).toEqual(expect.arrayContaining(['c-keystone-bootstrap', 'c-nova-cell-setup', ...registrations]));
+    expect(jobs).toEqual(
+      expect.arrayContaining(['c-keystone-bootstrap', 'c-nova-cell-setup', 'c-nova-node-user-grant', ...registrations]),
+    );
   });
 
   it('rebuild OVN once, and do not rebuild it for a lost northbound volume', async () => {

@@ -30,7 +30,7 @@ async function start() {
 describe('Barbican in a control plane', () => {
   it('is neither deployed nor exposed without its section, and can be added while the cloud stays available', async () => {
     const { cluster, component, controlPlane, deploy } = await start();
-    const spec = { ...base, endpoints, tls: { enabled: true } };
+    const spec = { ...base, endpoints };
     await deploy(spec);
     expect(component('Barbican')).toBeUndefined();
     expect(cluster.get(Builtin.Service, 'cloud-barbican-public')).toBeUndefined();
@@ -43,7 +43,7 @@ describe('Barbican in a control plane', () => {
 
   it.each(['Keystone', 'Placement'])('does not hide an outage of %s if it is added and never starts', async (kind) => {
     const { cluster, controlPlane, deploy, waitFor } = await start();
-    const spec = { ...base, endpoints, tls: { enabled: true } };
+    const spec = { ...base, endpoints };
     const status = () => readStoredStatus(controlPlane()!);
     await deploy(spec);
     const repair = cluster.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('cloud-barbican-db-sync'), {
@@ -127,13 +127,13 @@ describe('Barbican in a control plane', () => {
 
   it('closes its HTTPS port after its callers and before Keystone', async () => {
     const { component, deploy } = await start();
-    await deploy({ ...base, barbican: {}, tls: { enabled: true } });
+    await deploy({ ...base, barbican: {} });
     const closed = new Set<string>();
     const record = (): void => {
       for (const kind of ['Keystone', 'Barbican', 'Glance', 'Placement', 'Nova', 'Neutron'])
         if ((component(kind)?.['spec'] as TlsSpec | undefined)?.tls === undefined) closed.add(kind);
     };
-    await deploy({ ...base, barbican: {} }, record);
+    await deploy({ ...base, barbican: {}, tls: { enabled: false } }, record);
     expect([...closed]).toEqual(['Neutron', 'Nova', 'Placement', 'Glance', 'Barbican', 'Keystone']);
   });
 

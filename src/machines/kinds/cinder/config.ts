@@ -1,6 +1,5 @@
 import type { RenderContext } from '../../engine/render-context.ts';
 import { cephConfigPath, radosTimeoutSeconds } from '../../openstack/ceph/client.ts';
-import { isLeastPrivilegeEnabled } from '../../openstack/credentials/least-privilege.ts';
 import { keystoneAuthOptions } from '../../openstack/service/identity.ts';
 import { barbicanSectionsWithServiceToken } from '../../openstack/service/key-manager.ts';
 import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
@@ -51,11 +50,6 @@ export function cinderSections(scope: RenderContext<CinderSpec>): IniSections {
     nova: { ...authOptions, interface: 'internal' },
     service_user: { ...authOptions, send_service_user_token: true },
     ...barbicanSectionsWithServiceToken(scope),
-    // To transfer the key of an encrypted volume, Cinder logs in with the password from this section. It reads the
-    // names of the domains, and ignores their IDs. Source: `cinder/keymgr/transfer.py`.
-    ...(!isLeastPrivilegeEnabled(scope.cr.spec) && {
-      keystone_authtoken: { user_domain_name: 'Default', project_domain_name: 'Default' },
-    }),
     cinder_sys_admin: privsep,
     privsep_osbrick: privsep,
   };

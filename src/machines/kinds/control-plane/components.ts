@@ -22,7 +22,6 @@ import { sectionOf, type ComponentSection, type ControlPlaneSpec } from './spec.
 import { defineTlsMigration, type TlsMigration } from './tls-migration.ts';
 import { defineControlPlaneUpgrade, type ControlPlaneUpgrade } from './upgrade.ts';
 import { Annotation } from '../../openstack/operator.ts';
-import { isCloudHardened } from './security-profile.ts';
 import { brokerNotifications, serviceNotifications, usesOwnBroker } from './notifications.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
@@ -156,13 +155,13 @@ export function defineComponents(
         const ownSettings = getSection(scope.cr.spec);
         if (ownSettings === undefined) return undefined;
         const configured = withCloudPodSettings(scope.cr.spec, ownSettings);
-        const { deletionPolicy, ceph, housekeeping, imagePins } = scope.cr.spec;
+        const { deletionPolicy, ceph, housekeeping, imagePins, networkPolicy } = scope.cr.spec;
         return omitUndefined({
           // An optional service defaults to `Retain`, because removing its section from the spec deletes the service.
           // The control plane's policy applies to it only when the whole control plane is deleted.
           deletionPolicy: isOptionalService ? 'Retain' : deletionPolicy,
           imagePins,
-          ...securityFields(scope, shape),
+          networkPolicy,
           ...(configured.rbd && ceph && { ceph }),
           ...referenceFields(scope, referenced),
           ...releaseFields(scope, services, upgrade, component),
@@ -179,17 +178,6 @@ export function defineComponents(
       },
     };
   });
-}
-
-/** Returns the security settings of a component. The Legacy profile is omitted, so that existing specs do not change. */
-function securityFields(scope: Scope, shape: object): object {
-  const isHardened = isCloudHardened(scope);
-  const { networkPolicy, leastPrivilege = isHardened } = scope.cr.spec;
-  return {
-    ...(isHardened && { securityProfile: 'Hardened' }),
-    ...(networkPolicy && { networkPolicy }),
-    ...(leastPrivilege && 'leastPrivilege' in shape && { leastPrivilege }),
-  };
 }
 
 /**

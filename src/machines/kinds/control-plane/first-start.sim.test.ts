@@ -8,8 +8,8 @@ import { getTlsSpec } from './service-tls.ts';
 
 const gateway = { name: 'public', namespace: 'gateways' };
 const exposure = { domains: ['example.org'], gateway, consoles: true };
-const core = { tls: { enabled: true }, endpoints: { public: exposure }, ovnNetwork: {}, nova: { virtType: 'fake' } };
-const features = { leastPrivilege: true, networkPolicy: {}, ceph: testCeph, glance: { rbd: {} } };
+const core = { endpoints: { public: exposure }, ovnNetwork: {}, nova: { virtType: 'fake' } };
+const features = { networkPolicy: {}, ceph: testCeph, glance: { rbd: {} } };
 const optionalServices = { cinder: { backup: {} }, barbican: {}, designate: {}, heat: {}, horizon: {} };
 
 /** Starts an operator and a Gateway controller that resolves a route only when its Service has the port. */

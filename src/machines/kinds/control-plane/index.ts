@@ -38,8 +38,6 @@ import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './sp
 import { controlPlaneCASecret } from './service-tls.ts';
 import { cephValidationRules, controlPlaneValidationRules, remainHighlyAvailableRule } from './validation-rules.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
-import { securityProfileField } from '../../resources/security-profile.ts';
-import { hardenWithTlsRule, resolveSecurityProfile } from './security-profile.ts';
 import { extraConfigSecureConditionType } from '../../openstack/config/insecure-options.ts';
 
 type Spec = ControlPlaneSpec;
@@ -57,7 +55,6 @@ const statusSchema = z.object({
     .describe(
       'Value of spec.availability that the operator has accepted. While it is Single, you can revert a change to HA.',
     ),
-  securityProfile: securityProfileField.describe('Security profile that the operator applies to the components.'),
   publicEndpoint: z.string().max(300).optional().describe('URL of the Keystone API for clients outside the cluster.'),
   release: z
     .string()
@@ -162,9 +159,8 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         { name: 'Release', jsonPath: '.status.release' },
         { name: 'Services', jsonPath: '.status.progress' },
         { name: 'Compute-Nodes', jsonPath: '.status.computes' },
-        { name: 'Security', jsonPath: '.status.securityProfile', priority: 1 },
       ],
-      objectRules: [remainHighlyAvailableRule, hardenWithTlsRule],
+      objectRules: [remainHighlyAvailableRule],
       rules: [
         immutableRegionRule,
         ...controlPlaneValidationRules,
@@ -230,7 +226,6 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ),
         ...upgrade.status(scope),
         availability: haRollout.acceptedAvailability(scope),
-        securityProfile: resolveSecurityProfile(scope),
       }),
     },
   );

@@ -147,7 +147,7 @@ it('continues past a paused component, unless the change has made it unavailable
   expect(labeled('b')).toEqual(['MariaDB']);
 });
 
-it.each([{ release: '2026.2' }, { availability: 'HA' }, { tls: { enabled: true } }])(
+it.each([{ release: '2026.2' }, { availability: 'HA' }, { tls: { enabled: false } }])(
   'completes a change together with %j',
   async (spec) => {
     const { change, labeled, waitForReady } = await startCloud();

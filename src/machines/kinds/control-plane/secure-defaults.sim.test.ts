@@ -3,16 +3,13 @@ import type { V1NetworkPolicySpec } from '@kubernetes/client-node';
 import { beforeAll, expect, it } from 'vitest';
 import { renderControlPlane, type RenderedSamples } from '../../../../test/support/rendered-samples.ts';
 import { evaluateSecurityChecklist } from '../../../../test/support/security-checklist.ts';
-import { shippedSettings } from '../../../../test/support/test-cluster.ts';
-import { isGate } from '../../../../test/support/tier.ts';
 import type { WithPodTemplate } from '../../../kube/object.ts';
 
-// The default driver of Nova also renders the files of the compute nodes.
-const render = (spec: object = {}) => renderControlPlane({ nova: {}, ...spec }, shippedSettings);
 const listFailures = (results: Record<string, boolean>) => Object.keys(results).filter((check) => !results[check]);
 
 let cloud: RenderedSamples;
-beforeAll(async () => void (cloud = await render()));
+// The default driver of Nova also renders the files of the compute nodes.
+beforeAll(async () => void (cloud = await renderControlPlane({ nova: {} })));
 
 const policy = (name: string) =>
   cloud.networkPolicies.find(({ metadata }) => metadata.name === `cloud-${name}`)?.['spec'] as V1NetworkPolicySpec;
@@ -21,10 +18,6 @@ it('passes 43 of the 45 checks of the OpenStack Security Guide', () => {
   const results = evaluateSecurityChecklist(cloud);
   expect(Object.keys(results)).toHaveLength(45);
   expect(listFailures(results)).toEqual(['Compute-01', 'Block-09']);
-});
-
-it.skipIf(isGate)('fails 17 of these checks with the Legacy profile', async () => {
-  expect(listFailures(evaluateSecurityChecklist(await render({ securityProfile: 'Legacy' })))).toHaveLength(17);
 });
 
 it.each([

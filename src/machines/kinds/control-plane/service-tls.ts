@@ -9,17 +9,12 @@ import { certificateOptionsField } from '../../tls/certificate-options.ts';
 import { caSecretNameField, issuerRefField, type tlsModes, type TlsSpec } from '../../tls/tls-spec.ts';
 import type { PublicEndpointsSpec } from './public-endpoints-spec.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
-import type { SecurityProfileSpec } from '../../resources/security-profile.ts';
 import { Annotation } from '../../openstack/operator.ts';
-import { isCloudHardened } from './security-profile.ts';
 
 /** Schema of the control plane's `spec.tls`, which applies to all APIs. */
 export const controlPlaneTlsField = z
   .strictObject({
-    enabled: z
-      .boolean()
-      .optional()
-      .describe('Whether the OpenStack APIs serve TLS. Defaults to true if the security profile is Hardened.'),
+    enabled: z.boolean().default(true).describe('Whether the OpenStack APIs serve TLS. Defaults to true.'),
     issuerRef: issuerRefField,
     caSecretName: caSecretNameField,
     certificate: certificateOptionsField,
@@ -30,14 +25,14 @@ export const controlPlaneTlsField = z
   );
 
 /** The control plane spec fields that TLS depends on. */
-export interface ControlPlaneTlsSpec extends SecurityProfileSpec {
+export interface ControlPlaneTlsSpec {
   readonly tls: z.output<typeof controlPlaneTlsField>;
   readonly endpoints?: { readonly public?: PublicEndpointsSpec | undefined } | undefined;
 }
 
-/** Returns true if the APIs must serve TLS, according to the spec or the security profile. */
+/** Returns true if the APIs must serve TLS. */
 export function isTlsEnabled(scope: RenderContext<ControlPlaneTlsSpec>): boolean {
-  return scope.cr.spec.tls.enabled ?? isCloudHardened(scope);
+  return scope.cr.spec.tls.enabled;
 }
 
 /** The generated CA that signs the API certificates if the spec names neither an issuer nor a CA Secret. */

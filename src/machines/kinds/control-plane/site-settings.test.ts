@@ -20,7 +20,6 @@ const secret = (name: string, stringData: object) => ({
 });
 
 const spec = {
-  securityProfile: 'Hardened',
   ovnNetwork: {},
   memcached: { replicas: 2 },
   keystone: { auditEvents: 'All' },
@@ -94,7 +93,7 @@ describe('several Memcached servers', () => {
   });
 
   it('adds and removes a server with one restart of each client, and without a Job', async () => {
-    const memcached = (replicas: number) => ({ securityProfile: 'Hardened', replicas });
+    const memcached = (replicas: number) => ({ replicas });
     const stack: ResourceManifest[] = [
       ['MariaDB', 'mariadb'],
       ['Memcached', 'memcached', memcached(1)],

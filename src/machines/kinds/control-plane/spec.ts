@@ -2,7 +2,6 @@ import * as z from 'zod';
 import type { KindDefinition } from '../../engine/kind.ts';
 import { clusterEnabledFields } from '../../openstack/service/availability.ts';
 import { cephClusterField } from '../../openstack/ceph/spec.ts';
-import { leastPrivilegeDescription, leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
 import { imagePinsField } from '../../openstack/pods/image-tags.ts';
 import { housekeepingField, type HousekeepingSpec } from '../../openstack/service/housekeeping.ts';
 import type { MessagingSpec } from '../../openstack/service/messaging.ts';
@@ -17,7 +16,6 @@ import { controlPlaneNodeGroupsField } from './node-groups.ts';
 import { cloudPodSettingsFields, type PodSettings } from './pod-settings.ts';
 import { publicEndpointsSchema } from './public-endpoints-spec.ts';
 import { controlPlaneTlsField } from './service-tls.ts';
-import { securityProfileField } from '../../resources/security-profile.ts';
 import { httpProxyField } from '../../resources/network/http-proxy.ts';
 import { cloudNotificationsField } from './notifications.ts';
 
@@ -113,16 +111,8 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
   notifications: cloudNotificationsField,
   nodeGroups: controlPlaneNodeGroupsField,
   ...cloudPodSettingsFields,
-  securityProfile: securityProfileField.describe(
-    'Set of security defaults. Hardened enables API TLS, least-privilege credentials, NetworkPolicies and limits for tenants, and makes the databases and the message broker require TLS. Legacy keeps the defaults of operator version 0.1.0. If omitted, a new control plane is Hardened, and an existing one keeps its profile. The profile in effect is in status.securityProfile.',
-  ),
   tls: controlPlaneTlsField,
-  networkPolicy: networkPolicyField.describe(
-    'If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, the Hardened profile creates policies that leave the ports for nodes open, and the Legacy profile creates none.',
-  ),
-  leastPrivilege: leastPrivilegeField.describe(
-    `${leastPrivilegeDescription} Defaults to true if the security profile is Hardened.`,
-  ),
+  networkPolicy: networkPolicyField,
   housekeeping: housekeepingField.describe(
     'If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova, Heat and Octavia. The field `housekeeping` of a service overrides single settings.',
   ),
@@ -135,9 +125,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
 const inheritedFields = [
   'publicEndpoint',
   'consoleEndpoint',
-  'securityProfile',
   'networkPolicy',
-  'leastPrivilege',
   'availability',
   'tls',
   'nodeGroups',

@@ -15,6 +15,7 @@ import type { TlsSpec } from '../../openstack/config/spec-fields.ts';
 
 const apis = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
 const minimalSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
+const plainSpec = { ...minimalSpec, tls: { enabled: false } };
 
 let cloud: TestCluster;
 let stop: () => void;
@@ -59,8 +60,8 @@ async function waitForMode(targetMode: string, initialMode = 'none'): Promise<st
   return seen;
 }
 
-it('a new control plane with TLS serves only HTTPS, with certificates that all services trust', async () => {
-  await startReady({ tls: { enabled: true } });
+it('a new control plane serves only HTTPS, with certificates that all services trust', async () => {
+  await startReady({});
   expect(endpointOf('Keystone')).toBe('https://c-keystone-api.default.svc:13000/v3');
   expect(readSecretKey('c-keystone-config', 'uwsgi.ini')).toMatch(/^https = 0\.0\.0\.0:13000,/m);
   expect(readSecretKey('c-keystone-config', 'uwsgi.ini')).not.toContain('http-socket');
@@ -74,7 +75,7 @@ it('a new control plane with TLS serves only HTTPS, with certificates that all s
 });
 
 it('a running control plane enables and disables TLS one mode at a time', async () => {
-  await startReady({});
+  await startReady(plainSpec);
   await cloud.apply('OpenStackControlPlane', 'c', { ...minimalSpec, tls: { enabled: true } });
   expect(await waitForMode('Required')).toEqual(['none', 'Optional', 'Advertised', 'Preferred', 'Required']);
   await cloud.apply('OpenStackControlPlane', 'c', { ...minimalSpec, tls: { enabled: false } });
@@ -85,7 +86,7 @@ it('a running control plane enables and disables TLS one mode at a time', async 
 it('keeps the HTTP ports open until the Pods that call them have exited', async () => {
   stop();
   await start(
-    await createReadyCluster([['OpenStackControlPlane', 'c', minimalSpec]], { delays: { stop: [20_000, 20_000] } }),
+    await createReadyCluster([['OpenStackControlPlane', 'c', plainSpec]], { delays: { stop: [20_000, 20_000] } }),
   );
   // Make a rolling update finish last. Its old Pod terminates only after the new Pod is ready.
   cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-nova-api-'), { readyAfterMs: 60_000 });
@@ -179,7 +180,7 @@ async function waitForCARollover({ certificate }: CertificateAuthority): Promise
 
 describe('a user-provided CA', () => {
   it('is trusted by every Pod before it signs a certificate, and the old CA stays trusted while it is in use', async () => {
-    await startReady({ tls: { enabled: true } });
+    await startReady({});
     const [first, second] = [await createTestCa(), await createTestCa()];
     await writeSecret('mine', caSecretData(first));
     await enableTls({ caSecretName: 'mine' });
@@ -188,7 +189,7 @@ describe('a user-provided CA', () => {
     await waitForCARollover(second);
     // Remove the TLS settings from the spec. The migration back to plain HTTP still needs the removed CA, and must
     // complete anyway.
-    await cloud.apply('OpenStackControlPlane', 'c', minimalSpec);
+    await cloud.apply('OpenStackControlPlane', 'c', plainSpec);
     await waitForMode('none');
   });
 
@@ -259,7 +260,7 @@ describe('a cert-manager issuer', () => {
   }
 
   it('is used once it issues valid certificates, restarts only API Pods on renewal, and can change its CA', async () => {
-    await startReady({ tls: { enabled: true } });
+    await startReady({});
     const before = pods();
     await enableTls({ issuerRef });
     await expectReported('CRDNotInstalled', 'Certificate', 'cert-manager.io/v1');
@@ -303,7 +304,7 @@ describe('a cert-manager issuer', () => {
   });
 
   it('is reported as a fault if it ignores a changed Certificate for ten minutes', async () => {
-    await startReady({ tls: { enabled: true } });
+    await startReady({});
     await installStubCrd(cloud, Certificate);
     await enableTls({ issuerRef });
     const ca = await createTestCa();
@@ -322,7 +323,7 @@ describe('a cert-manager issuer', () => {
   });
 
   it('is reported as a fault if it never issues a certificate, and can then be removed from the spec', async () => {
-    await startReady({});
+    await startReady(plainSpec);
     await installStubCrd(cloud, Certificate);
     const before = pods();
     await enableTls({ issuerRef });
@@ -331,7 +332,7 @@ describe('a cert-manager issuer', () => {
     await cloud.clock.advance(600_000);
     expect(conditionOf(api('Keystone'), 'Ready')?.reason).toBe('CertificatePending');
     expect(api('Keystone')?.['status']).toMatchObject({ state: 'Degraded' });
-    await cloud.apply('OpenStackControlPlane', 'c', minimalSpec);
+    await cloud.apply('OpenStackControlPlane', 'c', plainSpec);
     await waitForMode('none');
     expect(requests()).toEqual([]);
     expect(pods()).toEqual(before);

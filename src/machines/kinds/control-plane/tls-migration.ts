@@ -16,8 +16,6 @@ import {
   type TlsChange,
   type TlsMode,
 } from './service-tls.ts';
-import { isCloudHardened } from './security-profile.ts';
-import { isHardened } from '../../resources/security-profile.ts';
 
 type Scope = RenderContext<ControlPlaneTlsSpec>;
 
@@ -81,11 +79,6 @@ export function defineTlsMigration(
     return observeModes(Object.values(getApis(scope)), target);
   });
   const when = (holds: (modes: ReturnType<typeof observe>) => boolean) => (scope: Scope) => holds(observe(scope));
-  // A new TLS mode reaches all services at the same time. It would take a new security profile with it, which must
-  // reach them in dependency order.
-  const afterProfileChange: typeof when = (holds) => (scope) =>
-    holds(observe(scope)) &&
-    Object.values(getApis(scope)).every((api) => isHardened(api['spec']) === isCloudHardened(scope));
   // Old Pods can outlive a completed rollout while they finish their requests, and they still call other APIs over
   // HTTP. Wait for them to exit before the first HTTP port closes.
   const haveOldPodsExited = (scope: Scope): boolean =>
@@ -96,18 +89,14 @@ export function defineTlsMigration(
     activity: 'Progressing',
     guards: {
       'TLS mode changed': when(({ change }) => change !== undefined),
-      'ready to enable TLS': afterProfileChange(
-        ({ change, hasReached }) => change === 'enable' && hasReached(undefined),
-      ),
+      'ready to enable TLS': when(({ change, hasReached }) => change === 'enable' && hasReached(undefined)),
       'all APIs serve TLS': when(({ hasReached }) => hasReached('Optional')),
       'catalog lists HTTPS': when(({ hasReached }) => hasReached('Advertised')),
       'all clients use TLS': (scope: Scope) => {
         const { target, hasReached } = observe(scope);
         return target === 'Required' && hasReached('Preferred') && haveOldPodsExited(scope);
       },
-      'ready to disable TLS': afterProfileChange(
-        ({ change, hasReturnedTo }) => change === 'disable' && hasReturnedTo('Required'),
-      ),
+      'ready to disable TLS': when(({ change, hasReturnedTo }) => change === 'disable' && hasReturnedTo('Required')),
       'all APIs serve HTTP': when(({ target, hasReturnedTo }) => target === undefined && hasReturnedTo('Preferred')),
       'all clients use HTTP': when(({ hasReturnedTo }) => hasReturnedTo('Optional')),
       'certificate never issued': when(({ change, target }) => change === 'cancel' && target === undefined),

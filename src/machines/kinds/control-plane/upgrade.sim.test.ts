@@ -139,7 +139,7 @@ describe('A control plane upgrade', () => {
   it('keeps the rollback order if another change restarts the services at the same time', async () => {
     await applyRelease('2026.1');
     await waitForRelease('2026.1');
-    await cloud.apply('OpenStackControlPlane', 'c', { ...specOf('2025.1'), tls: { enabled: true } });
+    await cloud.apply('OpenStackControlPlane', 'c', { ...specOf('2025.1'), tls: { enabled: false } });
     await cloud.clock.advance(600_000);
     expect(releases()).toEqual(['2026.1', '2026.1', '2026.1', '2026.1', '2025.1']);
   });

@@ -12,7 +12,8 @@ import { databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database
 import { patchScript } from '../../openstack/patches/load.ts';
 import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
 import { defineOpenStackService } from '../../openstack/service/define-service.ts';
-import { externalBrokerPorts, messagingProbePorts, type MessagingSpec } from '../../openstack/service/messaging.ts';
+import { messagingProbePorts, type MessagingSpec } from '../../openstack/service/messaging.ts';
+import { externalBrokerSecrets } from '../../openstack/service/notifications.ts';
 import { kollaVenvBinary, tcpConnectedProbes, withRelaxedPythonGc } from '../../openstack/service/service-container.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { egressNetworkPolicy } from '../../resources/network/egress-policy.ts';
@@ -172,7 +173,7 @@ export const designate = defineOpenStackService({
       // The workers transfer secondary zones from addresses that users provide.
       SecretsReady: {
         ...SecretsReady,
-        resources: [egressNetworkPolicy(externalBrokerPorts), ...SecretsReady.resources],
+        resources: [egressNetworkPolicy(externalBrokerSecrets), ...SecretsReady.resources],
       },
       ...earlierSteps,
       PoolConfigured: {

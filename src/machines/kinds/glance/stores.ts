@@ -9,7 +9,6 @@ import { cephConfigPath, defineCephClient, radosTimeoutSeconds } from '../../ope
 import { rbdLocation } from '../../openstack/ceph/storage-change.ts';
 import { imageFor } from '../../openstack/pods/images.ts';
 import type { IniSections } from '../../openstack/config/secret-encodings.ts';
-import { isHardened } from '../../resources/security-profile.ts';
 import { parseQuantity } from '../../../kube/quantity.ts';
 import { importMethods, isConvertedToRaw } from './image-import.ts';
 import { glanceS3, s3ClientEnv, s3ClientModule, s3MountedFiles, s3Sections } from './s3.ts';
@@ -75,7 +74,7 @@ export function storeSections(scope: RenderContext<Spec>): IniSections {
     DEFAULT: {
       enabled_backends: stores.map((store) => `${store}:${store}`).join(','),
       enabled_import_methods: importMethods(spec),
-      ...(isHardened(spec) && { user_storage_quota: projectQuota(spec) }),
+      user_storage_quota: projectQuota(spec),
       // Nova and Cinder need the RBD location of an image to clone it.
       ...(rbd && { show_image_direct_url: true }),
     },

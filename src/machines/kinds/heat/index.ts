@@ -9,7 +9,8 @@ import { defineOpenStackService } from '../../openstack/service/define-service.t
 import { middlewareSections } from '../../openstack/config/component-config.ts';
 import { getKeystoneRegion, keystoneAuthOptions, keystoneDependencyUrl } from '../../openstack/service/identity.ts';
 import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
-import { externalBrokerPorts, messagingProbePorts, type MessagingSpec } from '../../openstack/service/messaging.ts';
+import { messagingProbePorts, type MessagingSpec } from '../../openstack/service/messaging.ts';
+import { externalBrokerSecrets } from '../../openstack/service/notifications.ts';
 import { tcpConnectedProbes } from '../../openstack/service/service-container.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
@@ -77,7 +78,7 @@ function heatSections(scope: RenderContext<BaseServiceSpec>): IniSections {
 }
 
 /** Heat fetches templates from user-supplied URLs. */
-const egressPolicy = egressNetworkPolicy<BaseServiceSpec>(externalBrokerPorts);
+const egressPolicy = egressNetworkPolicy<BaseServiceSpec>(externalBrokerSecrets);
 
 /** The Heat kind. Heat is the OpenStack Orchestration service, which creates stacks of resources from templates. */
 export const heat = defineOpenStackService({

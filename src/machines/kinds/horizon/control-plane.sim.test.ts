@@ -9,7 +9,7 @@ const exposedAs = (method: object) => ({ public: { domains: ['example.org'], ...
 
 it('gives Horizon HA, TLS and a network policy, and upgrades it after Nova', async () => {
   const { cluster, component, deploy, readSecretKey } = await startControlPlaneFixture();
-  const features = { availability: 'HA', tls: { enabled: true }, networkPolicy: {}, leastPrivilege: true };
+  const features = { availability: 'HA', networkPolicy: {} };
   const spec = { ...base, ...features, release: '2025.1' };
   await deploy(spec);
   const deployment = () => cluster.get(Builtin.Deployment, 'cloud-horizon-web');

@@ -86,17 +86,15 @@ describe('Horizon', () => {
   it('adds a branding to its password rules, and restores the defaults when the branding is removed', async () => {
     const { cloud, settings, expectRollout } = await startHorizon();
     const { logo, helpURL } = testBranding;
-    const hardened = { securityProfile: 'Hardened' };
-    await expectRollout(() => cloud.apply('Horizon', 'horizon', hardened));
     const defaults = settings();
-    await expectRollout(() => cloud.apply('Horizon', 'horizon', { ...hardened, branding: { logo, helpURL } }));
+    await expectRollout(() => cloud.apply('Horizon', 'horizon', { branding: { logo, helpURL } }));
     expect(settings()).toEqual({
       ...defaults,
       HORIZON_CONFIG: { disable_password_reveal: true, password_validator: expect.anything(), help_url: helpURL },
       BRANDING_IMAGES: { 'logo.svg': logo, 'logo-splash.svg': logo },
       AVAILABLE_THEMES: [expect.arrayContaining(['default'])],
     });
-    await expectRollout(() => cloud.apply('Horizon', 'horizon', hardened));
+    await expectRollout(() => cloud.apply('Horizon', 'horizon'));
     expect(settings()).toEqual(defaults);
   });
 

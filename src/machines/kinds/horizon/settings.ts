@@ -7,7 +7,6 @@ import { oidcIdentityProviderId, oidcProtocol, type OidcSpec } from '../keystone
 import { renderBranding } from './branding.ts';
 import { listEnabledPlugins } from './plugins.ts';
 import type { HorizonSpec } from './spec.ts';
-import { isHardened } from '../../resources/security-profile.ts';
 
 type Scope = RenderContext<HorizonSpec>;
 
@@ -38,8 +37,8 @@ export function renderSettings(scope: Scope): string {
     // sign-on users have no password.
     OPENSTACK_HEAT_STACK: { enable_user_pass: false },
     CONSOLE_TYPE: 'VNC',
-    ...(isHardened(spec) && { ENFORCE_PASSWORD_CHECK: true }),
-    HORIZON_CONFIG: { ...(isHardened(spec) && passwordConfig), ...branding.horizonConfig },
+    ENFORCE_PASSWORD_CHECK: true,
+    HORIZON_CONFIG: { ...passwordConfig, ...branding.horizonConfig },
     ...branding.settings,
     ...formSettings(spec),
     SESSION_ENGINE: 'django.contrib.sessions.backends.signed_cookies',
@@ -87,7 +86,7 @@ function formSettings({ signInDomains, launchDefaults }: HorizonSpec): object {
 
 function proxySettings(spec: HorizonSpec): object {
   const { publicEndpoint } = spec;
-  const isHttps = publicEndpoint?.startsWith('https:') ?? (isHardened(spec) && !isPlainHttpServed(spec));
+  const isHttps = publicEndpoint?.startsWith('https:') ?? !isPlainHttpServed(spec);
   return {
     // Accept any Host header, because probes use the Pod's IP address and Horizon can have several public hostnames.
     ALLOWED_HOSTS: ['*'],

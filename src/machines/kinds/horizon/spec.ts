@@ -5,7 +5,7 @@ import { celValidations } from '../../resources/field-validation.ts';
 import { brandingField } from './branding.ts';
 import { horizonPlugins, pluginRef, type PluginRef } from './plugins.ts';
 
-const { mariadbRef: _, memcachedRef: __, database: ___, leastPrivilege: ____, ...sharedFields } = commonServiceFields;
+const { mariadbRef: _, memcachedRef: __, database: ___, ...sharedFields } = commonServiceFields;
 
 const optionalRefField = (kind: string) => dependencyRefField(kind, kind.toLowerCase()).unwrap().optional();
 

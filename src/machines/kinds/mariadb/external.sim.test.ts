@@ -184,11 +184,37 @@ describe('A MariaDB with an external server', () => {
   });
 });
 
+describe('A service without a control plane', () => {
+  it('serves HTTP, and can reach a user-provided database and broker on nonstandard ports', async () => {
+    const { admin, apply, cr, get, readFile, until, untilReason } = await start(externalStack);
+    const url = 'rabbit://heat:password@mq.example.org:30672/heat';
+    const metadata = { namespace, name: 'broker' };
+    await admin.create(Builtin.Secret, { ...secret, metadata, stringData: { transport_url: url } });
+    await apply('Heat', 'heat', { messageQueue: { secretName: 'broker' } });
+    await until(() => isReady(cr('Heat', 'heat')));
+
+    for (const kind of ['Keystone', 'Heat'])
+      expect(cr(kind, kind.toLowerCase())?.status).toMatchObject({ apiEndpoint: expect.stringMatching(/^http:/) });
+    const config = readFile('heat.conf', 'heat');
+    expect(config).toContain(`transport_url = ${url}\n`);
+    expect(config).toContain('@db.example.org:3316/');
+    expect(config).toContain('auth_type = v3applicationcredential');
+    expect(config).not.toMatch(/^ssl = /m);
+    expect(get(Builtin.Secret, 'heat-broker-user')).toBeUndefined();
+    const egress = () => get(Builtin.NetworkPolicy, 'heat-egress')?.spec?.egress;
+    const rule = { ports: [53, 3316, 5353, 30_672].map((port) => ({ protocol: 'TCP', port })) };
+    expect(egress()).toContainEqual(rule);
+
+    await admin.delete(Builtin.Secret, metadata);
+    await untilReason('Heat', 'heat', 'SecretNotFound');
+    expect(egress()).toContainEqual(rule);
+  });
+});
+
 describe('A control plane with an external database', () => {
   // The names of its database users would exceed MySQL's limit.
   const name = 'a-long-name-of-cloud';
   const spec = {
-    securityProfile: 'Hardened',
     release: '2025.2',
     backupBeforeUpgrade: {},
     mariadb: { external },

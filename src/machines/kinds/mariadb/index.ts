@@ -45,7 +45,7 @@ import {
 import { iniTemplate } from '../../openstack/config/secret-encodings.ts';
 import { withImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
-import { isHardened, scratchSizeField, securityProfileField } from '../../resources/security-profile.ts';
+import { scratchSizeField } from '../../resources/pods/scratch-volumes.ts';
 import { externalServerField } from '../../openstack/database/external-server.ts';
 import {
   defineExternalServer,
@@ -55,7 +55,6 @@ import {
   isExternal,
   unlessExternal,
 } from './external.ts';
-import { recordSecurityProfile } from './security-profile.ts';
 
 const checkVersionScript = asset(import.meta.url, 'scripts/check_version.sh');
 const startScript = asset(import.meta.url, 'scripts/start.sh');
@@ -68,7 +67,6 @@ const spec = z.strictObject({
   spread: spreadField,
   extraConfig: serverOptionsField('my.cnf', mariadbOptionGroups),
   backupMaxAgeHours: backupMaxAgeHoursField,
-  securityProfile: securityProfileField,
   scratchSizeGiB: scratchSizeField,
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
@@ -173,7 +171,7 @@ export const mariadb = defineKind(
           }),
           ...externalServerSecrets,
           ...serverCertificate.secrets.map(externalServer.withTrustedCA),
-          recordSecurityProfile(checked.config),
+          checked.config,
           ...galeraSecrets,
         ],
       },
@@ -283,7 +281,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         'loose-innodb_snapshot_isolation': 'OFF',
         ssl_cert: '/etc/mariadb/tls.crt',
         ssl_key: '/etc/mariadb/tls.key',
-        ...(isHardened(scope.cr.spec) && { require_secure_transport: 'ON' }),
+        require_secure_transport: 'ON',
         ...galera?.['mariadbd'],
       },
     }),

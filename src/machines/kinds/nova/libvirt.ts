@@ -18,7 +18,6 @@ import {
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
-import { isHardened } from '../../resources/security-profile.ts';
 import { daemonSetResource } from '../../resources/workloads/daemon-set.ts';
 import { minimalResourceRequests } from '../../resources/pods/pod-spec.ts';
 import { openVSwitchRunMount } from '../ovn/node-agents.ts';
@@ -88,7 +87,7 @@ export function libvirtConfigFiles(scope: RenderContext<LibvirtSpec>): FileTempl
     ...renderKollaConfigJsonFiles([libvirtContainer(scope), migrationServerContainer(scope)]),
     'libvirtd.conf': [libvirtdConf],
     'qemu.conf': [qemuConf],
-    sshd_config: [sshdConfig, isHardened(scope.cr.spec) ? `ForceCommand /bin/bash ${migrationCommandFile.dest}\n` : ''],
+    sshd_config: [sshdConfig, `ForceCommand /bin/bash ${migrationCommandFile.dest}\n`],
     [migrationCommandFile.key]: [migrationCommandScript],
     'start_libvirt.sh': [startLibvirtScript],
     'migration_server.py': [migrationServerScript],
@@ -216,10 +215,7 @@ function migrationServerContainer(scope: RenderContext<LibvirtSpec>): KollaConta
     name: 'nova-ssh',
     image: novaImage(scope, 'nova-ssh'),
     command: [kollaVenvBinary('python3'), '/etc/ssh/migration_server.py'],
-    files: [
-      ...['sshd_config', 'migration_server.py'].map((key) => rootFile('/etc/ssh', key)),
-      ...(isHardened(scope.cr.spec) ? [migrationCommandFile] : []),
-    ],
+    files: [...['sshd_config', 'migration_server.py'].map((key) => rootFile('/etc/ssh', key)), migrationCommandFile],
     env: { ...nodeAddressEnv, SECRETS_DIRECTORY: migrationSecretsDirectory, OUTPUT_DIRECTORY: migrationMount.path },
     // sshd needs these for each login. containerd grants them by default, but CRI-O does not.
     capabilities: ['AUDIT_WRITE', 'SYS_CHROOT'],

@@ -177,8 +177,8 @@ describe('the libvirt Pods', () => {
 
   it.each([
     { name: 'a configuration change', change: () => cloud.change({ nova: debug }) },
-    { name: 'a password rotation', change: () => cloud.rotate('Nova', 'c-nova', 'service-password') },
-    { name: 'the TLS migration', change: () => cloud.change({ tls: { enabled: true } }) },
+    { name: 'a credential rotation', change: () => cloud.rotate('Nova', 'c-nova', 'node-user') },
+    { name: 'the TLS migration', change: () => cloud.change({ tls: { enabled: false } }) },
   ])('are not restarted by $name', async ({ change }) => {
     const [compute, libvirt] = ['c-nova-compute', 'c-nova-libvirt'].map(generationOf);
     await change();

@@ -126,10 +126,7 @@ const chassisAvailableCondition = nodeAvailabilityCondition<Spec>({
 /** The certificate that the databases share with ovn-northd and Neutron. */
 const certificate = certificateWithDedicatedCA<Spec>({ id: CertificateSecretID.transport, usage: 'peer' });
 
-/**
- * The certificate of the node agents (ADR 69). The southbound database trusts it with each security profile, so that a
- * change of the profile disconnects no node.
- */
+/** The certificate of the node agents. Only the southbound database trusts it (ADR 69). */
 const chassisCertificate = certificateWithDedicatedCA<Spec>({
   id: CertificateSecretID.chassis,
   usage: 'peer',

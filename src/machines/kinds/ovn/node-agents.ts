@@ -4,7 +4,6 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
 import { ovnControllerLivenessCommand } from '../../openstack/nodes/ovn-liveness-probes.ts';
-import { isHardened } from '../../resources/security-profile.ts';
 import {
   renderKollaConfigJsonFiles,
   kollaPodSpec,
@@ -227,9 +226,8 @@ function vswitchdContainer(image: string): KollaContainer {
 const tlsFileNames = ['tls.key', 'tls.crt', 'ca.crt'];
 
 function clientCertificateFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
-  const network = { name: scope.name, isHardened: isHardened(scope.cr.spec) };
   return Object.fromEntries(
-    tlsFileNames.map((key) => [key, [{ secret: chassisSecretName(network, key), key, encoding: 'pem' }]]),
+    tlsFileNames.map((key) => [key, [{ secret: chassisSecretName(scope, key), key, encoding: 'pem' }]]),
   );
 }
 

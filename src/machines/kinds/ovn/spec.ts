@@ -17,7 +17,6 @@ import { networkPolicyField } from '../../resources/network/network-policy.ts';
 import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
 import { ovnNodeGroupsField } from './node-network.ts';
 import { ovnTuningFields } from './tuning.ts';
-import { securityProfileField } from '../../resources/security-profile.ts';
 
 const databaseReplicasField = (databaseName: string) =>
   z
@@ -62,7 +61,6 @@ export const ovnNetworkSpecSchema = z.strictObject({
     .describe(
       'Update strategy of the Open vSwitch Pods. Restarting one of these Pods delays new connections of the instances on its node. With the userspace datapath, it interrupts all their traffic. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.',
     ),
-  securityProfile: securityProfileField,
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
 });

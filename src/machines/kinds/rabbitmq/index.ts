@@ -14,7 +14,6 @@ import {
   rabbitmqClusterSecrets,
   isRabbitmqClustered,
 } from './cluster.ts';
-import { isLeastPrivilegeEnabled, leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
 import { clusterMemberVolumes } from '../../resources/clustering/replicated-volumes.ts';
 import { defineBrokerUpgrade, featureFlagsJob, memberImage, withUpgradePath } from './upgrade.ts';
 import { diskSpaceProbeScript } from '../../resources/pods/disk-space-probe.ts';
@@ -24,7 +23,6 @@ import { serverCertificateFiles, defineServerCertificate } from '../../tls/serve
 import { singleReplicaVolume } from '../../resources/data/volume.ts';
 import {
   rabbitmqCredentialsSecretName,
-  amqpPort,
   amqpsPort,
   rabbitmqManagementTlsPort,
 } from '../../openstack/service/messaging.ts';
@@ -45,7 +43,6 @@ import {
 } from '../../openstack/clustering/clusterable-server.ts';
 import { withImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
-import { isHardened, securityProfileField } from '../../resources/security-profile.ts';
 import { brokerNotificationsField, notificationSecrets, notificationsJob } from './notifications.ts';
 
 const livenessProbeScript = asset(import.meta.url, 'scripts/liveness_probe.sh');
@@ -56,11 +53,7 @@ const spec = z.strictObject({
   clusterEnabled: clusteringField('RabbitMQ as a cluster'),
   spread: spreadField,
   extraConfig: serverOptionsField('rabbitmq.conf', rabbitmqOptionGroups),
-  securityProfile: securityProfileField,
   networkPolicy: networkPolicyField,
-  leastPrivilege: leastPrivilegeField.describe(
-    'Whether to allow a separate RabbitMQ user for each OpenStack service, instead of one shared administrator account. If true, the RabbitMQ management API accepts only TLS (port 15671) and not plain HTTP (port 15672), because the passwords of the new users are sent through that API. Defaults to false.',
-  ),
   notifications: brokerNotificationsField,
   deletionPolicy: deletionPolicyField,
 });
@@ -102,7 +95,7 @@ export const rabbitmq = defineKind(
         .max(64)
         .optional()
         .describe(
-          'Identifier that changes when a RabbitMQ volume is replaced. The operator then recreates the RabbitMQ users of the OpenStack services. Present only if spec.leastPrivilege is true.',
+          'Identifier that changes when a RabbitMQ volume is replaced. The operator then recreates the RabbitMQ users of the OpenStack services.',
         ),
     }),
     rules: clusterableServerRules('clusterEnabled', 'a RabbitMQ cluster'),
@@ -111,7 +104,7 @@ export const rabbitmq = defineKind(
     version: 1,
     scaleTarget: 'server',
     checkpointSecret: 'credentials',
-    allowFrom: { dependents: [amqpPort, amqpsPort, rabbitmqManagementTlsPort], nodes: [amqpPort, amqpsPort] },
+    allowFrom: { dependents: [amqpsPort, rabbitmqManagementTlsPort], nodes: [amqpsPort] },
     workflows: [
       defineBrokerUpgrade(server.workload),
       serverCertificate.caRollover,
@@ -151,7 +144,7 @@ export const rabbitmq = defineKind(
             id: 'service',
             suffix: '',
             workloadId: 'server',
-            ports: ({ cr }) => ({ ...amqpPorts(cr.spec), prometheus: 15692 }),
+            ports: () => ({ amqps: amqpsPort, prometheus: 15692 }),
             headless: true,
           }),
           checked.workload,
@@ -171,16 +164,7 @@ export const rabbitmq = defineKind(
   },
 );
 
-function amqpPorts(spec: Spec): Record<string, number> {
-  return { ...(!isHardened(spec) && { amqp: amqpPort }), amqps: amqpsPort };
-}
-
-function hasPlainManagementPort(spec: Spec): boolean {
-  return !isHardened(spec) && !isLeastPrivilegeEnabled(spec);
-}
-
 function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
-  const managementPort = hasPlainManagementPort(scope.cr.spec) ? 15672 : rabbitmqManagementTlsPort;
   const checkBrokerAndDisk = ['bash', '-ec', readinessProbeScript + diskSpaceProbeScript, 'bash', '/var/lib/rabbitmq'];
   const ping = ['bash', '-c', livenessProbeScript];
   return {
@@ -195,7 +179,7 @@ function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
       // Disable busy-waiting in idle Erlang schedulers, which wastes CPU.
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+sbwt none +sbwtdcpu none +sbwtdio none',
     },
-    ports: { ...amqpPorts(scope.cr.spec), management: managementPort, prometheus: 15692 },
+    ports: { amqps: amqpsPort, management: rabbitmqManagementTlsPort, prometheus: 15692 },
     mounts: [
       { path: '/etc/rabbitmq', secret: managedResourceName(scope, 'config') },
       { path: '/var/lib/rabbitmq', volume: 'data' },
@@ -221,19 +205,16 @@ const amqpTlsOptions = [
   'ssl_options.versions.1 = tlsv1.3',
 ];
 
-/**
- * The options of the management API's TLS listener. The listener stays enabled after `leastPrivilege` is turned off,
- * because Jobs need it to remove the per-service users.
- */
+/** The options of the management API's TLS listener. */
 const managementTlsOptions = amqpTlsOptions.map((line) =>
   line.startsWith('listeners')
     ? `management.ssl.port = ${rabbitmqManagementTlsPort}`
     : line.replace('ssl_options', 'management.ssl'),
 );
 
-function dataIDStatus({ cr, checkpoint }: RenderContext<Spec>): { dataID?: string } {
+function dataIDStatus({ checkpoint }: RenderContext<Spec>): { dataID?: string } {
   const claims = new Set(Object.values(checkpoint.volumes).map((uid) => uid.slice(-8)));
-  return isLeastPrivilegeEnabled(cr.spec) && claims.size > 0 ? { dataID: [...claims].toSorted().join('-') } : {};
+  return claims.size > 0 ? { dataID: [...claims].toSorted().join('-') } : {};
 }
 
 function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
@@ -250,8 +231,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         ...rabbitmqTuningLines(scope.cr.spec),
         ...amqpTlsOptions,
         ...managementTlsOptions,
-        ...(hasPlainManagementPort(scope.cr.spec) ? ['management.tcp.port = 15672'] : []),
-        ...(isHardened(scope.cr.spec) ? ['listeners.tcp = none'] : []),
+        'listeners.tcp = none',
         '',
       ].join('\n'),
     ],

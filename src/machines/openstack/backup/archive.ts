@@ -43,7 +43,7 @@ export function archiveCommand(
       ...(s3Proxy && httpProxyEnv(s3Proxy)),
     },
     mounts: [
-      { path: workDirectory, empty: true },
+      { path: workDirectory, empty: true, hasNoSizeLimit: true },
       storage.s3 === undefined
         ? { path: volumeDirectory, claim: storage.claimName ?? '' }
         : { path: `${secretsDirectory}/s3`, secret: storage.s3.secretName },

@@ -1,6 +1,5 @@
 import * as z from 'zod';
 import { imagePinsField } from '../pods/image-tags.ts';
-import { leastPrivilegeField } from '../credentials/least-privilege.ts';
 import { apiWorkersField } from '../service/api-workers.ts';
 import { availabilityField } from '../service/availability.ts';
 import { parseQuantity } from '../../../kube/quantity.ts';
@@ -9,7 +8,7 @@ import { supportedReleases, defaultRelease } from '../upgrade/releases.ts';
 import { apiTlsField } from '../../tls/tls-spec.ts';
 import { objectNameField, celValidations, patternStringField } from '../../resources/field-validation.ts';
 import { networkPolicyField } from '../../resources/network/network-policy.ts';
-import { scratchSizeField, securityProfileField } from '../../resources/security-profile.ts';
+import { scratchSizeField } from '../../resources/pods/scratch-volumes.ts';
 import { httpProxyField } from '../../resources/network/http-proxy.ts';
 
 /** Spec fields that several kinds share. Every leaf field has a size or range limit. */
@@ -359,11 +358,9 @@ export const commonServiceFields = {
   keystoneRef: dependencyRefField('Keystone', 'keystone'),
   publicEndpoint: publicEndpointField,
   tls: apiTlsField,
-  securityProfile: securityProfileField,
   scratchSizeGiB: scratchSizeField,
   networkPolicy: networkPolicyField,
   httpProxy: httpProxyField,
-  leastPrivilege: leastPrivilegeField,
   availability: availabilityField,
   database: databaseCredentialsField,
   deletionPolicy: deletionPolicyField,

@@ -12,14 +12,13 @@ import {
 import { kollaVenvBinary, configFileMounts } from '../service/service-container.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import type { RotatableCredential } from './credential.ts';
-import { isLeastPrivilegeEnabled, type LeastPrivilegeSpec } from './least-privilege.ts';
 import { dependencyImage } from '../pods/images.ts';
 
-interface KeystoneCredentialOptions extends Pick<RotatableCredential<LeastPrivilegeSpec>, 'id' | 'isEnabled'> {
+interface KeystoneCredentialOptions extends Pick<RotatableCredential<unknown>, 'id'> {
   /** Names the credential in messages. */
   readonly noun: string;
   /** Returns the name of the current credential in Keystone. */
-  readonly name: (scope: RenderContext<LeastPrivilegeSpec>) => string;
+  readonly name: (scope: RenderContext<unknown>) => string;
   /** The Python program of the Jobs. Its arguments are the verb and `args`. */
   readonly script: string;
   readonly args?: readonly string[];
@@ -29,14 +28,12 @@ interface KeystoneCredentialOptions extends Pick<RotatableCredential<LeastPrivil
 export const keystoneCredential = ({
   id,
   noun,
-  isEnabled,
   name,
   script,
   args = [],
-}: KeystoneCredentialOptions): RotatableCredential<LeastPrivilegeSpec> => ({
+}: KeystoneCredentialOptions): RotatableCredential<unknown> => ({
   id,
   keys: ['password'],
-  isEnabled,
   issuer: 'identity',
   issuerInputs: (scope) => {
     const keystone = scope.dependency('identity').name;
@@ -63,7 +60,7 @@ export const keystoneCredential = ({
     env: {
       AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
       SERVICE_USER: scope.kind.toLowerCase(),
-      ...(verb === 'remove' ? {} : { CREDENTIAL: name(scope) }),
+      CREDENTIAL: name(scope),
       ...apiCABundleEnv(scope),
     },
     mounts: [
@@ -73,9 +70,7 @@ export const keystoneCredential = ({
         secret: managedResourceName(scope, 'service-password'),
         file: 'password',
       },
-      ...(verb === 'remove'
-        ? []
-        : [{ path: '/etc/catalog/secret', secret: managedResourceName(scope, id), file: 'password' }]),
+      { path: '/etc/catalog/secret', secret: managedResourceName(scope, id), file: 'password' },
     ],
   }),
 });
@@ -84,7 +79,7 @@ export const keystoneCredential = ({
  * Returns true if the service user exists in this Keystone with the current password. The result is based on the last
  * recorded `endpoint-create` Job.
  */
-function hasKeystoneUser(scope: RenderContext<LeastPrivilegeSpec>, keystone: string): boolean {
+function hasKeystoneUser(scope: RenderContext<unknown>, keystone: string): boolean {
   const lastRun = scope.checkpoint.jobs['endpoint-create'];
   const password =
     secretDigest(scope, { secret: managedResourceName(scope, 'service-password'), key: 'password' }) ?? '';
@@ -102,7 +97,6 @@ function hasKeystoneUser(scope: RenderContext<LeastPrivilegeSpec>, keystone: str
 export const applicationCredential = keystoneCredential({
   id: applicationCredentialSecretId,
   noun: 'application credential',
-  isEnabled: isLeastPrivilegeEnabled,
   name: applicationCredentialName,
   script: withKeystoneClient(asset(import.meta.url, 'scripts/application_credential.py')),
 });

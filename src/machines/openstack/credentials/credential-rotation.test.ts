@@ -6,7 +6,7 @@ import { Annotation } from '../operator.ts';
 
 async function start() {
   const held = await startHeldWorkflow(
-    [...keystoneStack, ['Placement', 'placement', { leastPrivilege: true }]],
+    [...keystoneStack, ['Placement', 'placement']],
     ['Placement', 'placement', 'CredentialRotation'],
   );
   /** Makes Memcached unready, and returns a function that repairs it. */
@@ -62,7 +62,7 @@ it.each([
     cloud.world.stop();
   });
   const revokeJob = () => cloud.get(Builtin.Job, 'placement-app-credential-revoke')?.metadata.uid;
-  await cloud.apply('Placement', 'placement', { leastPrivilege: true });
+  await cloud.apply('Placement', 'placement');
   expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('Placement', 'placement')))).toBe(true);
   await cloud.clock.advance(60_000);
   const first = revokeJob();

@@ -41,15 +41,15 @@ export function defineCredentialRotation<Spec>(
     resources.map((resource) => resource.observe(scope)).find(({ completed }) => !completed)?.involvedObject;
 
   const observe = cachedPerContext((scope: RenderContext<Spec>) => {
-    const requested = credentials.filter((_, index) => writesSecret(secrets[index]?.observe(scope)));
+    const isDue = secrets.some((secret) => writesSecret(secret.observe(scope)));
     const [pendingGrant, pendingRevoke] = [findIncomplete(scope, grants), findIncomplete(scope, revokes)];
-    const blocker = findBlocker(scope, requested);
+    const blocker = isDue ? findUnreadyDependency(scope) : undefined;
     // Defer a blocked rotation request while the grant Job of the current credential is unfinished. The workflow then
     // stays in `Granting`, where workloads wait for that Job. A missing Secret has no current credential to grant, so
     // it defers nothing.
     const isDeferred =
       blocker !== undefined && pendingGrant !== undefined && findIncomplete(scope, secrets) === undefined;
-    const isRequested = requested.length > 0 && !isDeferred;
+    const isRequested = isDue && !isDeferred;
     const isRollingOut = pendingGrant === undefined && pendingRevoke !== undefined;
     const outdated = isRollingOut ? findOutdated(scope, grants, workloads) : undefined;
     return { isRequested, blocker, pendingGrant, pendingRevoke, outdated };
@@ -132,14 +132,12 @@ function writesSecret(observation: Observation | undefined): boolean {
   return observation?.action?.verb === 'generate' || observation?.action?.verb === 'rotate';
 }
 
-/** Returns the problem that prevents rotating the `requested` credentials, such as an unready dependency, if any. */
-function findBlocker<Spec>(scope: RenderContext<Spec>, requested: readonly RotatableCredential<Spec>[]) {
-  if (requested.length === 0) return undefined;
+/** Returns the problem of the first dependency that is not Ready, which prevents a rotation. */
+function findUnreadyDependency<Spec>(scope: RenderContext<Spec>) {
   const dependencies = ['database', 'cache', 'identity', 'messaging'].filter(scope.hasDependency).map(scope.dependency);
-  return [
-    ...requested.map(({ blocker }) => blocker?.(scope)),
-    ...dependencies.map((dependency) => dependencyNotReady(scope.operator, dependency)),
-  ].find((problem) => problem !== undefined);
+  return dependencies
+    .map((dependency) => dependencyNotReady(scope.operator, dependency))
+    .find((problem) => problem !== undefined);
 }
 
 /** Returns an object that can still need the old credential, or undefined if that credential can be revoked. */

@@ -18,7 +18,7 @@ afterEach(() => {
   cloud.world.stop();
 });
 
-const specWith = (overrides: object = { leastPrivilege: true }) => ({
+const specWith = (overrides: object = {}) => ({
   ovnNetwork: {},
   nova: { virtType: 'fake' },
   ...overrides,
@@ -54,17 +54,14 @@ async function waitFor(predicate: () => boolean): Promise<void> {
 }
 const waitForReady = () => waitFor(() => isReady(controlPlane()) && isReady(cloud.cr('Nova', 'c-nova')));
 
-it('enabling leastPrivilege removes the shared passwords from the configuration, and disabling it restores them', async () => {
-  await startReady({});
+it('gives each service its own credentials, and keeps the shared passwords out of the configuration', async () => {
+  await startReady();
   const sharedPasswordUsage = (): boolean[] =>
     ['c-rabbitmq-credentials', 'c-nova-service-password'].flatMap((secret) =>
       ['nova.conf', 'nova-compute.conf'].map((file) =>
         readSecretKey('c-nova-config', file).includes(readSecretKey(secret, 'password')),
       ),
     );
-  expect(sharedPasswordUsage()).not.toContain(false);
-  await applySpec();
-  await waitForReady();
   expect(sharedPasswordUsage()).not.toContain(true);
   const urls = [
     readTransportUrl('c-nova-config', 'nova.conf'),
@@ -78,9 +75,6 @@ it('enabling leastPrivilege removes the shared passwords from the configuration,
   ]);
   expect(new Set(urls.map(({ password }) => password)).size).toBe(3);
   for (const { password } of urls) expect(JSON.stringify(listObjects(Builtin.Job))).not.toContain(password);
-  await applySpec({});
-  await waitForReady();
-  expect(sharedPasswordUsage()).not.toContain(false);
 });
 
 it.each(['broker-user', 'app-credential'])(
@@ -108,12 +102,18 @@ it.each(['broker-user', 'app-credential'])(
   },
 );
 
-describe('disabling leastPrivilege', () => {
+describe('a switch to an external broker', () => {
+  async function useExternalBroker(): Promise<void> {
+    const data = { transport_url: btoa('rabbit://user:password@mq.example.org:5672/nova') };
+    const metadata = { namespace, name: 'broker' };
+    await cloud.admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data });
+    await applySpec({ nova: { virtType: 'fake', messageQueue: { secretName: 'broker' } } });
+  }
+
   const secrets = () =>
     listObjects(Builtin.Secret)
       .map(({ metadata }) => metadata.name)
-      .filter((name) => /-(app-credential|broker-user)$/.test(name))
-      .toSorted();
+      .filter((name) => name === 'c-nova-broker-user');
 
   /** Records each new credential Job, together with the Nova Pods that exist when the Job is created. */
   function recordJobs() {
@@ -130,8 +130,8 @@ describe('disabling leastPrivilege', () => {
   it('revokes all credentials after the Pods that used them have terminated, and deletes their Secrets', async () => {
     await startReady();
     const [oldPods, oldSecrets, jobs] = [novaPodUids(), secrets(), recordJobs()];
-    expect(oldSecrets).toHaveLength(6);
-    await applySpec({});
+    expect(oldSecrets).toHaveLength(1);
+    await useExternalBroker();
     await waitForReady();
     await cloud.clock.advance(60_000);
     expect(jobs.map(({ name, verb }) => `${name} ${verb}`).toSorted()).toEqual(
@@ -139,12 +139,7 @@ describe('disabling leastPrivilege', () => {
     );
     const podsAtRemoval = jobs.flatMap((job) => (job.name.startsWith('c-nova-') ? job.pods : []));
     expect(podsAtRemoval.filter((pod) => oldPods.includes(pod))).toEqual([]);
-    expect([secrets(), jobUid('broker-user-revoke'), jobUid('app-credential-revoke')]).toEqual([
-      [],
-      undefined,
-      undefined,
-    ]);
-    expect(readSecretKey('c-rabbitmq-config', 'rabbitmq.conf')).toContain('management.ssl.port = 15671');
+    expect([secrets(), jobUid('broker-user-revoke')]).toEqual([[], undefined]);
 
     await applySpec();
     await waitForReady();
@@ -155,7 +150,7 @@ describe('disabling leastPrivilege', () => {
   it('keeps the Secret until the removal succeeds, and grants the credential again if it is enabled again', async () => {
     await startReady();
     cloud.world.faults.inject('job-fail:c-nova-broker-user-revoke');
-    await applySpec({});
+    await useExternalBroker();
     await waitFor(() => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.reason === 'JobFailed');
     expect(secrets()).toContain('c-nova-broker-user');
 
@@ -210,16 +205,8 @@ it('recreates the users after RabbitMQ loses its volume', async () => {
 });
 
 it('removes the RabbitMQ users when a control plane with deletionPolicy Delete is deleted', async () => {
-  await startReady({ leastPrivilege: true, deletionPolicy: 'Delete' });
+  await startReady({ deletionPolicy: 'Delete' });
   await cloud.admin.delete(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'c' });
   await waitFor(() => jobUid('broker-user-remove') !== undefined);
   await waitFor(() => controlPlane() === undefined && listObjects(Builtin.Secret).length === 0);
-});
-
-it('a service reports that its RabbitMQ does not have leastPrivilege enabled', async () => {
-  await startReady({});
-  const spec = cloud.cr('Neutron', 'c-neutron')?.['spec'] as object;
-  await cloud.apply('Neutron', 'other', { ...spec, leastPrivilege: true });
-  const readyMessage = () => conditionOf(cloud.cr('Neutron', 'other'), 'Ready')?.message ?? '';
-  await waitFor(() => readyMessage().includes('RabbitMQ/c-rabbitmq') && readyMessage().includes('leastPrivilege'));
 });

@@ -21,14 +21,10 @@ export interface RotatableCredential<Spec> {
   readonly id: string;
   /** The keys of the Secret. Each key holds a generated password. */
   readonly keys: readonly string[];
-  readonly isEnabled: (spec: Spec) => boolean;
+  /** Set if the spec can disable the credential. `container` must then support the verb `remove`. */
+  readonly isEnabled?: (spec: Spec) => boolean;
   /** The dependency in which the credential is created: Keystone (`identity`) or RabbitMQ (`messaging`). */
   readonly issuer: 'identity' | 'messaging';
-  /**
-   * Returns a configuration problem that blocks the credential until a user fixes it. Returns undefined if there is
-   * none.
-   */
-  readonly blocker?: (scope: RenderContext<Spec>) => BlockedResult['blocked'] | undefined;
   /**
    * Returns the Job inputs that identify the Keystone or RabbitMQ instance and its stored data. If that data is
    * replaced, the inputs change and the grant Job creates the credential again.
@@ -55,7 +51,11 @@ export function credentialTimestamp<Spec>(scope: RenderContext<Spec>, id: string
 }
 
 /** Declares the Secret of a credential. */
-export function credentialSecret<Spec>({ id, keys, isEnabled }: RotatableCredential<Spec>): ManagedResource<Spec> {
+export function credentialSecret<Spec>({
+  id,
+  keys,
+  isEnabled = () => true,
+}: RotatableCredential<Spec>): ManagedResource<Spec> {
   const generators = Object.fromEntries(keys.map((key) => [key, passwordGenerator(32)]));
   const secret = generatedSecret<Spec>({
     id,
@@ -72,7 +72,7 @@ export function credentialSecret<Spec>({ id, keys, isEnabled }: RotatableCredent
 
 /** Declares the Job that makes the current credential valid (`grant`) or deletes all other credentials (`revoke`). */
 export function credentialJob<Spec>(
-  { id, keys, isEnabled, issuer, blocker, issuerInputs, container }: RotatableCredential<Spec>,
+  { id, keys, isEnabled = () => true, issuer, issuerInputs, container }: RotatableCredential<Spec>,
   verb: CredentialVerb,
 ): ManagedResource<Spec> {
   const jobId = `${id}-${verb}`;
@@ -82,11 +82,9 @@ export function credentialJob<Spec>(
     // newly granted credential.
     mutex: id,
     inputs: (scope) => {
-      const isRemoval = !isEnabled(scope.cr.spec);
-      const blocked = isRemoval ? undefined : blocker?.(scope);
-      const inputs = blocked === undefined ? issuerInputs(scope) : { blocked };
+      const inputs = issuerInputs(scope);
       if (isBlocked(inputs)) return inputs;
-      if (isRemoval) return credentialRemovalInputs(scope);
+      if (!isEnabled(scope.cr.spec)) return credentialRemovalInputs(scope);
       const secret = managedResourceName(scope, id);
       const digests = keys.map((key) => [key, secretDigest(scope, { secret, key }) ?? ''] as const);
       return { ...inputs, made: credentialTimestamp(scope, id), ...Object.fromEntries(digests) };

@@ -2,9 +2,8 @@
 
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { isHardened } from '../../resources/security-profile.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
-import { keystoneAuthOptions, keystonePasswordOptions } from '../service/identity.ts';
+import { keystonePasswordOptions } from '../service/identity.ts';
 import { withKeystoneClient } from '../service/keystone-client-script.ts';
 import { keystoneCredential } from './application-credential.ts';
 import { credentialTimestamp } from './credential.ts';
@@ -21,15 +20,13 @@ const userName = <Spec>(scope: RenderContext<Spec>): string => `nova-node-${cred
 export const nodeUserCredential = keystoneCredential({
   id,
   noun: 'Keystone user of the compute nodes',
-  isEnabled: isHardened,
   name: userName,
   script: withKeystoneClient(asset(import.meta.url, 'scripts/node_user.py')),
   args: ['service', role],
 });
 
-/** Returns the keystoneauth options of nova-compute. With the Legacy profile, they are those of Nova's own user. */
+/** Returns the keystoneauth options of nova-compute. */
 export function nodeAuthOptions<Spec>(scope: RenderContext<Spec>): IniSections[string] {
-  if (!isHardened(scope.cr.spec)) return keystoneAuthOptions(scope, 'nova');
   return keystonePasswordOptions(scope, userName(scope), managedResourceName(scope, id));
 }
 

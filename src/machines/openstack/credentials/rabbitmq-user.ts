@@ -17,7 +17,6 @@ import {
   type MessagingSpec,
 } from '../service/messaging.ts';
 import type { RotatableCredential } from './credential.ts';
-import { isLeastPrivilegeEnabled } from './least-privilege.ts';
 import { serviceAddress } from '../pods/server-addresses.ts';
 
 const id = brokerUserSecretId;
@@ -31,12 +30,6 @@ export function rabbitmqUserCredential(access: BrokerAccess): RotatableCredentia
     keys: Object.keys(roles).map((role) => `${role}-password`),
     isEnabled: hasDedicatedBrokerUser,
     issuer: 'messaging',
-    blocker: (scope) => {
-      const { kind, name, object } = scope.dependency('messaging');
-      if (object === undefined || isLeastPrivilegeEnabled(object.spec)) return undefined;
-      const message = `${scope.kind}/${scope.name} needs dedicated RabbitMQ users. To let the operator create them, set spec.leastPrivilege to true on ${kind}/${name}`;
-      return { reason: 'DependencyNotReady', message, involvedObject: { kind, name } };
-    },
     issuerInputs: (scope) => {
       const { name, object } = scope.dependency('messaging');
       // The data ID identifies RabbitMQ's data volume. If RabbitMQ's status omits the ID, reuse the ID from the Job's

@@ -62,13 +62,13 @@ describe('an unreachable node does not block', () => {
     },
     {
       name: 'the TLS migration',
+      spec: { tls: { enabled: false } },
       daemonSets: [compute, agent],
       change: () => cloud.change({ tls: { enabled: true } }),
       isDone: () => ['Keystone', 'Neutron', 'Nova'].every((kind) => tlsModeOf(kind) === 'Required'),
     },
     {
       name: 'a CA replacement',
-      spec: { tls: { enabled: true } },
       daemonSets: [compute, agent],
       change: () => cloud.admin.delete(Builtin.Secret, { namespace, name: 'c-authority' }),
       isDone: () => {
@@ -77,9 +77,9 @@ describe('an unreachable node does not block', () => {
       },
     },
     {
-      name: 'a service password rotation',
+      name: 'a node user rotation',
       daemonSets: [compute],
-      change: () => cloud.rotate('Nova', 'c-nova', 'service-password'),
+      change: () => cloud.rotate('Nova', 'c-nova', 'node-user'),
     },
     {
       name: 'a metadata secret rotation',
@@ -112,7 +112,7 @@ describe('an unreachable node does not block', () => {
   });
 
   it('the revocation of a credential, which waits for every reachable Pod', async () => {
-    cloud = await startComputeCluster({ leastPrivilege: true });
+    cloud = await startComputeCluster();
     cloud.loseNode('n4');
     const revokeJob = () => cloud.get(Builtin.Job, 'c-nova-broker-user-revoke')?.metadata.uid;
     const [job, generation] = [revokeJob(), generationOf(compute)];

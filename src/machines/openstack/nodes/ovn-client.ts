@@ -4,7 +4,6 @@ import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { staleOvsdbClientProbe } from './ovn-liveness-probes.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { isHardened } from '../../resources/security-profile.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
 import { patternStringField } from '../../resources/field-validation.ts';
@@ -27,7 +26,6 @@ export const providerNetworkNameField = patternStringField(
 /** The name and database addresses of an OVNNetwork, as clients read them from its status. */
 export interface OvnConnectionInfo {
   readonly name: string;
-  readonly isHardened?: boolean;
   readonly northboundDBAddresses?: string | undefined;
   readonly southboundDBAddresses?: string | undefined;
 }
@@ -58,7 +56,7 @@ export function ovnConnectionInfoFromStatus(
   name: string,
   object: StoredResource<unknown, OvnConnectionInfo> | undefined,
 ): OvnConnectionInfo {
-  return { ...object?.status, name, isHardened: isHardened(object?.spec) };
+  return { ...object?.status, name };
 }
 
 /**
@@ -111,7 +109,7 @@ export function ovnClientCertificatePaths(network: OvnConnectionInfo): Readonly<
  */
 export function chassisSecretName(network: OvnConnectionInfo, key: string): string {
   const { chassis, transport } = CertificateSecretID;
-  return managedResourceName(network, network.isHardened === true && key !== 'ca.crt' ? chassis : transport);
+  return managedResourceName(network, key === 'ca.crt' ? transport : chassis);
 }
 
 /** Returns the OVN key, certificate and CA of a control plane Pod or of a chassis, as files for a config Secret. */

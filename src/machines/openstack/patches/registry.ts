@@ -87,7 +87,7 @@ const patches = {
       'memcache:_Host.mark_dead uses deaduntil flush_on_reconnect',
     ],
     onFailure: 'exit',
-    offSwitch: 'The patch is loaded only if Memcached has the Hardened profile.',
+    offSwitch: 'Memcached accepts only TLS connections.',
     source: asset(import.meta.url, 'scripts/memcache_tls.py'),
   },
   'glance-http-proxy': {
@@ -108,7 +108,7 @@ const patches = {
     kinds: ['Cinder', 'Neutron'],
     releases: ['2025.1', reviewed],
     reason:
-      'With the Hardened profile, the API denies the background requests of nova-compute, whose user has no `admin` role. Policy rules do not affect the project filter of database queries.',
+      'The API denies the background requests of nova-compute, whose user has no `admin` role. Policy rules do not affect the project filter of database queries.',
     targets: ['oslo_context.context:RequestContext.from_environ(cls, environ) uses roles HTTP_X_ROLES'],
     onFailure: 'exit',
     source: asset(import.meta.url, 'scripts/node_requests.py'),

@@ -43,7 +43,7 @@ export const runbook: Runbook = {
     description:
       'An option in `extraConfig` turns off a security check. The operator applies the option. Remove it as soon as you no longer need it.',
     commands: [editSpecCommand],
-    docsPage: 'secure/harden.md',
+    docsPage: 'secure/defaults.md',
   },
   UnknownOptions: {
     description:

@@ -6,7 +6,6 @@ import { cachedPerContext, managedResourceName, type RenderContext } from '../..
 import type { SecretValueRef } from '../../engine/secret-template.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
-import { isHardened } from '../../resources/security-profile.ts';
 import { getCachedSecret } from '../../tls/candidate-certificate.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
 import { patchScript } from '../patches/load.ts';
@@ -14,10 +13,7 @@ import { specFields } from './availability.ts';
 
 type Scope = RenderContext<unknown>;
 
-/** The port of a Memcached that accepts any client. */
-export const plainCachePort = 11211;
-
-/** The servers of a Memcached that requires client certificates. Each one shares a certificate with its clients. */
+/** The servers of a Memcached. Each one shares a certificate with its clients. */
 export const cacheServers = {
   services: { port: 11212, certificate: CertificateSecretID.server },
   keystone: { port: 11213, certificate: CertificateSecretID.keystoneCache },
@@ -37,10 +33,12 @@ function certificateRef(scope: Scope, key: string): SecretValueRef {
   return { secret, key, owner: `${kind}/${name}`, encoding: 'pem' };
 }
 
-/** A client switches to TLS once its certificate exists. A missing Memcached or Secret never switches it back. */
-const isCacheTlsEnabled = cachedPerContext((scope: Scope): boolean => {
+/**
+ * Returns true once the client certificate exists, and also after its Secret is lost. Until then, the configuration
+ * omits the certificate, so that a service can prepare its database without a Memcached.
+ */
+const hasCacheCertificate = cachedPerContext((scope: Scope): boolean => {
   const { object } = scope.dependency('cache');
-  if (object !== undefined && !isHardened(object.spec)) return false;
   if (getCachedSecret(scope, managedResourceName(scope, 'config'))?.digests[moduleFile] !== undefined) return true;
   return object !== undefined && secretDigest(scope, certificateRef(scope, 'tls.crt')) !== undefined;
 });
@@ -67,8 +65,6 @@ function memcachedReplicas(scope: Scope): number {
  */
 export function memcachedAddresses(scope: Scope): [string, ...string[]] {
   const [first, ...others] = memcachedHosts(scope.dependency('cache').name, scope.namespace, memcachedReplicas(scope));
-  if (!isCacheTlsEnabled(scope))
-    return [`${first}:${plainCachePort}`, ...others.map((host) => `${host}:${plainCachePort}`)];
   // List a new server once the shared certificate has its name. One restart then applies both changes.
   const leaf = getCachedSecret(scope, certificateRef(scope, 'tls.crt').secret)?.certificates?.chain[0];
   const certified = others.filter((host) => leaf?.dnsNames.includes(host) !== false);
@@ -78,7 +74,7 @@ export function memcachedAddresses(scope: Scope): [string, ...string[]] {
 
 /** Returns the client certificate and the Python module that presents it, as files for the `-config` Secret. */
 export function cacheClientFiles(scope: Scope): FileTemplates {
-  if (!isCacheTlsEnabled(scope)) return {};
+  if (!hasCacheCertificate(scope)) return {};
   const pemFiles = ['ca.crt', 'tls.crt', 'tls.key'].map((key) => [`memcached-${key}`, [certificateRef(scope, key)]]);
   return { [moduleFile]: [moduleScript], ...Object.fromEntries(pemFiles) };
 }
@@ -92,5 +88,5 @@ export function cacheClientMounts(scope: Scope): ContainerMount[] {
 
 /** Returns the environment variables with which Python finds the module in `cacheClientMounts`. */
 export function cacheClientEnv(scope: Scope): Readonly<Record<string, string>> | undefined {
-  return isCacheTlsEnabled(scope) ? { PYTHONPATH: moduleDirectory(scope) } : undefined;
+  return hasCacheCertificate(scope) ? { PYTHONPATH: moduleDirectory(scope) } : undefined;
 }

@@ -71,7 +71,6 @@ import { disabledPatchesField, withDisabledPatches } from '../patches/load.ts';
 import { componentReplicasField, type ReplicasSpec } from './component-replicas.ts';
 import { httpProxySecrets, withHttpProxy } from './http-proxy.ts';
 import {
-  externalNotificationPorts,
   externalNotificationsSecrets,
   notificationsDependency,
   notificationsField,
@@ -250,7 +249,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   const url = (scope: RenderContext<BaseServiceSpec>) => advertisedUrl(scope, workload, port) + (catalog.path ?? '');
   const entry = { ...catalog, name, roles: catalog.roles ?? ['service'], url };
   const isKeystoneClient = catalog.type !== identityCatalogType;
-  const { keystoneRef: _, leastPrivilege: __, ...identityServiceFields } = commonServiceFields;
+  const { keystoneRef: _, ...identityServiceFields } = commonServiceFields;
   const { identity, ...dataStores } = commonServiceDependencies;
   const messaging = messagingIntegration(options.messaging);
   const notifications = notificationsIntegration(options);
@@ -297,7 +296,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
         env: withHttpProxy(scope, withDisabledPatches(scope, cacheClientEnv(scope))),
         // A service starts without the broker for its notifications.
         servers: dependencyServers(scope, ...Object.keys(dependencies).filter((id) => id !== 'notifications')),
-        externalPorts: [getExternalServerPort(scope) ?? [], externalNotificationPorts(scope.cr.spec)].flat(),
+        externalPorts: [getExternalServerPort(scope) ?? []].flat(),
       }),
       scaleTarget: workload,
       api: { port, ...omitUndefined({ hasLongTransfers }) },

@@ -7,7 +7,6 @@ import { apiCAFileOption, catalogCacheKey } from '../../tls/api-tls.ts';
 import type { TlsSpec } from '../../tls/tls-spec.ts';
 import { dependencyApiRef, internalApiUrl, type ApiServiceRef } from './api.ts';
 import { credentialTimestamp } from '../credentials/credential.ts';
-import { isLeastPrivilegeEnabled } from '../credentials/least-privilege.ts';
 import { memcachedAddresses } from './cache.ts';
 import { tokenValidationTimeouts } from '../config/timeouts.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
@@ -105,20 +104,17 @@ export function applicationCredentialName<Spec>(scope: RenderContext<Spec>): str
  * section of the configuration.
  */
 export function keystoneAuthOptions<Spec>(scope: RenderContext<Spec>, user: string): IniSections[string] {
-  if (isLeastPrivilegeEnabled(scope.cr.spec)) {
-    return {
-      auth_type: 'v3applicationcredential',
-      auth_url: `${keystoneDependencyUrl(scope)}/v3`,
-      username: user,
-      user_domain_id: 'default',
-      application_credential_name: applicationCredentialName(scope),
-      application_credential_secret: [
-        { secret: managedResourceName(scope, applicationCredentialSecretId), key: 'password', encoding: 'ini' },
-      ],
-      ...regionAndTlsOptions(scope),
-    };
-  }
-  return keystonePasswordOptions(scope, user, managedResourceName(scope, 'service-password'));
+  return {
+    auth_type: 'v3applicationcredential',
+    auth_url: `${keystoneDependencyUrl(scope)}/v3`,
+    username: user,
+    user_domain_id: 'default',
+    application_credential_name: applicationCredentialName(scope),
+    application_credential_secret: [
+      { secret: managedResourceName(scope, applicationCredentialSecretId), key: 'password', encoding: 'ini' },
+    ],
+    ...regionAndTlsOptions(scope),
+  };
 }
 
 function regionAndTlsOptions<Spec>(scope: RenderContext<Spec>): IniSections[string] {

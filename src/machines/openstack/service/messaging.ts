@@ -7,7 +7,6 @@ import { objectNameField } from '../../resources/field-validation.ts';
 import { userSecret } from '../../resources/data/secret.ts';
 import { caFilePath } from '../../tls/server-tls.ts';
 import { credentialTimestamp } from '../credentials/credential.ts';
-import { isLeastPrivilegeEnabled, type LeastPrivilegeSpec } from '../credentials/least-privilege.ts';
 import { dependencyRefField } from '../config/spec-fields.ts';
 import { clusterClientTimeouts } from '../config/timeouts.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
@@ -27,7 +26,7 @@ export const messagingSpecFields = {
     .describe('Connection to an external RabbitMQ that the operator does not manage.'),
 };
 
-export interface MessagingSpec extends LeastPrivilegeSpec {
+export interface MessagingSpec {
   readonly rabbitmqRef: string;
   readonly messageQueue: { readonly secretName?: string | undefined };
 }
@@ -55,7 +54,7 @@ export function externalMessageQueueSecret<Spec extends MessagingSpec>(): Manage
 /** Identifies the managed Secret that holds the passwords of a service's RabbitMQ users. */
 export const brokerUserSecretId = 'broker-user';
 
-/** Describes the RabbitMQ users that the operator creates for one service when `spec.leastPrivilege` is enabled. */
+/** Describes the RabbitMQ users that the operator creates for one service. */
 export interface BrokerAccess {
   /** The virtual host. Defaults to the name of the custom resource. */
   readonly vhost?: string;
@@ -66,12 +65,9 @@ export interface BrokerAccess {
   readonly restrictedRoles?: Readonly<Record<string, object>>;
 }
 
-/**
- * Returns true if the service has its own RabbitMQ users, which requires `leastPrivilege` and an operator-managed
- * broker.
- */
+/** Returns true if the operator creates RabbitMQ users for the service. It creates none in an external broker. */
 export function hasDedicatedBrokerUser(spec: MessagingSpec): boolean {
-  return isLeastPrivilegeEnabled(spec) && spec.messageQueue.secretName === undefined;
+  return spec.messageQueue.secretName === undefined;
 }
 
 /**
@@ -104,21 +100,11 @@ export function messagingTransportUrl<Spec extends MessagingSpec>(
     return [{ secret: secretName, key: 'transport_url', providedBy: 'user', encoding: 'broker' }];
   const { name } = scope.dependency('messaging');
   const hostPart = `@${name}.${scope.namespace}.svc:${amqpsPort}/`;
-  if (hasDedicatedBrokerUser(scope.cr.spec)) {
-    const { name: user, key } = currentBrokerLogin(scope, role);
-    return [
-      `rabbit://${user}:`,
-      { secret: managedResourceName(scope, brokerUserSecretId), key, encoding: 'url' },
-      `${hostPart}${vhost}`,
-    ];
-  }
-  const secret = rabbitmqCredentialsSecretName(name);
+  const { name: user, key } = currentBrokerLogin(scope, role);
   return [
-    'rabbit://',
-    { secret, key: 'username', owner: `RabbitMQ/${name}`, encoding: 'url' },
-    ':',
-    { secret, key: 'password', owner: `RabbitMQ/${name}`, encoding: 'url' },
-    `${hostPart}/`,
+    `rabbit://${user}:`,
+    { secret: managedResourceName(scope, brokerUserSecretId), key, encoding: 'url' },
+    `${hostPart}${vhost}`,
   ];
 }
 
@@ -127,15 +113,9 @@ export function rabbitmqCredentialsSecretName(rabbitmq: string): string {
   return `${rabbitmq}-credentials`;
 }
 
-export const amqpPort = 5672;
 export const amqpsPort = 5671;
 /** The TLS port of the RabbitMQ management API. */
 export const rabbitmqManagementTlsPort = 15671;
-
-/** Returns the ports that an egress policy must open. The address of an external broker is in a Secret, so it is unknown. */
-export function externalBrokerPorts<Spec>(scope: RenderContext<Spec>): readonly number[] {
-  return scope.hasDependency('messaging') ? [] : [amqpPort, amqpsPort];
-}
 
 /**
  * Returns the RabbitMQ ports on which the readiness probe expects an open connection. The list is empty for an external

@@ -11,7 +11,7 @@ import { caFilePath } from '../../tls/server-tls.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { dependencyRefField } from '../config/spec-fields.ts';
 import { serviceAddress } from '../pods/server-addresses.ts';
-import { amqpPort, amqpsPort } from './messaging.ts';
+import { amqpsPort, type MessagingSpec } from './messaging.ts';
 
 /** The virtual host in an operator-managed RabbitMQ. It is also the name suffix of the publishers' Secret. */
 export const notificationsVhost = 'notifications';
@@ -61,9 +61,10 @@ export const notificationsDependency: Dependency<NotificationsSpec> = {
   isAdmitted: (broker) => 'notifications' in broker,
 };
 
-/** Returns the port that an egress policy opens for an external broker. Its actual address is in a Secret. */
-export function externalNotificationPorts({ notifications: { external } = {} }: NotificationsSpec): number[] {
-  return external === undefined ? [] : [external.tls ? amqpsPort : amqpPort];
+/** Returns the names of the Secrets with the URLs of the external brokers for RPC and for notifications. */
+export function externalBrokerSecrets(spec: unknown): readonly string[] {
+  const { messageQueue, notifications } = spec as MessagingSpec & NotificationsSpec;
+  return [messageQueue.secretName ?? [], notifications?.external?.secretName ?? []].flat();
 }
 
 /** The user-provided Secret of an external broker. */

@@ -113,8 +113,6 @@ beforeAll(async () => {
   const override = { file: 'cinder.conf', section: 'barbican', key: 'barbican_endpoint_type', value: 'public' };
   cloud = await renderControlPlane({
     region,
-    tls: { enabled: true },
-    leastPrivilege: true,
     networkPolicy: {},
     cinder: { backup: {}, extraConfig: [{ ...override, components: ['scheduler'] }] },
   });

@@ -138,7 +138,7 @@ it('keeps reporting VolumeTerminating for Glance while a release change waits fo
 
 it('reconciles each resource of a highly available cloud whose status has an invalid signature', async () => {
   const spread = { spread: 'Preferred' };
-  const spec = { availability: 'HA', tls: { enabled: true }, mariadb: spread, rabbitmq: spread, ovnNetwork: spread };
+  const spec = { availability: 'HA', mariadb: spread, rabbitmq: spread, ovnNetwork: spread };
   const cloud = await createReadyCluster([['OpenStackControlPlane', 'c', spec]]);
   const signatures = () =>
     kinds

@@ -1,11 +1,10 @@
 import { Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { serverSideAppliedResource } from '../applied-resource.ts';
-import { nonBlockingResource, optionalResource } from '../optional-resource.ts';
-import { isHardened } from '../security-profile.ts';
+import { nonBlockingResource } from '../optional-resource.ts';
 import { ownPodsSelector } from './network-policy.ts';
 import { httpProxyEgressRule, httpProxyOf } from './http-proxy.ts';
 
@@ -25,28 +24,31 @@ const tcp = (port: number) => ({ protocol: 'TCP', port });
 const dnsPorts = [53, 5353];
 
 /**
- * Declares the NetworkPolicy `-egress` of a Hardened service that fetches user-supplied URLs. Its Pods can reach only
+ * Declares the NetworkPolicy `-egress` of a service that fetches user-supplied URLs. Its Pods can reach only
  * DNS, the operator's Pods in the namespace, `spec.httpProxy`, and web servers with a public IPv4 address.
  *
- * @param externalPorts Returns further TCP ports that the Pods may reach at any address.
+ * @param brokerSecrets Returns the names of Secrets with a `transport_url`. The Pods may reach its ports at any address.
  */
 export function egressNetworkPolicy<Spec>(
-  externalPorts?: (scope: RenderContext<Spec>) => readonly number[],
+  brokerSecrets: (spec: Spec) => readonly string[] = () => [],
 ): ManagedResource<Spec> {
   const resource = serverSideAppliedResource<Spec>({
     id: 'egress',
     type: Builtin.NetworkPolicy,
     desired: (scope, self) => {
       const proxy = httpProxyOf(scope.cr);
+      const brokerPorts = brokerSecrets(scope.cr.spec).flatMap(
+        (name) =>
+          scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name })?.transportPorts ??
+          // The Pods keep their configuration while the Secret is missing or invalid, so they still need their ports.
+          listOpenPorts(scope, self.name(scope)),
+      );
+      const openPorts = new Set([...dnsPorts, ...(scope.podDefaults().externalPorts ?? []), ...brokerPorts]);
       const egress = [
         { to: [{ podSelector: { matchLabels: { [Label.managedBy]: scope.operator.name } } }] },
         // A DNS cache can run on the node, so the address is not restricted.
         { ports: dnsPorts.map((port) => ({ protocol: 'UDP', port })) },
-        {
-          ports: [...dnsPorts, ...(scope.podDefaults().externalPorts ?? []), ...(externalPorts?.(scope) ?? [])].map(
-            tcp,
-          ),
-        },
+        { ports: [...openPorts].toSorted((a, b) => a - b).map(tcp) },
         { to: [{ ipBlock: { cidr: '0.0.0.0/0', except: internalRanges } }], ports: [80, 443].map(tcp) },
         ...(proxy ? [httpProxyEgressRule(proxy)] : []),
       ];
@@ -54,7 +56,13 @@ export function egressNetworkPolicy<Spec>(
       return { object: { ...buildManagedObject(scope, self, self.id), spec } };
     },
   });
-  return optionalResource(nonBlockingResource(resource), ({ cr }) =>
-    isHardened(cr.spec) ? undefined : { ...unneeded, message: 'spec.securityProfile is not Hardened' },
-  );
+  return nonBlockingResource(resource);
+}
+
+/** Returns the ports that an existing egress policy opens for any address. */
+function listOpenPorts({ lookup, namespace }: RenderContext<unknown>, name: string): number[] {
+  const { egress = [] } = lookup.get(Builtin.NetworkPolicy, { namespace, name })?.spec ?? {};
+  return egress
+    .flatMap(({ to, ports = [] }) => (to === undefined ? ports : []))
+    .flatMap(({ port }) => (typeof port === 'number' ? port : []));
 }

@@ -1,17 +1,16 @@
 import { Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { serverSideAppliedResource } from '../applied-resource.ts';
-import { nonBlockingResource, optionalResource } from '../optional-resource.ts';
+import { nonBlockingResource } from '../optional-resource.ts';
 import * as z from 'zod';
 import { patternStringField } from '../field-validation.ts';
-import { isHardened } from '../security-profile.ts';
 
 /**
- * Declares a NetworkPolicy for the Hardened profile, or if `spec.networkPolicy` is set. Only the expected clients can
- * then reach the Pods. NetworkPolicies are additive, so users can admit their own Pods with another policy.
+ * Declares the NetworkPolicy that admits only the expected clients to the Pods. NetworkPolicies are additive, so users
+ * can admit their own Pods with another policy.
  */
 export function ingressNetworkPolicy<Spec extends NetworkPolicySpec>(): ManagedResource<Spec> {
   const resource = serverSideAppliedResource<Spec>({
@@ -25,11 +24,7 @@ export function ingressNetworkPolicy<Spec extends NetworkPolicySpec>(): ManagedR
       },
     }),
   });
-  return optionalResource(nonBlockingResource(resource), ({ cr }) =>
-    cr.spec.networkPolicy === undefined && !isHardened(cr.spec)
-      ? { ...unneeded, message: 'spec.networkPolicy is not set' }
-      : undefined,
-  );
+  return nonBlockingResource(resource);
 }
 
 /** Returns the selector of all Pods of a custom resource. */
@@ -91,7 +86,7 @@ export const networkPolicyField = z
   })
   .optional()
   .describe(
-    'If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, the Hardened profile creates a policy that leaves the ports for nodes open, and the Legacy profile creates none.',
+    'Settings of the NetworkPolicies, which allow incoming connections only from known clients. If set, the ports for nodes accept only the addresses in nodeCIDRs and the known clients. If omitted, these ports are open to all sources.',
   );
 
 /** The spec of a kind that supports `spec.networkPolicy`. */

@@ -11,7 +11,7 @@ import { selectorLabels } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { Quantity } from '../../../kube/quantity.ts';
 import { launchCommand, readinessPort } from './launch.ts';
-import { scratchVolumeSource } from '../security-profile.ts';
+import { scratchVolumeSource } from './scratch-volumes.ts';
 
 /** CPU and memory requests and limits, as specified in a custom resource. */
 type Resources = Readonly<
@@ -120,7 +120,12 @@ export interface ResourceRequests {
 
 export type ContainerMount =
   /** A writable `emptyDir` volume. */
-  | { readonly path: string; readonly empty: true }
+  | {
+      readonly path: string;
+      readonly empty: true;
+      /** Set if the content grows with the user's data, as a backup does. */
+      readonly hasNoSizeLimit?: true;
+    }
   /** A whole Secret as a directory. Changes to the Secret appear without a restart. */
   | { readonly path: string; readonly secret: string }
   /** One key of a Secret as a single file, so that the other files in the directory stay visible. */
@@ -323,7 +328,7 @@ function declareVolumes(
   mounts: readonly ContainerMount[],
   volumes: Map<string, V1Volume>,
   volumeNames: Map<string, string>,
-  emptyDir: { sizeLimit?: string },
+  emptyDir: { sizeLimit: string },
 ): V1VolumeMount[] {
   const suffix = volumes.size === 0 ? '' : `-${volumes.size}`;
   /** A volume has the name of its object, unless that name is in use or is not a valid volume name. */
@@ -346,7 +351,11 @@ function declareVolumes(
       const name = declare('claim', mount.claim, index, { persistentVolumeClaim: { claimName: mount.claim } });
       return { name, mountPath: mount.path };
     }
-    if ('empty' in mount) return { name: declare('empty', mount.path, index, { emptyDir }), mountPath: mount.path };
+    if ('empty' in mount)
+      return {
+        name: declare('empty', mount.path, index, { emptyDir: mount.hasNoSizeLimit ? {} : emptyDir }),
+        mountPath: mount.path,
+      };
     return {
       // Only root and the service's group can read the files.
       name: declare('secret', mount.secret, index, { secret: { secretName: mount.secret, defaultMode: 0o440 } }),

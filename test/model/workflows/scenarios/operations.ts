@@ -151,10 +151,9 @@ export const cloudWorkflows: readonly CloudChange[] = [
   upgrade,
   failedUpgrade,
   conversion,
-  fromWorkflow(tlsScenarios.find(({ workflow }) => workflow === 'TLSMigration')!),
+  fromWorkflow(tlsScenarios.find(({ workflow }) => workflow === 'TLSMigration')!, { tls: { enabled: false } }),
   fromWorkflow(
     tlsScenarios.find(({ workflow }) => workflow === 'CARollover')!,
-    { tls: { enabled: true } },
   ),
   inCloud({
     kind: 'Keystone',
@@ -169,6 +168,5 @@ export const cloudWorkflows: readonly CloudChange[] = [
       title: 'credential rotation',
       start: rotate('Glance', 'app-credential'),
     },
-    { leastPrivilege: true },
   ),
 ];

@@ -51,12 +51,9 @@ function passwordScenarios(kind: string): WorkflowScenario[] {
 
 function credentialScenarios(kind: string): WorkflowScenario[] {
   const start = rotate(kind, 'app-credential');
-  const leastPrivilege = { leastPrivilege: true };
-  const usesMessaging = kinds.some(({ type, plan }) => type.kind === kind && plan.dependencies?.['messaging']);
   const common = {
     kind,
     workflow: 'CredentialRotation',
-    specs: { [kind]: leastPrivilege, ...(usesMessaging && { RabbitMQ: leastPrivilege }) },
     actions: { cancel: annotate(kind, 'rotate', null), 'rotate again': whilePaused(kind, start) },
   };
   return [

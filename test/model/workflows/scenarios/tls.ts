@@ -7,6 +7,7 @@ import { rotate, whilePaused } from './rotation.ts';
 
 const kind = 'OpenStackControlPlane';
 const withTls = { [kind]: { tls: { enabled: true } } };
+const withoutTls = { [kind]: { tls: { enabled: false } } };
 const setTls =
   (tls: object): ScenarioAction =>
   (cluster) =>
@@ -53,7 +54,7 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
     kind,
     workflow: 'TLSMigration',
     title: 'enabling TLS',
-    specs: { [kind]: { tls: { enabled: false } } },
+    specs: withoutTls,
     start: toggle,
     actions: { disable },
     statusOnlyMutants: { 'Idle → Pending without its guard': 'Each API keeps its TLS mode in both states.' },
@@ -63,6 +64,7 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
     kind,
     workflow: 'TLSMigration',
     title: 'enabling TLS while a service is not Ready',
+specs: withoutTls,
     start: (cluster) => {
       cluster.failPods(/-glance-api-/, { neverReady: true });
       cluster.later(enable, 60_000);
@@ -73,6 +75,7 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
     kind,
     workflow: 'TLSMigration',
     title: 'enabling TLS with a CA that does not exist',
+specs: withoutTls,
     start: (cluster) => {
       cluster.later(disable);
       return setTls({ enabled: true, caSecretName: 'missing' })(cluster);
@@ -95,10 +98,8 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
   dedicatedCAScenario('RabbitMQ', 'ClusterCARollover', 'transport-ca', {
     RabbitMQ: { clusterEnabled: true, replicas: 3 },
   }),
-  dedicatedCAScenario('Memcached', 'CARollover', 'tls-ca', { Memcached: { securityProfile: 'Hardened' } }),
-  dedicatedCAScenario('Memcached', 'IdentityCARollover', 'identity-tls-ca', {
-    Memcached: { securityProfile: 'Hardened' },
-    Keystone: {},
+  dedicatedCAScenario('Memcached', 'CARollover', 'tls-ca'),
+  dedicatedCAScenario('Memcached', 'IdentityCARollover', 'identity-tls-ca', {    Keystone: {},
   }),
   dedicatedCAScenario('OVNNetwork', 'CARollover', 'transport-ca'),
   dedicatedCAScenario('OVNNetwork', 'ChassisCARollover', 'chassis-ca'),

@@ -1,9 +1,8 @@
 """Manages the Keystone application credentials of the user $SERVICE_USER at $AUTH_URL.
 
-Usage: application_credential.py grant|revoke|remove
+Usage: application_credential.py grant|revoke
 
-`grant` creates the credential $CREDENTIAL. `revoke` deletes all other credentials that the operator created. `remove`
-runs without $CREDENTIAL and therefore deletes all of them.
+`grant` creates the credential $CREDENTIAL. `revoke` deletes all other credentials that the operator created.
 """
 
 import os
@@ -15,7 +14,7 @@ from keystoneauth1 import exceptions
 from keystoneauth1.identity import v3
 from keystoneauth1.session import Session
 
-url, name = os.environ["AUTH_URL"], os.environ.get("CREDENTIAL")
+url, name = os.environ["AUTH_URL"], os.environ["CREDENTIAL"]
 keystone = Keystone(url, read_file("/etc/catalog/service-password"), os.environ["SERVICE_USER"], "service")
 path = f"/users/{keystone.session.get_user_id()}/application_credentials"
 ids = {each["name"]: each["id"] for each in keystone.request("GET", path)["application_credentials"]}
@@ -40,9 +39,9 @@ others = [other for other in ids if other != name and other.startswith("openstac
 if sys.argv[1] == "grant":
     grant()
     Path("/dev/termination-log").write_text("" if others else "only-credential", encoding="ascii")
-elif sys.argv[1] in ("revoke", "remove"):
+elif sys.argv[1] == "revoke":
     for other in others:
         keystone.request("DELETE", f"{path}/{ids[other]}")
         print("Deleted application credential", other)
 else:
-    sys.exit("the argument must be grant, revoke or remove")
+    sys.exit("the argument must be grant or revoke")

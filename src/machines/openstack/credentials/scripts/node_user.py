@@ -1,9 +1,8 @@
 """Manages the Keystone users of the compute nodes, as the user $SERVICE_USER at $AUTH_URL.
 
-Usage: node_user.py grant|revoke|remove ROLE...
+Usage: node_user.py grant|revoke ROLE...
 
-`grant` creates the user $CREDENTIAL with the roles. `revoke` deletes all other node users. `remove` runs without
-$CREDENTIAL and therefore deletes all of them.
+`grant` creates the user $CREDENTIAL with the roles. `revoke` deletes all other node users.
 """
 
 import os
@@ -13,7 +12,7 @@ from pathlib import Path
 from keystone_client import NODE_USER_DESCRIPTION, POLICY_EXEMPTIONS, Keystone, authenticate, create_session, read_file
 from keystoneauth1 import exceptions
 
-url, service, name = os.environ["AUTH_URL"], os.environ["SERVICE_USER"], os.environ.get("CREDENTIAL", "")
+url, service, name = os.environ["AUTH_URL"], os.environ["SERVICE_USER"], os.environ["CREDENTIAL"]
 keystone = Keystone(url, read_file("/etc/catalog/service-password"), service, "service")
 
 # Neither a password policy nor one compromised node may lock out the other nodes.
@@ -44,7 +43,7 @@ if sys.argv[1] == "grant":
     grant()
     if not keystone.list_node_users(service, keep=name):
         Path("/dev/termination-log").write_text("only-credential", encoding="ascii")
-elif sys.argv[1] in ("revoke", "remove"):
+elif sys.argv[1] == "revoke":
     keystone.delete_node_users(service, keep=name)
 else:
-    sys.exit("the argument must be grant, revoke or remove")
+    sys.exit("the argument must be grant or revoke")
