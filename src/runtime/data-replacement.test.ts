@@ -32,11 +32,10 @@ async function jobsStartedBy(harness: Harness, action: () => Promise<unknown>): 
   return [...new Set(harness.createdJobs)].sort();
 }
 
-const allGlanceJobs = ['glance-db-create', 'glance-db-sync', 'glance-endpoint-create'];
-const glanceJobsAfter = (contents = '') => [
-  ...(contents.startsWith('restored') ? ['glance-audit'] : []),
-  ...allGlanceJobs,
-];
+const registrationJobs = ['glance-app-credential-grant', 'glance-app-credential-revoke', 'glance-endpoint-create'];
+const allGlanceJobs = ['glance-db-create', 'glance-db-sync', ...registrationJobs].toSorted();
+const glanceJobsAfter = (contents = '') =>
+  [...(contents.startsWith('restored') ? ['glance-audit'] : []), ...allGlanceJobs].toSorted();
 
 async function remove(harness: Harness, kind: string): Promise<void> {
   await harness.remove(kind);
@@ -77,7 +76,7 @@ describe('a service that is recreated after its dependency was replaced', () => 
     await remove(harness, 'Keystone');
     await harness.apply();
     expect(await harness.cluster.clock.advanceUntil(harness.isStackReady, 600_000)).toBe(true);
-    expect(await jobsStartedBy(harness, harness.applyGlance)).toEqual(['glance-endpoint-create']);
+    expect(await jobsStartedBy(harness, harness.applyGlance)).toEqual(registrationJobs);
     harness.end();
   });
 
@@ -193,7 +192,7 @@ describe('restoring Secrets', () => {
       'keystone-db-create',
       'keystone-db-sync',
     ]);
-    expect(await jobsStartedBy(harness, harness.applyGlance)).toEqual(['glance-endpoint-create']);
+    expect(await jobsStartedBy(harness, harness.applyGlance)).toEqual(registrationJobs);
     harness.end();
   });
 
@@ -207,7 +206,7 @@ describe('restoring Secrets', () => {
     expect(await cluster.clock.advanceUntil(harness.isStackReady, 600_000)).toBe(true);
     await restoreSecret(harness, old);
     await cluster.clock.advance(600_000);
-    expect(await jobsStartedBy(harness, harness.applyGlance)).toEqual(['glance-endpoint-create']);
+    expect(await jobsStartedBy(harness, harness.applyGlance)).toEqual(registrationJobs);
     harness.end();
   });
 

@@ -67,7 +67,7 @@ describe('kubectl openstack clouds-yaml', () => {
     const { data } = cloud.get(Builtin.Secret, 'cloud-keystone-admin-password') as { data?: Record<string, string> };
     const password = Buffer.from(data?.['password'] ?? '', 'base64').toString();
     expect(password).toHaveLength(32);
-    const auth_url = `http://cloud-keystone-api.${namespace}.svc:5000/v3`;
+    const auth_url = `https://cloud-keystone-api.${namespace}.svc:13000/v3`;
     for (const args of [[], ['cloud'], ['oscp/cloud'], ['cloud-keystone'], ['keystone/cloud-keystone']]) {
       expect(await runCloudsYaml(...args)).toBe(0);
       expect(parse(out)).toEqual({
@@ -81,6 +81,7 @@ describe('kubectl openstack clouds-yaml', () => {
               user_domain_name: 'Default',
               project_domain_name: 'Default',
             },
+            cacert: 'cloud.crt',
             region_name: 'north',
             interface: 'internal',
             identity_api_version: 3,

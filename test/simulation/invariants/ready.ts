@@ -26,7 +26,7 @@ const statefulServerObjects: RequiredObjects = [
   [Builtin.PersistentVolumeClaim, 'data-'],
 ];
 const databaseSecretSuffixes = ['-db-password', '-config'];
-const serviceSecretSuffixes = [...databaseSecretSuffixes, '-service-password'];
+const serviceSecretSuffixes = [...databaseSecretSuffixes, '-service-password', '-app-credential'];
 
 /**
  * The objects that must exist when a custom resource reports Ready, by kind. Each entry lists a type and name suffixes.

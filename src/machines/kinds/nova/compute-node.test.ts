@@ -60,19 +60,17 @@ function computePodOn(nodeName: string, ready = true, metadata: object = {}): Ku
 
 /** Renders Nova's configuration and returns a function that reads one file by name. Secret references are omitted. */
 function renderConfig(virtType: string): (name: string) => string {
-  const secrets = ['db-password', 'service-password'].map((name) =>
-    buildLiveObject(Builtin.Secret, `a-${name}`, { digests: { password: 'd', 'cache-key': 'd' } }),
+  const secrets = ['db-password', 'service-password', 'app-credential', 'node-user', 'broker-user'].map((name) =>
+    buildLiveObject(Builtin.Secret, `a-${name}`, {
+      digests: { password: 'd', 'cache-key': 'd', 'service-password': 'd', 'compute-password': 'd' },
+    }),
   );
-  const dependencySecrets = ['RabbitMQ credentials', 'Neutron metadata-secret'].map((description) => {
-    const [kind = '', id = ''] = description.split(' ');
-    const name = `mariadb-${id}`;
-    const annotations = ownershipAnnotationsFor(Builtin.Secret, name, `${kind}/mariadb`);
-    return buildLiveObject(Builtin.Secret, name, {
-      metadata: { annotations },
-      digests: { username: 'd', password: 'd', secret: 'd' },
-    });
+  const annotations = ownershipAnnotationsFor(Builtin.Secret, 'mariadb-metadata-secret', 'Neutron/mariadb');
+  const metadataSecret = buildLiveObject(Builtin.Secret, 'mariadb-metadata-secret', {
+    metadata: { annotations },
+    digests: { secret: 'd' },
   });
-  const { action } = observeResource('config', { virtType }, [...secrets, ...dependencySecrets]);
+  const { action } = observeResource('config', { virtType }, [...secrets, metadataSecret]);
   if (action?.verb !== 'create') throw new Error('not written');
   return (name) => ((action.files?.[name] ?? []) as SecretTemplate).filter((part) => typeof part === 'string').join('');
 }

@@ -38,14 +38,17 @@ async function readDocumentedRequirements(): Promise<Map<string, ImageRequiremen
   );
 }
 
-const authOptions = 'auth_type auth_url username password project_name user_domain_id project_domain_id region_name';
+const authOptions =
+  'auth_type auth_url username user_domain_id application_credential_name application_credential_secret region_name';
+const nodeAuthOptions =
+  'auth_type auth_url username password project_name user_domain_id project_domain_id region_name';
 const authtoken = `${authOptions} www_authenticate_uri memcached_servers memcache_security_strategy memcache_secret_key service_token_roles_required`;
 const cache = 'enabled backend memcache_servers';
 const messagingOptions = { oslo_messaging_rabbit: 'rabbit_quorum_queue rabbit_transient_quorum_queue' };
-const serviceUserOptions = {
-  placement: `${authOptions} valid_interfaces`,
-  service_user: `${authOptions} send_service_user_token`,
-};
+const serviceUserOptions = (auth: string) => ({
+  placement: `${auth} valid_interfaces`,
+  service_user: `${auth} send_service_user_token`,
+});
 
 /** The options that a service needs to start, be reachable and be secure, by `Secret/key` and section. */
 const requiredOptions: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -128,15 +131,15 @@ const requiredOptions: Readonly<Record<string, Readonly<Record<string, string>>>
     wsgi: 'api_paste_config',
     vnc: 'novncproxy_host novncproxy_port',
     oslo_concurrency: 'lock_path',
-    ...serviceUserOptions,
+    ...serviceUserOptions(authOptions),
     ...messagingOptions,
   },
   'nova-config/nova-compute.conf': {
     DEFAULT: 'transport_url state_path compute_driver',
-    neutron: `${authOptions} valid_interfaces`,
+    neutron: `${nodeAuthOptions} valid_interfaces`,
     glance: 'region_name valid_interfaces',
     oslo_concurrency: 'lock_path',
-    ...serviceUserOptions,
+    ...serviceUserOptions(nodeAuthOptions),
     ...messagingOptions,
   },
 };
@@ -190,7 +193,7 @@ describe('every Pod of every kind', () => {
   it('references only files under /etc that are mounted or part of the image', async () => {
     const requirementsDoc = await readFile('docs/reference/image-requirements.md', 'utf8');
     const fileExists = (path: string, files: Map<string, string>) =>
-      files.has(path) || requirementsDoc.includes(`\`${path}\``);
+      [...files.keys()].some((file) => isBelow(file, path)) || requirementsDoc.includes(`\`${path}\``);
     const missing = manifests.pods.flatMap(([name, pod]) =>
       pod.containers.flatMap((container) => {
         const files = mountedSecretFiles(container, pod, manifests);
@@ -246,6 +249,7 @@ describe('every Pod of every kind', () => {
 
   it.each([
     { password: 'keystone-admin-password', image: 'keystone' },
+    { password: 'rabbitmq-credentials', image: 'rabbitmq' },
     { password: 'mariadb-root-password', image: 'mariadb-server' },
   ])('can read Secret/$password only if it runs the image $image', ({ password, image }) => {
     const value = manifests.secrets.get(password)?.['password'] ?? '';

@@ -20,6 +20,10 @@ const section = (name: string, options: Options): Options =>
   Object.fromEntries(Object.entries(options).map(([key, value]) => [`${name}.${key}`, value]));
 const session = { cafile: ca, region_name: region };
 const login = { ...session, auth_type: 'v3applicationcredential', auth_url: `${keystoneUrl}/v3` };
+const nodeLoginValues: Options = { [login.auth_type]: 'password', [login.auth_url]: keystoneUrl };
+/** nova-compute logs in with the password of its own user. */
+const asNodeUser = (options: Options): Options =>
+  Object.fromEntries(Object.entries(options).map(([key, value]) => [key, nodeLoginValues[value] ?? value]));
 const authtoken = section('keystone_authtoken', login);
 const castellan = section('barbican', {
   barbican_endpoint_type: 'internal',
@@ -138,7 +142,7 @@ function optionsOf(service: Service, workload: string): Options {
 
 describe.each(connections)('$caller calls $callee', ({ caller, callee, workloads, options }) => {
   it.each(workloads)('from %s through the internal endpoint and with the CA', (workload) => {
-    expect(optionsOf(caller, workload)).toMatchObject(options);
+    expect(optionsOf(caller, workload)).toMatchObject(workload === 'compute' ? asNodeUser(options) : options);
     expect(filesOf(`${caller}-${workload}`).get(ca)).toContain('BEGIN CERTIFICATE');
   });
 
