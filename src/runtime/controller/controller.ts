@@ -50,10 +50,14 @@ export class Controller {
   handleChange(type: ResourceType, change: StoreChange): void {
     const kind = this.#options.kinds.find((candidate) => candidate.type === type);
     const priority = change.origin === 'list' && change.old === undefined ? 'low' : 'normal';
+    // An idle worker takes a key at once, so adding the same key twice would cause a second reconcile.
+    const affected = new Map<string, ChangeSignificance>();
     for (const [key, significance] of kind === undefined
       ? this.#affectedByManagedResource(type, change)
-      : this.#affectedByCustomResource(kind, change)) {
-      if (key === undefined || significance === 'none') continue;
+      : this.#affectedByCustomResource(kind, change))
+      if (key !== undefined && significance !== 'none' && affected.get(key) !== 'significant')
+        affected.set(key, significance);
+    for (const [key, significance] of affected) {
       const isOwnChange =
         kind !== undefined && key === reconcileKey(kind.declaration.kind, (change.new ?? change.old)!);
       const batchMs = isOwnChange ? 0 : this.#batchIntervalMs(key);
