@@ -5,6 +5,7 @@
  *
  * Options: `--rounds 3`, `--clouds 20` and `--on`, which is `api` (a real API server with simulated nodes), `sandbox`
  * (as in `npm start`), `node` (a real node, which requires root), `nodes` (300 simulated compute nodes),
+ * `simulation` (a deployment and an upgrade on virtual time),
  * `cost` (the reference cloud on a real node), `web` (the web UI in Chromium) or `startup` (the start of the operator
  * and of the kubectl plugin).
  */
@@ -58,6 +59,10 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
       'add one node at 300: CPU-s': /^300 nodes, add one: ([\d.]+)/m,
       'peak MiB': /^300 nodes, add one: .*peak (\d+)/m,
     },
+  },
+  simulation: {
+    args: (folder) => ['bench/simulation.ts', '--checkout', folder],
+    metrics: { 'deployment and upgrade: CPU-s': /^upgrade: .* ([\d.]+) in total/m },
   },
   cost: {
     args: (folder) => ['bench/cloud-cost.ts', '--checkout', folder],

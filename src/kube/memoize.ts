@@ -1,11 +1,18 @@
-/** Caches the result of a pure function for as long as its argument exists. The argument must be immutable. */
+import { isProxy } from 'node:util/types';
+
+/**
+ * Caches the result of a pure function for as long as its argument exists. The argument must be immutable. The result
+ * for a proxy is not cached, because its content can change.
+ */
 export function memoizeByIdentity<Key extends object, Value extends object | string | number | boolean>(
   compute: (key: Key) => Value,
 ): (key: Key) => Value {
   const results = new WeakMap<Key, Value>();
   return (key) => {
     let result = results.get(key);
-    if (result === undefined) results.set(key, (result = compute(key)));
+    if (result !== undefined) return result;
+    result = compute(key);
+    if (!isProxy(key)) results.set(key, result);
     return result;
   };
 }

@@ -24,6 +24,8 @@ import type { ReconcileResult } from './controller/reconcile-state.ts';
 import { WorkQueue, type WorkQueueHooks } from './queue/work-queue.ts';
 import { createOperatorView, type OperatorView } from './server/operator-view.ts';
 import { type OperatorConfig, getOperatorOf } from '../machines/engine/operator-definition.ts';
+import { observeCustomResource } from '../machines/engine/observe.ts';
+import { ObservationCaches } from './controller/observation-caches.ts';
 
 export interface OperatorOptions {
   /** The client for reads and for writes that need no leadership. */
@@ -53,6 +55,8 @@ export interface OperatorOptions {
    * default implementation.
    */
   readonly actors?: Partial<EffectActors>;
+  /** Replaces the observation of a custom resource. Tests use it to compare the results with and without the cache. */
+  readonly observe?: typeof observeCustomResource;
   /** Called for every state transition of a custom resource. By default, the transition is logged. */
   readonly onTransition?: (cr: KubeObject, transition: TransitionRecord) => void;
 }
@@ -147,8 +151,11 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     (type, ref) => caches.get(type, ref),
     (reason, regression) => restoreDetector.reportRegression(reason, regression),
   );
+  const observationCaches = new ObservationCaches(clock);
   const context: ReconcileContext = {
     caches,
+    observationCaches,
+    observe: options.observe ?? observeCustomResource,
     clock,
     config: settings,
     recorder,
@@ -211,6 +218,7 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     if (resyncPeriodMs === undefined) return;
     while (!working.signal.aborted) {
       await sleep(clock, resyncPeriodMs, working.signal);
+      observationCaches.releaseAll();
       controller.resyncAll();
     }
   };
@@ -236,6 +244,7 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
       await Promise.race([caches.relistStale(clock.monotonic() - freshSince), waitForAbort(working.signal)]);
       void resyncPeriodically();
       await controller.run(workers, working.signal);
+      observationCaches.releaseAll();
     },
     stop: async () => {
       restoreDetector.stop();

@@ -6,7 +6,7 @@ import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import type { EtcdRestoreDetector } from '../../src/runtime/cache/etcd-restore.ts';
 import { withWriteFence } from '../../src/runtime/client/fence.ts';
 import { LeaderElector } from '../../src/runtime/leader-election.ts';
-import { createOperator } from '../../src/runtime/operator.ts';
+import { type OperatorOptions, createOperator } from '../../src/runtime/operator.ts';
 import { createLogger } from '../../src/runtime/server/log.ts';
 import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
 import type { SimulatedCluster } from '../../src/sandbox/cluster.ts';
@@ -14,6 +14,7 @@ import { createFaultyClient } from './faulty-client.ts';
 import type { SimulatedNetwork } from './network.ts';
 import { SimulatedProcess } from './process.ts';
 import { defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
+import { compareWithUncached } from '../support/cache-comparison.ts';
 
 await loadX509();
 
@@ -22,6 +23,7 @@ export interface BugInjection {
   readonly kinds?: (kinds: readonly KindDefinition[]) => readonly KindDefinition[];
   readonly client?: (client: KubeClient, clock: Clock) => KubeClient;
   readonly clock?: (process: SimulatedProcess) => Clock;
+  readonly observe?: OperatorOptions['observe'];
   readonly fence?: (client: KubeClient, canWrite: () => boolean) => KubeClient;
   /**
    * Injects a leader election bug. With `skip election`, every process acts as the leader. With `never step down`, a
@@ -151,6 +153,7 @@ export class OperatorReplicas {
       identity: process.identity,
       ownNamespace: namespace,
       log,
+      observe: injection.observe ?? compareWithUncached(({ message }) => onProcessError(message)),
       hooks: {
         onEtcdRestore: () => {
           if (network.epoch === 0) onProcessError('the operator reports an etcd restore, but etcd was not restored');

@@ -66,11 +66,19 @@ export function generateFaultSchedule(seed: number, workloads: readonly Simulati
 export function runFaultSchedule(
   { seed, workload, faultProfile, hasStandby, userActions }: RandomFaultSchedule,
   injection: BugInjection = {},
+  onWrite?: SimulationOptions['onWrite'],
 ): Promise<SimulationReport> {
   const scheduleUserActions: SimulationOptions['scheduleUserActions'] = (ctx, after) => {
     // Schedules the user actions. Their errors are ignored, because the target object may not exist at the scheduled
     // time.
     for (const { atMs, action } of userActions) after(atMs, () => action(ctx).catch(() => undefined));
   };
-  return runSimulation(workload, { seed, faultProfile, size: hasStandby ? 2 : 1, injection, scheduleUserActions });
+  return runSimulation(workload, {
+    seed,
+    faultProfile,
+    size: hasStandby ? 2 : 1,
+    injection,
+    scheduleUserActions,
+    onWrite,
+  });
 }

@@ -25,6 +25,8 @@ export interface SimulationOptions {
   /** Number of operator processes. Defaults to 1. */
   readonly size?: number;
   readonly injection?: BugInjection;
+  /** Called for each stored write, with the virtual time in milliseconds. */
+  readonly onWrite?: ((event: StoreEvent, time: number) => void) | undefined;
   /** Schedules user actions that run concurrently with the workload. */
   readonly scheduleUserActions?: (ctx: ScenarioContext, after: (ms: number, run: () => Promise<void>) => void) => void;
 }
@@ -98,6 +100,7 @@ export async function runSimulation(
   const secretValues = new Map<string, string>();
   world.api.store.subscribe(undefined, (event) => {
     network.steps += 1;
+    options.onWrite?.(event, clock.now());
     seenUids.add(event.object.metadata.uid ?? '');
     if (!isRestoring) countEvent(counts, event.type, event.object, isUserWriting);
     if (event.object.kind === 'Secret') recordSecretValues(secretValues, event.object);

@@ -18,6 +18,7 @@ import {
   type TestCluster,
   type TestClusterOptions,
 } from '../../src/testing/test-cluster.ts';
+import { compareWithUncached } from './cache-comparison.ts';
 
 export { cachedCrdFor, conditionOf, isReady, namespace, silentLogger, type TestCluster };
 
@@ -39,7 +40,7 @@ function withLegacyDefaults(cluster: TestCluster): TestCluster {
   return {
     ...cluster,
     start: ({ settings = defaultOperatorConfig, ...options } = {}) =>
-      cluster.start({ ...options, settings: { legacyDefaults: true, ...settings } }),
+      cluster.start({ observe: compareWithUncached(), ...options, settings: { legacyDefaults: true, ...settings } }),
   };
 }
 

@@ -77,7 +77,7 @@ export function applyCheckpointPatches(checkpoint: Checkpoint, ...patches: reado
     next.jobOutputs = mergeEntries(next.jobOutputs, patch.jobOutputs);
     next.handledRequests = mergeEntries(next.handledRequests, patch.handledRequests);
   }
-  return next;
+  return isSameEntry(next, checkpoint) ? checkpoint : next;
 }
 
 /** Returns true if the first deployment of the custom resource has finished. */
@@ -99,11 +99,19 @@ export interface CheckpointPatch {
   readonly handledRequests?: Readonly<Record<string, string | undefined>>;
 }
 
+/** Ignores the order of Job inputs, because the stored copy is sorted. */
+function isSameEntry(a: unknown, b: unknown): boolean {
+  if (!isObject(a) || !isObject(b)) return a === b;
+  const names = Object.keys(a);
+  return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name]);
+}
+
 function mergeEntries<V>(
   current: Readonly<Record<string, V>>,
   updates: Readonly<Record<string, V | undefined>> | undefined,
 ): Readonly<Record<string, V>> {
-  if (updates === undefined || Object.keys(updates).every((name) => updates[name] === current[name])) return current;
+  if (updates === undefined || Object.keys(updates).every((name) => isSameEntry(updates[name], current[name])))
+    return current;
   const entries = Object.entries({ ...current, ...updates }).filter(
     (entry): entry is [string, V] => entry[1] !== undefined,
   );

@@ -1,7 +1,7 @@
 import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
 import type { CertificateRequest, PrivateKeyType } from './certificates.ts';
 import type { CheckpointPatch } from './checkpoint.ts';
-import type { RenderContext } from './render-context.ts';
+import { callCached, type RenderContext } from './render-context.ts';
 import type { SecretTemplate } from './secret-template.ts';
 
 /** Declares one Kubernetes object that the operator manages for a custom resource. */
@@ -93,7 +93,9 @@ export function expandInstances<Spec>(
   resources: readonly ManagedResource<Spec>[],
   scope: RenderContext<Spec>,
 ): readonly ManagedResource<Spec>[] {
-  return resources.flatMap((managed) => managed.instances?.(scope) ?? [managed]);
+  return resources.flatMap((managed) =>
+    managed.instances === undefined ? managed : callCached(scope, managed.instances),
+  );
 }
 
 /** A reference to an object that a custom resource reads but does not own. */

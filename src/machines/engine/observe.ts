@@ -1,9 +1,11 @@
 import type { FailedJobAttempts, LockClaim } from './status/stored-status.ts';
 import { type KubeObject, asWorkload, Builtin } from '../../kube/object.ts';
+import { memoizeByIdentity } from '../../kube/memoize.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
 import {
   expandInstances,
   type Action,
+  type ManagedResource,
   type Observation,
   type ExternalWatch,
   type EventSpec,
@@ -31,7 +33,6 @@ import {
   lifecycleOf,
   type MachineInput,
   type StepStatus,
-  type WorkflowGuardResults,
 } from './machine/machine-input.ts';
 import { nextWorkflowState } from './machine/next-state.ts';
 import { evaluateWorkflowGuards, isUpgrading, listSkippedStates, observeWorkflow, type Workflow } from './workflow.ts';
@@ -39,7 +40,7 @@ import { selectorLabels } from './ownership.ts';
 import { completeOwnershipTransfer, trackMissingDependencies } from './recreation.ts';
 import type { CustomResource } from './custom-resource.ts';
 import { reportPasswordRotation } from './password-rotation.ts';
-import { cachedPerContext, type RenderContext } from './render-context.ts';
+import { callCached, cachedPerContext, type RenderContext } from './render-context.ts';
 import { findUnreadyDependency, type ServiceAvailability } from './status/dependencies.ts';
 import { createFaultClassifier } from './status/fault-classifier.ts';
 import { computeAvailability } from './status/availability.ts';
@@ -55,6 +56,7 @@ import {
 } from './holds.ts';
 import { advanceOperation, getOutcome, getStartDeadline, openRecord, selectStepResources } from './operation.ts';
 import type { PauseCause } from './operator-definition.ts';
+import type { ObservationCache } from './observation-cache.ts';
 
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
 export interface ObservedState {
@@ -99,15 +101,21 @@ export interface ObservedState {
 
 /**
  * Observes every managed resource of a custom resource and aggregates the results by step. It is pure and reads only
- * the snapshot.
+ * the snapshot. `cache` saves work, and does not change the result.
  */
 export function observeCustomResource(
   kind: KindDefinition,
   cr: CustomResource<unknown>,
   cluster: ClusterSnapshot,
+  cache?: ObservationCache,
 ): ObservedState {
   const { snapshot, hasMissingDependency } = trackMissingDependencies(cr, cluster);
-  const scope = createPatchedRenderContext(kind, cr, snapshot);
+  const contextFor = memoizeByIdentity((checkpoint: Checkpoint) => {
+    const context = createRenderContext(kind, cr, snapshot, checkpoint);
+    cache?.attach(context);
+    return context;
+  });
+  const scope = createPatchedRenderContext(kind, snapshot.checkpoint, contextFor);
   const outcome = getOutcome(scope);
   const lifecycle = effectiveLifecycle(scope);
   const checkpoint = scope.checkpoint;
@@ -133,12 +141,18 @@ export function observeCustomResource(
   );
   const advance = advanceOperation(kind, scope, { lifecycle, steps }, observations, nextCheckpoint);
   if (advance !== undefined)
-    return observeCustomResource(kind, cr, { ...cluster, checkpoint: applyCheckpointPatches(nextCheckpoint, advance) });
+    return observeCustomResource(
+      kind,
+      cr,
+      { ...cluster, checkpoint: applyCheckpointPatches(nextCheckpoint, advance) },
+      cache,
+    );
+  const statusScope = nextCheckpoint === checkpoint ? scope : { ...scope, checkpoint: nextCheckpoint };
   const conditions: readonly ConditionInput[] = [
-    ...(kind.plan.conditions?.({ ...scope, checkpoint: nextCheckpoint }) ?? []),
+    ...getKindConditions(statusScope, kind),
     ...observations.flatMap(({ condition }) => condition ?? []),
   ];
-  const { hasWorkflowProgress, ...workflowInput } = observeWorkflows(kind, scope, snapshot, nextCheckpoint);
+  const workflowInput = observeWorkflows(scope, kind);
   const lockAttempts = outcome === undefined ? claimLocks(kind, scope, stepLock) : [];
   const deadline = { requeueAt: lifecycle === 'live' ? getStartDeadline(kind, scope) : undefined };
   const pauseCause = kind.operator.explainPause?.(scope);
@@ -153,8 +167,7 @@ export function observeCustomResource(
       ...(outcome?.state === 'Failed' && { hasFailed: true }),
       ...workflowInput,
     },
-    hasWorkflowProgress,
-    ...describeWorkflows(kind, scope),
+    ...describeWorkflows(scope, kind),
     unusedResources: listUnusedResources(observedResources),
     actions,
     locks: lockAttempts.map(({ claim }) => claim),
@@ -170,16 +183,36 @@ export function observeCustomResource(
     requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
     pendingDiagnoses: all.flatMap((observation) => observation.pendingDiagnosis ?? []),
     watches: observedResources.flatMap(({ managed, observation }) => [
-      ...(managed.watches?.(scope) ?? []),
+      ...(managed.watches === undefined ? [] : callCached(scope, managed.watches)),
       ...(observation.watches ?? []),
     ]),
-    kindStatus: { ...scaleStatus(kind, scope), ...kind.plan.status?.({ ...scope, checkpoint: nextCheckpoint }) },
+    kindStatus: getKindStatus(statusScope, kind),
     availability: computeAvailability(kind, scope, observations),
     conditions,
     pauseCause,
-    toleratedImageMessage: describeToleratedImage(kind, scope),
+    toleratedImageMessage: getToleratedImageMessage(scope, kind),
+    // This field is last, because it moves the cache to the next checkpoint.
+    hasWorkflowProgress: (kind.plan.workflows ?? []).some(
+      (workflow) => contextFor(nextCheckpoint).workflowState(workflow) !== scope.workflowState(workflow),
+    ),
   };
 }
+
+/** Caches a function of the context and its kind. */
+const cachedForKind = <Result>(compute: (scope: RenderContext<unknown>, kind: KindDefinition) => Result) =>
+  cachedPerContext(compute);
+
+const getKindConditions = cachedForKind((scope, { plan }) => plan.conditions?.(scope) ?? []);
+const getKindStatus = cachedForKind((scope, kind) => ({ ...scaleStatus(kind, scope), ...kind.plan.status?.(scope) }));
+const getPodDefaults = cachedForKind((scope, { plan }) => plan.podDefaults?.(scope) ?? {});
+const getToleratedImageMessage = cachedForKind((scope, kind) => describeToleratedImage(kind, scope));
+
+const resourceObserverOf = memoizeByIdentity((kind: KindDefinition) =>
+  cachedPerContext((scope: RenderContext<unknown>, managed: ManagedResource<unknown>) => {
+    const observation = completeOwnershipTransfer(scope, managed, observeWithImagePolicy(kind, scope, managed));
+    return reportPasswordRotation(kind.passwordRotation, scope, managed, observation);
+  }),
+);
 
 function listUnusedResources(observed: readonly ObservedResource[]): string[] {
   return [...Map.groupBy(observed, ({ declarationId }) => declarationId)].flatMap(([id, instances]) =>
@@ -199,13 +232,11 @@ function claimLocks({ plan }: KindDefinition, scope: RenderContext<unknown>, ste
   return [stepLock, ...stateLocks].flatMap((use) => (use === undefined ? [] : claimLock(scope, use)));
 }
 
-function describeWorkflows({ plan: { workflows = [] } }: KindDefinition, scope: RenderContext<unknown>) {
-  return {
-    skippedStates: workflows.flatMap((workflow) => listSkippedStates(workflow, scope)),
-    targetVersion: workflows.find(({ targetVersion }) => targetVersion !== undefined)?.targetVersion?.(scope),
-    isRefused: workflows.some(({ isRefused }) => isRefused?.(scope) === true),
-  };
-}
+const describeWorkflows = cachedForKind((scope, { plan: { workflows = [] } }) => ({
+  skippedStates: workflows.flatMap((workflow) => listSkippedStates(workflow, scope)),
+  targetVersion: workflows.find(({ targetVersion }) => targetVersion !== undefined)?.targetVersion?.(scope),
+  isRefused: workflows.some(({ isRefused }) => isRefused?.(scope) === true),
+}));
 
 /**
  * Returns true if the resource is being upgraded and keeps its checkpoint (the record of completed work) only in its
@@ -216,36 +247,21 @@ function mayHaveLostCheckpoint({ plan }: KindDefinition, active: Parameters<type
   return plan.checkpointSecret === undefined && isUpgrading(plan, active);
 }
 
-/**
- * Evaluates the guards of all workflows, such as an upgrade. Also reports whether newly completed work would move a
- * workflow to another state.
- */
-function observeWorkflows(
-  kind: KindDefinition,
-  scope: RenderContext<unknown>,
-  snapshot: RenderInputs,
-  nextCheckpoint: Checkpoint,
-) {
-  const { workflows } = kind.plan;
-  if (workflows === undefined) return { hasWorkflowProgress: false };
-  const isUnchanged = JSON.stringify(nextCheckpoint) === JSON.stringify(scope.checkpoint);
-  const next = isUnchanged ? scope : createRenderContext(kind, scope.cr, snapshot, nextCheckpoint);
-  return {
+/** Evaluates the guards of all workflows, such as an upgrade. */
+const observeWorkflows = cachedForKind((scope, { plan: { workflows } }) => ({
+  ...(workflows && {
     activeWorkflows: workflows.flatMap((workflow) => observeWorkflow(workflow, scope) ?? []),
-    workflows: Object.fromEntries(workflows.map((workflow) => [workflow.name, getGuardResults(workflow, scope)])),
-    hasWorkflowProgress: workflows.some((workflow) => next.workflowState(workflow) !== scope.workflowState(workflow)),
-  };
-}
+    workflows: Object.fromEntries(workflows.map((workflow) => [workflow.name, getGuardResults(scope, workflow)])),
+  }),
+}));
 
-const guardResultsOf = cachedPerContext(() => new Map<string, WorkflowGuardResults>());
+const getGuardResults = cachedPerContext((scope: RenderContext<unknown>, workflow: Workflow<unknown>) =>
+  evaluateWorkflowGuards(workflow, scope),
+);
 
-/** Returns the results of a workflow's guards. They are evaluated once for each render context. */
-function getGuardResults(workflow: Workflow<unknown>, scope: RenderContext<unknown>): WorkflowGuardResults {
-  const cache = guardResultsOf(scope);
-  const results = cache.get(workflow.name) ?? evaluateWorkflowGuards(workflow, scope);
-  cache.set(workflow.name, results);
-  return results;
-}
+const getWorkflowState = cachedPerContext((scope: RenderContext<unknown>, workflow: Workflow<unknown>) =>
+  nextWorkflowState(workflow, getGuardResults(scope, workflow)),
+);
 
 /**
  * Builds the render context after updating the checkpoint (the record of completed work). The update invalidates
@@ -253,18 +269,17 @@ function getGuardResults(workflow: Workflow<unknown>, scope: RenderContext<unkno
  */
 function createPatchedRenderContext(
   kind: KindDefinition,
-  cr: CustomResource<unknown>,
-  snapshot: ClusterSnapshot,
+  checkpoint: Checkpoint,
+  contextFor: (checkpoint: Checkpoint) => RenderContext<unknown>,
 ): RenderContext<unknown> {
-  let scope = createRenderContext(kind, cr, snapshot, snapshot.checkpoint);
+  let scope = contextFor(checkpoint);
   for (const hook of [
     (initialScope: RenderContext<unknown>) =>
       (kind.plan.operation ? openRecord : patchForRestoredSecrets)(kind, initialScope),
     ...(kind.plan.onDataReplaced ?? []),
   ]) {
     const patch = hook(scope);
-    if (patch !== undefined)
-      scope = createRenderContext(kind, cr, snapshot, applyCheckpointPatches(scope.checkpoint, patch));
+    if (patch !== undefined) scope = contextFor(applyCheckpointPatches(scope.checkpoint, patch));
   }
   return scope;
 }
@@ -275,6 +290,7 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
   const steps: Record<string, StepStatus> = {};
   const locks = new JobLocks(expandInstances(kind.managedResources, scope), scope);
   const classifyFault = createFaultClassifier(kind, scope);
+  const observeResource = resourceObserverOf(kind);
   let hasIncompleteStep = false;
   let stepLock: LockUse<unknown> | undefined;
   for (const [name, step] of Object.entries(kind.plan.steps)) {
@@ -284,9 +300,7 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
     const stepResources = selectStepResources(kind, scope, name, !hasIncompleteStep).flatMap((declared) =>
       expandInstances([declared], scope).map((managed) => {
         const target = { scope, declarationId: declared.id, managed };
-        let observation = completeOwnershipTransfer(scope, managed, observeWithImagePolicy(kind, scope, managed));
-        observation = reportPasswordRotation(kind.passwordRotation, scope, managed, observation);
-        observation = applyWorkflows(kind.plan.workflows ?? [], target, observation);
+        let observation = applyWorkflows(kind.plan.workflows ?? [], target, observeResource(scope, managed));
         if (lock !== undefined) observation = applyHold(holdUntilClaimed(lock), target, observation);
         observation = applyChangeHold(observation);
         observation = classifyFault(managed, locks.guard(managed, suppressCreation(observation, isCreationBlocked)));
@@ -361,7 +375,7 @@ export function createRenderContext(
       return value === undefined || checkpoint.handledRequests[name] === value ? undefined : value;
     },
     ingressRules: resolveIngressRules(kind, snapshot.kinds, cr.spec as object),
-    podDefaults: () => kind.plan.podDefaults?.(scope) ?? {},
+    podDefaults: () => getPodDefaults(scope, kind),
     getCustomResource: snapshot.getCustomResource,
     dependents: snapshot.dependents,
     findUnhealthyStep: () => {
@@ -376,7 +390,7 @@ export function createRenderContext(
         throw new Error(
           `Invalid kind definition in the operator's source code: ${kind.declaration.kind} does not declare the workflow '${name}'`,
         );
-      const state = workflowStates.get(name) ?? nextWorkflowState(workflow, getGuardResults(workflow, scope));
+      const state = workflowStates.get(name) ?? getWorkflowState(scope, workflow);
       workflowStates.set(name, state);
       return state as State;
     },

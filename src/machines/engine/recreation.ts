@@ -3,7 +3,7 @@ import type { ManagedResource, Action, Observation } from './managed-resource.ts
 import { parseSpec, type KindDefinition } from './kind.ts';
 import { getControllerRef } from './ownership.ts';
 import type { RenderContext } from './render-context.ts';
-import { readStoredStatus } from './status/stored-status.ts';
+import { readStatusCheckpoint } from './status/stored-status.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 
 /**
@@ -82,7 +82,7 @@ export function trackMissingDependencies(
     const found = snapshot.getCustomResource(kind, name);
     // A resource must not wait for its own status, because writing that status triggers no reconcile.
     if (found?.metadata.uid === cr.metadata.uid) return found;
-    hasMissingDependency ||= found === undefined || readStoredStatus(found) === undefined;
+    hasMissingDependency ||= found === undefined || readStatusCheckpoint(found) === undefined;
     return found;
   };
   return {

@@ -221,18 +221,65 @@ export interface RenderContext<Spec> {
   readonly sign: KeyedDigestFn;
 }
 
-/**
- * Memoizes `compute` for each `RenderContext`. A context is a view of the cluster at one instant, so workflow guards
- * and managed resources can share one result.
- */
-export function cachedPerContext<Spec, Result>(
-  compute: (scope: RenderContext<Spec>) => Result,
-): (scope: RenderContext<Spec>) => Result {
-  const results = new WeakMap<RenderContext<Spec>, Result>();
-  return (scope) => {
-    if (!results.has(scope)) results.set(scope, compute(scope));
-    return results.get(scope) as Result;
+/** Returns the result of `compute` for one context, which may be an earlier result. */
+export type ResultStore = <Key, Result>(
+  compute: (scope: RenderContext<unknown>, key: Key) => Result,
+  key: Key,
+) => Result;
+
+const resultStores = new WeakMap<object, ResultStore>();
+
+/** Replaces the default store of a context, whose results last only as long as that context. */
+export function setResultStore(scope: RenderContext<unknown>, store: ResultStore): void {
+  resultStores.set(scope, store);
+}
+
+function createDefaultStore(scope: RenderContext<unknown>): ResultStore {
+  const tables = new Map<unknown, Map<unknown, unknown>>();
+  const store: ResultStore = (compute, key) => {
+    let results = tables.get(compute);
+    if (results === undefined) tables.set(compute, (results = new Map()));
+    if (!results.has(key)) results.set(key, compute(scope, key));
+    return results.get(key) as ReturnType<typeof compute>;
   };
+  setResultStore(scope, store);
+  return store;
+}
+
+/**
+ * Returns a function that runs `compute` again only if a value that it read through the context has changed (ADR 90).
+ * The optional `key` is compared by identity, and must be immutable. Errors are not cached.
+ *
+ * `compute` must be pure: it reads only its arguments and constants. Callers must not modify the result.
+ */
+export function cachedPerContext<Spec, Result, Key = void>(
+  compute: (scope: RenderContext<Spec>, key: Key) => Result,
+): (scope: RenderContext<Spec>, key: Key) => Result {
+  const computeAny = compute as (scope: RenderContext<unknown>, key: Key) => Result;
+  return (scope, key) => (resultStores.get(scope) ?? createDefaultStore(scope))(computeAny, key);
+}
+
+/** Calls a function of a declaration, such as a workflow guard, as if it were declared with `cachedPerContext`. */
+export function callCached<Spec, Result>(
+  scope: RenderContext<Spec>,
+  compute: (scope: RenderContext<Spec>) => Result,
+): Result {
+  return cachedPerContext(compute)(scope);
+}
+
+/**
+ * Returns true from `time` on, in milliseconds since the epoch. A cached result that reads `scope.now` is computed again
+ * in each evaluation. With this function, it stays valid until the answer changes.
+ */
+export const hasPassed = cachedPerContext(({ now }: RenderContext<unknown>, time: number) => now >= time);
+
+/** Returns a modified context for one call. Unlike a spread, it does not make the caller depend on every field. */
+export function withOverrides<Spec>(
+  scope: RenderContext<Spec>,
+  overrides: Partial<RenderContext<Spec>>,
+): RenderContext<Spec> {
+  const fields = { ...Object.getOwnPropertyDescriptors(scope), ...Object.getOwnPropertyDescriptors(overrides) };
+  return Object.defineProperties({}, fields) as RenderContext<Spec>;
 }
 
 /** Returns true if a previously stored digest matches the value that the Secret currently has under `key`. */

@@ -1,6 +1,6 @@
 import type { Hold } from './managed-resource.ts';
 import type { WorkflowGuardResults } from './machine/machine-input.ts';
-import type { RenderContext } from './render-context.ts';
+import { callCached, type RenderContext } from './render-context.ts';
 import { truncateMessage } from './status/truncate.ts';
 import type { WorkflowProgress, WorkflowStateCategory, WorkflowStatus } from './status/workflow-status.ts';
 import type { LockUse } from './lock.ts';
@@ -118,7 +118,7 @@ export function evaluateWorkflowGuards<Spec>(
 ): WorkflowGuardResults {
   return Object.fromEntries(
     Object.entries(guards).map(([name, guard]) => {
-      const result = guard(scope);
+      const result = callCached(scope, guard);
       return [name, typeof result === 'boolean' ? { satisfied: result } : result];
     }),
   );

@@ -13,7 +13,7 @@ import type {
 import { imageRewriteHint } from '../engine/images.ts';
 import { isSameInputValue } from '../engine/checkpoint.ts';
 import { findOwnershipConflict } from '../engine/ownership.ts';
-import { managedResourceName, type RenderContext, type Cached } from '../engine/render-context.ts';
+import { cachedPerContext, managedResourceName, type RenderContext, type Cached } from '../engine/render-context.ts';
 import { buildDeleteAction } from './delete-action.ts';
 import { detectForeignFields, revertDrift, removeForeignFields, type SpecDefaulter } from './drift.ts';
 import type { OperatorDefinition } from '../engine/operator-definition.ts';
@@ -35,11 +35,6 @@ export interface AppliedResourceOptions<Spec, T extends KubeObject = KubeObject>
   readonly withDefaults?: SpecDefaulter;
   /** Assesses the health of the live object. If omitted, the object is ready as soon as it exists. */
   readonly assessHealth?: (scope: RenderContext<Spec>, live: Cached<T>, desired: DesiredObject) => HealthResult;
-  /**
-   * Returns a value that changes whenever the result of `desired` changes. An object that matched its desired state is
-   * not rendered again until this value or the object changes. Do not combine it with `assessHealth`.
-   */
-  readonly fingerprint?: (scope: RenderContext<Spec>) => string;
 }
 
 /** The desired state of one Kubernetes object. */
@@ -93,47 +88,63 @@ export function serverSideAppliedResource<Spec, T extends KubeObject = KubeObjec
     verb: options.verb ?? 'apply',
     retain: options.retain ?? false,
     name: (scope) => managedResourceName(scope, options.suffix ?? options.id),
-    observe: (scope) => observeIfChanged(scope, options, resource),
+    observe: cachedPerContext((scope) => observeAppliedResource(scope, options, resource, stages)),
+  };
+  const stages: Stages<Spec> = {
+    render: cachedPerContext((scope) => {
+      const desired = options.desired(scope, resource);
+      return 'object' in desired ? { ...desired, object: withAppliedDigest(scope, desired) } : desired;
+    }),
+    compare: cachedPerContext((scope) => {
+      const live = scope.lookup.get(options.type, { namespace: scope.namespace, name: resource.name(scope) });
+      const desired = stages.render(scope);
+      return live && 'object' in desired ? compareObjects(scope.operator, live, desired, options.withDefaults) : {};
+    }),
   };
   return resource;
 }
 
-/** The cached objects that needed no action. The cache replaces an object when it changes. */
-const settledObjects = new WeakMap<KubeObject, { readonly fingerprint: string; readonly observation: Observation }>();
+/** The expensive parts of an observation. They are cached separately, because the health changes more often. */
+interface Stages<Spec> {
+  readonly render: (scope: RenderContext<Spec>) => DesiredResult;
+  readonly compare: (scope: RenderContext<Spec>) => Comparison;
+}
 
-function observeIfChanged<Spec, T extends KubeObject>(
-  scope: RenderContext<Spec>,
-  options: AppliedResourceOptions<Spec, T>,
-  resource: ManagedResource<Spec>,
-): Observation {
-  const fingerprint = options.fingerprint?.(scope);
-  const live =
-    fingerprint && scope.lookup.get(options.type, { namespace: scope.namespace, name: resource.name(scope) });
-  if (!fingerprint || !live) return observeAppliedResource(scope, options, resource);
-  const settled = settledObjects.get(live);
-  if (settled?.fingerprint === fingerprint) return settled.observation;
-  const observation = observeAppliedResource(scope, options, resource);
-  if (observation.health === 'ready' && observation.action === undefined && observation.requeueAt === undefined)
-    settledObjects.set(live, { fingerprint, observation });
-  return observation;
+type Comparison = Partial<ReturnType<typeof compareObjects>>;
+
+function compareObjects(
+  operator: OperatorDefinition,
+  live: KubeObject,
+  desired: DesiredObject,
+  withDefaults?: SpecDefaulter,
+) {
+  // Detect fields from other clients only while the desired state is unchanged. After a change, extra fields may be
+  // left over from the operator's previous apply. The next apply removes them.
+  const addedFields = isLastApplied(operator, live, desired)
+    ? detectForeignFields(live, desired.object, withDefaults)
+    : undefined;
+  // Ignore the fields that other clients added when comparing the object. The operator can then revert other drift
+  // while the removal of those fields is in back-off.
+  return { addedFields, fieldDifference: findObjectDifference(operator, addedFields?.patched ?? live, desired.object) };
 }
 
 function observeAppliedResource<Spec, T extends KubeObject>(
   scope: RenderContext<Spec>,
   options: AppliedResourceOptions<Spec, T>,
   resource: ManagedResource<Spec>,
+  { render, compare }: Stages<Spec>,
 ): Observation {
   const name = resource.name(scope);
   const involvedObject = { kind: options.type.kind, name };
   if (options.type.isOptional === true && !scope.lookup.isServed(options.type))
     return crdNotInstalled(options.type, involvedObject, scope.now);
-  const desired = options.desired(scope, resource);
+  const desired = render(scope);
   const live = scope.lookup.get(options.type, { namespace: scope.namespace, name });
   // If the desired state cannot be computed, leave an existing object unchanged and let reconciliation continue past
   // it.
   if ('unknown' in desired) return { ...desired.unknown, health: 'blocked', completed: live !== undefined };
   if ('blocked' in desired) return { ...desired.blocked, health: 'blocked', completed: false };
-  const object = withAppliedDigest(scope, desired);
+  const { object } = desired;
   const objectToApply = withExtraMetadata(object, desired);
   const files = desired.files === undefined ? {} : { files: desired.files, secretDigests: desired.secretDigests ?? {} };
   if (live === undefined) {
@@ -154,7 +165,7 @@ function observeAppliedResource<Spec, T extends KubeObject>(
   }
   const conflict = checkTerminating(live) ?? findOwnershipConflict(scope, resource, live, object);
   return (
-    conflict ?? observeOwnedObject(scope, options, live, { ...desired, object }, { object: objectToApply, ...files })
+    conflict ?? observeOwnedObject(scope, options, live, desired, { object: objectToApply, ...files }, compare(scope))
   );
 }
 
@@ -176,24 +187,14 @@ function observeOwnedObject<Spec, T extends KubeObject>(
   live: Cached<T>,
   desired: DesiredObject,
   payload: Pick<Extract<Action, { verb: 'apply' }>, 'object' | 'files' | 'secretDigests'>,
+  { addedFields, fieldDifference }: Comparison,
 ): Observation {
   const { object } = desired;
   const involvedObject = { kind: options.type.kind, name: live.metadata.name };
   const { hiddenDrift, ...assessment } = assessLiveObject(scope, options, live, desired);
-  // Detect fields from other clients only while the desired state is unchanged. After a change, extra fields may be
-  // left over from the operator's previous apply. The next apply removes them.
-  const isDesiredUnchanged = isLastApplied(scope.operator, live, { object });
-  const addedFields = isDesiredUnchanged
-    ? detectForeignFields(scope.operator, live, object, options.withDefaults)
-    : undefined;
+  const isDesiredUnchanged = isLastApplied(scope.operator, live, desired);
   const removal = addedFields === undefined ? {} : removeForeignFields(scope, options.type, live, addedFields);
   if (removal.action !== undefined) return { involvedObject, ...assessment, ...removal };
-  // Ignore the fields that other clients added when comparing the object. The operator can then revert other drift
-  // while the removal of those fields is in back-off.
-  const fieldDifference =
-    addedFields === undefined
-      ? cachedDifference(scope.operator, live, object)
-      : findObjectDifference(scope.operator, addedFields.patched, object);
   const difference =
     fieldDifference ?? (hiddenDrift === undefined ? undefined : { why: hiddenDrift, fields: ['data'] });
   if (difference === undefined || assessment.action !== undefined) return { involvedObject, ...assessment, ...removal };
@@ -274,23 +275,6 @@ function withExtraMetadata(object: KubeObject, { extraLabels, extraAnnotations }
 export function isLastApplied(operator: OperatorDefinition, live: KubeObject, { object }: DesiredObject): boolean {
   const [last, desired] = [live, object].map(({ metadata }) => metadata.annotations?.[operator.annotations.applied]);
   return isSameInputValue(last, desired);
-}
-
-const differenceCache = new WeakMap<
-  KubeObject,
-  { readonly desiredDigest: string; readonly difference: Difference | undefined }
->();
-
-/**
- * Compares the live object with the desired one. The result is cached for each live object and desired-state digest.
- */
-function cachedDifference(operator: OperatorDefinition, live: KubeObject, object: KubeObject): Difference | undefined {
-  const desiredDigest = object.metadata.annotations?.[operator.annotations.applied] ?? '';
-  const cached = differenceCache.get(live);
-  if (cached?.desiredDigest === desiredDigest) return cached.difference;
-  const difference = findObjectDifference(operator, live, object);
-  differenceCache.set(live, { desiredDigest, difference });
-  return difference;
 }
 
 /** Why a live object must be updated. */

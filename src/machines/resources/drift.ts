@@ -5,12 +5,6 @@ import type { Action, Observation } from '../engine/managed-resource.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { driftRepairBackoff } from './drift-backoff.ts';
 import { specFieldPoliciesByKind } from './field-policy.ts';
-import type { OperatorDefinition } from '../engine/operator-definition.ts';
-
-const foreignFieldsCache = new WeakMap<
-  KubeObject,
-  { readonly desiredDigest: string; readonly additions: ForeignFields | undefined }
->();
 
 /**
  * Returns the desired spec with all defaults filled in. Returns undefined if the live spec has fields that this
@@ -18,28 +12,15 @@ const foreignFieldsCache = new WeakMap<
  */
 export type SpecDefaulter = (desired: unknown, live: unknown) => unknown;
 
-/**
- * Returns the fields that other clients added but only the operator may set. The result is cached until the live or the
- * desired object changes.
- */
+/** Returns the fields that other clients added but only the operator may set. */
 export function detectForeignFields(
-  operator: OperatorDefinition,
   live: KubeObject,
   desired: KubeObject,
   withDefaults?: SpecDefaulter,
 ): ForeignFields | undefined {
-  const digest = desired.metadata.annotations?.[operator.annotations.applied] ?? '';
-  const cached = foreignFieldsCache.get(live);
-  if (cached?.desiredDigest === digest) return cached.additions;
   const defaultedSpec = withDefaults?.(desired['spec'], live['spec']);
   const spec = defaultedSpec === undefined ? specFieldPoliciesByKind[live.kind] : { isAtomic: true as const };
-  const additions = findForeignFields(
-    { spec: defaultedSpec ?? desired['spec'] },
-    live,
-    objectFieldPolicy(desired, spec),
-  );
-  foreignFieldsCache.set(live, { desiredDigest: digest, additions });
-  return additions;
+  return findForeignFields({ spec: defaultedSpec ?? desired['spec'] }, live, objectFieldPolicy(desired, spec));
 }
 
 function objectFieldPolicy(desired: KubeObject, spec: FieldPolicy = {}): FieldPolicy {

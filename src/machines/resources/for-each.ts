@@ -1,6 +1,7 @@
 import { Label } from '../engine/annotations.ts';
 import { type ManagedResource, unneeded } from '../engine/managed-resource.ts';
 import { optionalResource } from './optional-resource.ts';
+import { cachedPerContext, type RenderContext } from '../engine/render-context.ts';
 
 /**
  * Declares one Kubernetes object per name in the spec, such as one workload per storage back end. Removing a name
@@ -8,17 +9,20 @@ import { optionalResource } from './optional-resource.ts';
  */
 export function resourcePerName<Spec>(options: {
   readonly id: string;
-  readonly names: (spec: Spec) => readonly string[];
+  readonly names: (spec: Spec, scope: RenderContext<Spec>) => readonly string[];
   /** Returns the managed resource for one name. The resource must use the given `id`. */
   readonly resourceFor: (id: string, name: string) => ManagedResource<Spec>;
 }): ManagedResource<Spec> {
   const prefix = `${options.id}-`;
-  const resourceForName = (name: string): ManagedResource<Spec> => options.resourceFor(`${prefix}${name}`, name);
+  // Each resource keeps its identity, and with it its cached results, when other names come and go.
+  const resourceForName = cachedPerContext((_: RenderContext<Spec>, name: string) =>
+    options.resourceFor(`${prefix}${name}`, name),
+  );
   const template = options.resourceFor(options.id, '');
   return {
     ...template,
     instances: (scope) => {
-      const names = options.names(scope.cr.spec);
+      const names = options.names(scope.cr.spec, scope);
       const components = scope.lookup
         .listLabeled(template.type)
         .map(({ metadata }) => metadata.labels?.[Label.component] ?? '');
@@ -32,8 +36,8 @@ export function resourcePerName<Spec>(options: {
         message: `The entry '${name}' was removed from the spec of ${scope.kind}/${scope.name}, so its ${template.type.kind} is no longer needed`,
       });
       return [
-        ...names.map(resourceForName),
-        ...removed.map((name) => optionalResource(resourceForName(name), removedReason(name))),
+        ...names.map((name) => resourceForName(scope, name)),
+        ...removed.map((name) => optionalResource(resourceForName(scope, name), removedReason(name))),
       ];
     },
   };
@@ -48,7 +52,11 @@ export function wrapWithInstances<Spec>(
   wrap: (resource: ManagedResource<Spec>) => ManagedResource<Spec>,
 ): ManagedResource<Spec> {
   const { instances } = resource;
-  return { ...wrap(resource), ...(instances && { instances: (scope) => instances(scope).map(wrap) }) };
+  const wrapOnce = cachedPerContext((_: RenderContext<Spec>, instance: ManagedResource<Spec>) => wrap(instance));
+  return {
+    ...wrap(resource),
+    ...(instances && { instances: (scope) => instances(scope).map((instance) => wrapOnce(scope, instance)) }),
+  };
 }
 
 /**

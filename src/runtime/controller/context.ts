@@ -12,10 +12,14 @@ import type { EventRecorder } from './event-recorder.ts';
 import type { PodLogRedactor } from './log-redactor.ts';
 import type { PodEventDiagnoser } from './pod-event-diagnoser.ts';
 import type { OperatorConfig } from '../../machines/engine/operator-definition.ts';
+import type { observeCustomResource } from '../../machines/engine/observe.ts';
+import type { ObservationCaches } from './observation-caches.ts';
 
 /** The dependencies that all reconciles share. */
 export interface ReconcileContext {
   readonly caches: Caches;
+  readonly observationCaches: ObservationCaches;
+  readonly observe: typeof observeCustomResource;
   readonly effectContext: Omit<EffectContext, 'signal'>;
   /** Returns the state machine of a kind, with its actor logic provided. */
   readonly machineFor: (kind: KindDefinition) => KindMachine;

@@ -4,7 +4,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import { containsPatch, applyCheckpointPatches, type CheckpointPatch } from '../../machines/engine/checkpoint.ts';
 import { effectKey } from '../../machines/engine/machine/machine.ts';
 import { nextState, type MachineDecision } from '../../machines/engine/machine/next-state.ts';
-import { observeCustomResource, type ObservedState } from '../../machines/engine/observe.ts';
+import type { ObservedState } from '../../machines/engine/observe.ts';
 import type { CustomResource } from '../../machines/engine/custom-resource.ts';
 import { failureToStepStatus, buildTransitionRecords } from '../../machines/engine/status/status.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
@@ -63,7 +63,9 @@ export async function evaluateResource(
   // progress). That checkpoint may supersede the progress of earlier passes.
   if (pass === 0) state.hasTrustedCheckpoint = snapshot.durable !== undefined;
   else if (!state.hasTrustedCheckpoint && snapshot.durable !== undefined) return { result: 'requeue' };
-  let observed = observeCustomResource(kind, parsed, snapshot);
+  // Most resources are idle during a resync and after a restart, so a cache for them would only use memory.
+  const cache = state.trigger.type === 'Resync' && pass === 0 ? undefined : context.observationCaches.acquire(key);
+  let observed = context.observe(kind, parsed, snapshot, cache);
   const hasNewWatches = await context.caches.setWatches(
     key,
     observed.watches,
@@ -71,7 +73,7 @@ export async function evaluateResource(
     signal,
   );
   const hasNewDiagnosis = await context.podEventDiagnoser.refresh(key, observed.pendingDiagnoses, signal);
-  if (hasNewWatches || hasNewDiagnosis) observed = observeCustomResource(kind, parsed, snapshot);
+  if (hasNewWatches || hasNewDiagnosis) observed = context.observe(kind, parsed, snapshot, cache);
   for (const event of observed.events) state.events.set(event.message, event);
   if (state.failure !== undefined)
     observed = { ...observed, machineInput: { ...observed.machineInput, failure: failureToStepStatus(state.failure) } };

@@ -33,6 +33,7 @@ export async function reconcile(
   const resource = context.caches.get(kind.type, parseReconcileKey(key));
   if (resource === undefined) {
     context.caches.removeWatches(key);
+    context.observationCaches.release(key);
     context.podEventDiagnoser.forget(key);
     context.transientErrorCounts.delete(key);
     return { result: 'done' };

@@ -117,12 +117,6 @@ interface ScalableSpec {
   readonly replicas?: number;
 }
 
-/**
- * Caches each component's desired spec with the schema defaults applied. The cache key is the live spec object, whose
- * identity does not change on status updates.
- */
-const defaultedSpecCache = new WeakMap<object, { readonly text: string; readonly defaulted: object | undefined }>();
-
 /** Returns the desired spec with all schema defaults, or undefined if the live spec is missing or invalid. */
 function withSpecDefaults(
   kind: KindDefinition,
@@ -130,13 +124,11 @@ function withSpecDefaults(
   live: ScalableSpec | undefined,
 ): object | undefined {
   if (live === undefined || typeof parseSpec(kind, live) === 'string') return undefined;
-  const text = JSON.stringify(desired);
-  let cached = defaultedSpecCache.get(live);
-  if (cached?.text !== text)
-    defaultedSpecCache.set(live, (cached = { text, defaulted: kind.declaration.spec.safeParse(desired).data }));
+  const defaulted = parseSpec(kind, desired);
+  if (typeof defaulted === 'string') return undefined;
   // If the control plane does not set `replicas`, manual or automatic scaling is not treated as drift.
   const isScaledExternally = kind.plan.scaleTarget !== undefined && desired.replicas === undefined;
-  return isScaledExternally ? { ...cached.defaulted, replicas: live.replicas } : cached.defaulted;
+  return isScaledExternally ? { ...defaulted, replicas: live.replicas } : defaulted;
 }
 
 /**

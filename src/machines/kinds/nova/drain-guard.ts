@@ -8,13 +8,15 @@
  */
 
 import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
-import { memoizeByIdentity, memoizeRecent } from '../../../kube/memoize.ts';
+import { memoizeRecent } from '../../../kube/memoize.ts';
 import { Builtin, type ResourceType } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import {
+  hasPassed,
+  withOverrides,
   cachedPerContext,
   type CachedPod,
   managedResourceName,
@@ -24,7 +26,7 @@ import { relatedServiceImage } from '../../openstack/pods/images.ts';
 import { defaultNodePriorityClass } from '../../openstack/nodes/node-rollout.ts';
 import { serverSideAppliedResource } from '../../resources/applied-resource.ts';
 import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
-import { resourcePerName } from '../../resources/for-each.ts';
+import { wrapWithInstances, resourcePerName } from '../../resources/for-each.ts';
 import { podMetadata, restrictedPodSpec } from '../../resources/pods/pod-spec.ts';
 import { hasPodFinished, isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import {
@@ -105,7 +107,7 @@ export function findUnguardedHosts<Spec>(scope: RenderContext<Spec>, hosts: read
   });
   const upcoming = deadlines.map(({ at }) => at).filter((at) => at > scope.now);
   return {
-    unguarded: deadlines.filter(({ at }) => at <= scope.now).map(({ host }) => host),
+    unguarded: deadlines.filter(({ at }) => hasPassed(scope, at)).map(({ host }) => host),
     requeueAt: upcoming.length === 0 ? undefined : Math.min(...upcoming),
   };
 }
@@ -118,31 +120,22 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
   readonly guardedHosts: (scope: RenderContext<Spec>) => readonly string[];
   readonly user: number;
 }): ManagedResource<Spec>[] {
+  const hostsByName = cachedPerContext(
+    (scope: RenderContext<Spec>) => new Map(options.guardedHosts(scope).map((host) => [shortHostName(host), host])),
+  );
+  const hostOf = cachedPerContext((scope: RenderContext<Spec>, name: string) => hostsByName(scope).get(name) ?? name);
   const perHost = (id: string, type: ResourceType, spec: (scope: RenderContext<Spec>, host: string) => object) => {
-    // The objects of two hosts differ only in the name of the host and in the expansion of a wildcard toleration.
-    const sharedDigest = cachedPerContext((scope: RenderContext<Spec>) =>
-      scope.sign(JSON.stringify([scope.cr.metadata.uid, spec(scope, ''), scope.lookup.query(allNodes) === undefined])),
-    );
-    const fingerprint = (scope: RenderContext<Spec>, host: string): string =>
-      scope.cr.spec.tolerations?.some(isWildcardToleration) === true
-        ? sharedDigest(scope) + JSON.stringify(guardTolerations(scope, host))
-        : sharedDigest(scope);
-    const resourceFor = (hosts: ReadonlyMap<string, string>) => (instanceId: string, name: string) =>
+    const resourceFor = (instanceId: string, name: string) =>
       serverSideAppliedResource<Spec>({
         id: instanceId,
-        suffix: `${guardId}-${name}`,
+        suffix: `${guardId}-${name || 'node'}`,
         type,
-        fingerprint: (scope) => fingerprint(scope, hosts.get(name) ?? name),
         desired: (scope, self) => ({
-          object: { ...buildManagedObject(scope, self, instanceId), spec: spec(scope, hosts.get(name) ?? name) },
+          object: { ...buildManagedObject(scope, self, instanceId), spec: spec(scope, hostOf(scope, name)) },
         }),
       });
-    const instances = cachedPerContext((scope: RenderContext<Spec>) => {
-      const hosts = new Map(options.guardedHosts(scope).map((host) => [shortHostName(host), host]));
-      const all = resourcePerName<Spec>({ id, names: () => [...hosts.keys()], resourceFor: resourceFor(hosts) });
-      return (all.instances?.(scope) ?? []).map(withActionOnly);
-    });
-    return { ...resourceFor(new Map())(id, 'node'), instances };
+    const all = resourcePerName<Spec>({ id, names: (_, scope) => [...hostsByName(scope).keys()], resourceFor });
+    return wrapWithInstances(all, withActionOnly);
   };
   const podLabels = (scope: RenderContext<Spec>, host: string) => selectorLabels(scope, guardComponent(host));
   return [
@@ -171,7 +164,7 @@ function withActionOnly<Spec>(resource: ManagedResource<Spec>): ManagedResource<
   return { ...resource, observe: (scope) => keepActionOnly(resource.observe(scope)) };
 }
 
-const keepActionOnly = memoizeByIdentity(({ checkpointPatch: _, action, ...observation }: Observation): Observation => {
+function keepActionOnly({ checkpointPatch: _, action, ...observation }: Observation): Observation {
   const why = 'the node has no instances left, or is no longer a compute node';
   return {
     ...observation,
@@ -179,7 +172,7 @@ const keepActionOnly = memoizeByIdentity(({ checkpointPatch: _, action, ...obser
     isUnneeded: true,
     nonBlocking: true,
   };
-});
+}
 
 /**
  * Returns the tolerations of a host's guard Pods. They must not match the taint of a drain, because the replacement of
@@ -188,7 +181,7 @@ const keepActionOnly = memoizeByIdentity(({ checkpointPatch: _, action, ...obser
  * A wildcard is therefore expanded into the taints of the node. A taint that appears while a guard Pod runs is not
  * added, because it may belong to an unknown drain tool.
  */
-function guardTolerations(scope: RenderContext<LibvirtSpec>, host: string): V1Toleration[] {
+const guardTolerations = cachedPerContext((scope: RenderContext<LibvirtSpec>, host: string): V1Toleration[] => {
   const configured: readonly V1Toleration[] = scope.cr.spec.tolerations ?? [];
   const live = getGuardDeployment(scope, host)?.spec?.template.spec?.tolerations;
   const isExpanded = live !== undefined && !live.some(isWildcardToleration) && hasRunningGuard(scope, host);
@@ -202,31 +195,28 @@ function guardTolerations(scope: RenderContext<LibvirtSpec>, host: string): V1To
     operator: 'Exists',
   }));
   return [...withoutDrainTolerations(configured, [...keys, ...(added ?? [])]), ...lostNode];
-}
+});
 
 function guardPodSpec(scope: RenderContext<LibvirtSpec>, host: string, user: number): V1PodSpec {
   const matchFields = [{ key: 'metadata.name', operator: 'In', values: [host] }];
   // A guard needs no variables. Those of `spec.httpProxy` would let every compute node read the proxy's credentials.
   const podDefaults = () => ({ ...scope.podDefaults(), env: undefined });
   return {
-    ...restrictedPodSpec(
-      { ...scope, podDefaults },
-      {
-        name: guardId,
-        // Use the nova-compute image, because the node has already pulled it.
-        image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
-        user,
-        command: ['sleep', 'infinity'],
-        servers: [],
-        mounts: [],
-        requests: { cpu: '1m', memory: '4Mi' },
-        gracePeriodSeconds: 1,
-        scheduling: {
-          tolerations: guardTolerations(scope, host),
-          priorityClassName: scope.cr.spec.nodePriorityClassName ?? defaultNodePriorityClass,
-        },
+    ...restrictedPodSpec(withOverrides(scope, { podDefaults }), {
+      name: guardId,
+      // Use the nova-compute image, because the node has already pulled it.
+      image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
+      user,
+      command: ['sleep', 'infinity'],
+      servers: [],
+      mounts: [],
+      requests: { cpu: '1m', memory: '4Mi' },
+      gracePeriodSeconds: 1,
+      scheduling: {
+        tolerations: guardTolerations(scope, host),
+        priorityClassName: scope.cr.spec.nodePriorityClassName ?? defaultNodePriorityClass,
       },
-    ),
+    }),
     affinity: {
       nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchFields }] } },
     },

@@ -1,12 +1,16 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import type { TlsSpec } from '../../tls/tls-spec.ts';
-import { memoizeByIdentity, memoizeRecent } from '../../../kube/memoize.ts';
-import type { KeyedDigestFn } from '../../engine/digest.ts';
+import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type Secret } from '../../../kube/object.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
-import { managedResourceName, type RenderContext, secretContentDigest } from '../../engine/render-context.ts';
+import {
+  cachedPerContext,
+  managedResourceName,
+  type RenderContext,
+  secretContentDigest,
+} from '../../engine/render-context.ts';
 import { listSecretRefs, type SecretValueRef, type SecretTemplate } from '../../engine/secret-template.ts';
 import { serverSideAppliedResource, isLastApplied, type UndeterminedState } from '../../resources/applied-resource.ts';
 import { removeForeignFields } from '../../resources/drift.ts';
@@ -39,7 +43,7 @@ export function configSecret<Spec>(options: {
     desired: (scope, self) => {
       const blocked = options.blocker?.(scope);
       if (blocked !== undefined) return blocked;
-      const { files } = getCachedConfig(scope, options.files);
+      const files = getFiles(scope, options.files as BuildFiles);
       const refs = Object.values(files).flatMap(listSecretRefs);
       const missing = refs.find((ref) => secretDigest(scope, ref) === undefined || isDamagedPem(scope, ref));
       if (missing !== undefined) {
@@ -88,8 +92,8 @@ function isDamagedPem<Spec>(
   { lookup, namespace }: RenderContext<Spec>,
   { secret, key, encoding }: SecretValueRef,
 ): boolean {
-  const source = lookup.get(Builtin.Secret, { namespace, name: secret });
-  return (encoding === 'pem' || encoding === 'certificates') && source?.invalidKeys?.includes(key) === true;
+  if (encoding !== 'pem' && encoding !== 'certificates') return false;
+  return lookup.get(Builtin.Secret, { namespace, name: secret })?.invalidKeys?.includes(key) === true;
 }
 
 /**
@@ -106,10 +110,15 @@ export function configSourceDigest<Spec>(
   const secrets = ['config', nodeConfigSecretId].map((id) => managedResourceName(scope, id));
   const names =
     pod && listSecretMounts(pod).flatMap((mount) => (secrets.includes(mount.secret) ? (mount.keys ?? []) : []));
-  const { files, sourceDigests } = getCachedConfig(scope, buildFiles);
-  const cacheKey = names?.join('/') ?? '*';
-  let source = sourceDigests.get(cacheKey);
-  if (source === undefined) {
+  return sourceDigestOf(buildFiles as BuildFiles)(scope, names?.join('/'));
+}
+
+type BuildFiles = (scope: RenderContext<unknown>) => FileTemplates;
+
+const sourceDigestOf = memoizeByIdentity((buildFiles: BuildFiles) =>
+  cachedPerContext((scope: RenderContext<unknown>, joinedNames: string | undefined) => {
+    const names = joinedNames?.split('/');
+    const files = getFiles(scope, buildFiles);
     const callsApis = names === undefined || scope.hasDependency('identity');
     const isIncluded = (name: string): boolean =>
       isCAFileName(name) ? callsApis || name !== caFileName('apis') : (names?.includes(name) ?? true);
@@ -128,49 +137,12 @@ export function configSourceDigest<Spec>(
         ? []
         : [callsApis && catalogCacheKey(spec), servesApi && secretDigest(scope, certificate)];
     const inputs = [...includedFiles.map(([name, text]) => [name, text.map(withDigest)]), ...tlsInputs];
-    const last = lastDigestOf(scope.sign)([scope.namespace, scope.name, ...includedFiles.map(([name]) => name)].join());
-    if (!hasSameItems(last.inputs, inputs))
-      Object.assign(last, { inputs, digest: scope.digest(JSON.stringify(inputs)) });
-    sourceDigests.set(cacheKey, (source = last.digest));
-  }
-  return source;
-}
+    return scope.digest(JSON.stringify(inputs));
+  }),
+);
 
-/** Remembers the last inputs of each set of files. Comparing them is much cheaper than hashing the scripts again. */
-const lastDigestOf = memoizeByIdentity((_: KeyedDigestFn) => memoizeRecent(64, () => ({ inputs: {}, digest: '' })));
-
-/** Compares nested arrays of primitive values. */
-function hasSameItems(a: unknown, b: unknown): boolean {
-  if (!Array.isArray(a) || !Array.isArray(b)) return a === b;
-  return a.length === b.length && a.every((item, index) => hasSameItems(item, b[index]));
-}
-
-interface CachedConfig {
-  readonly files: FileTemplates;
-  /**
-   * Caches digests of the configuration. Each digest covers some templates and the Secret values that they reference.
-   * The key is the joined file names.
-   */
-  readonly sourceDigests: Map<string, string>;
-}
-
-const configCache = new WeakMap<object, Map<unknown, CachedConfig>>();
-
-/**
- * Returns the configuration templates, including the trusted CA files. The result is cached per render context, because
- * every workload of a kind needs it.
- */
-function getCachedConfig<Spec>(
-  scope: RenderContext<Spec>,
-  buildFiles: (scope: RenderContext<Spec>) => FileTemplates,
-): CachedConfig {
-  const entries = configCache.get(scope) ?? new Map<unknown, CachedConfig>();
-  configCache.set(scope, entries);
-  let config = entries.get(buildFiles);
-  if (config === undefined)
-    entries.set(
-      buildFiles,
-      (config = { files: { ...buildFiles(scope), ...trustedCAFiles(scope) }, sourceDigests: new Map() }),
-    );
-  return config;
-}
+/** Returns the configuration templates, including the trusted CA files. */
+const getFiles = cachedPerContext((scope: RenderContext<unknown>, buildFiles: BuildFiles): FileTemplates => ({
+  ...buildFiles(scope),
+  ...trustedCAFiles(scope),
+}));

@@ -8,6 +8,8 @@ import {
 } from '../../engine/managed-resource.ts';
 import { findOwnershipConflict, isTrustedSecret, buildManagedObject } from '../../engine/ownership.ts';
 import {
+  withOverrides,
+  cachedPerContext,
   managedResourceName,
   matchesSecretDigest,
   hasMultipleRotationTargets,
@@ -40,10 +42,9 @@ export interface SecretRenewal {
  * later reconcile handles the request.
  */
 export function withoutRotationRequest<Spec>(scope: RenderContext<Spec>): RenderContext<Spec> {
-  return {
-    ...scope,
+  return withOverrides(scope, {
     pendingRequest: (annotation) => (annotation === 'rotate' ? undefined : scope.pendingRequest(annotation)),
-  };
+  });
 }
 
 interface GeneratedSecretOptions<Spec> {
@@ -251,7 +252,7 @@ function repairSecretMetadata<Spec>(
   const difference = findObjectDifference(scope.operator, live, object);
   const uid = live.metadata.uid ?? '';
   const apply = difference && ({ verb: 'apply', type: Builtin.Secret, object, uid, ...difference } as const);
-  return correctDrift(scope, Builtin.Secret, live, detectForeignFields(scope.operator, live, object), apply);
+  return correctDrift(scope, Builtin.Secret, live, detectForeignFields(live, object), apply);
 }
 
 /** Reports a request to rotate a Secret that the current spec does not use. */
@@ -294,6 +295,14 @@ export function hasUnrecordedRotation<Spec>(scope: RenderContext<Spec>, id: stri
   return (live.metadata.annotations?.[scope.operator.annotations.rotatedAt] ?? '') > recorded;
 }
 
+const listDigestPaths = cachedPerContext(({ checkpoint }: RenderContext<unknown>) => Object.keys(checkpoint.digests));
+
+const listRecordedDigests = cachedPerContext((scope: RenderContext<unknown>, id: string) =>
+  listDigestPaths(scope)
+    .filter((path) => path.startsWith(`${id}/`) && !path.endsWith(rotationMarkerKey))
+    .map((path) => [path, scope.checkpoint.digests[path] ?? ''] as const),
+);
+
 /** Records the current digests of the Secret, and emits a warning Event if another client changed a value. */
 function observeDigestChanges<Spec>(
   scope: RenderContext<Spec>,
@@ -306,9 +315,7 @@ function observeDigestChanges<Spec>(
   // clients can add any number of keys.
   const generatedEntries = Object.entries(live.digests).filter(([key]) => isGeneratedKey(keys, key));
   const digests = Object.fromEntries(generatedEntries.map(([key, digest]) => [`${id}/${key}`, digest]));
-  const recordedDigests = Object.entries(scope.checkpoint.digests).filter(
-    ([path]) => path.startsWith(`${id}/`) && !path.endsWith(rotationMarkerKey),
-  );
+  const recordedDigests = listRecordedDigests(scope, id);
   const changed = recordedDigests
     .map(([path, digest]) => [path.slice(id.length + 1), digest] as const)
     .filter(([key, digest]) => !isGeneratedKey(keys, key) || !matchesSecretDigest(live, key, digest))
@@ -355,6 +362,7 @@ function planRotation<Spec>(
   const separateKey = rotate.separateKeys?.find((key) => key === target);
   if ((target !== rotate.target && separateKey === undefined) || hasMultipleRotationTargets(request)) {
     const hours = rotate.everyHours?.(scope.cr.spec) ?? Infinity;
+    if (hours === Infinity) return {};
     const dueAt = nextRotationTime(scope.operator, live, hours * 3_600_000, scope.now);
     if (scope.now >= dueAt) return { action: rotateKeys(rotate.keys, `scheduled rotation (every ${hours} h)`) };
     return Number.isFinite(dueAt) ? { requeueAt: dueAt } : {};
@@ -382,7 +390,7 @@ function nextRotationTime(
   );
   // Rotate now if the last rotation time is invalid or far in the future, because such a value would stop scheduled
   // rotations. The rotation overwrites it.
-  return lastRotationTime <= now + intervalMs || intervalMs === Infinity ? lastRotationTime + intervalMs : now;
+  return lastRotationTime <= now + intervalMs ? lastRotationTime + intervalMs : now;
 }
 
 /** Returns the action that replaces the entries `keys` of a Secret in one patch. */
@@ -480,8 +488,15 @@ export function secretDigest<Spec>(
   scope: RenderContext<Spec>,
   ref: Omit<SecretValueRef, 'encoding'>,
 ): string | undefined {
-  const secret = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: ref.secret });
-  if (secret === undefined || (ref.providedBy !== 'user' && !isTrustedSecret(scope, secret, ref.owner)))
-    return undefined;
-  return secret.digests[ref.key];
+  const { secret, providedBy, owner } = ref;
+  return getSecretDigests(scope, JSON.stringify({ secret, providedBy, owner }))?.[ref.key];
 }
+
+/** Readers do not depend on the annotations of the Secret, which change whenever the checkpoint is saved. */
+const getSecretDigests = cachedPerContext((scope: RenderContext<unknown>, serializedRef: string) => {
+  const ref: Omit<SecretValueRef, 'encoding' | 'key'> = JSON.parse(serializedRef);
+  const secret = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: ref.secret });
+  return secret && (ref.providedBy === 'user' || isTrustedSecret(scope, secret, ref.owner))
+    ? secret.digests
+    : undefined;
+});

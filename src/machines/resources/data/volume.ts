@@ -315,13 +315,7 @@ function planClaimUpdate<Spec>(
   const target = { verb: 'patch', type: Builtin.PersistentVolumeClaim, ref: refOf(live) } as const;
   const difference = findObjectDifference(scope.operator, live, object);
   const metadataAction = difference && { ...target, patch: metadataPatch(live, object), ...difference };
-  const repair = correctDrift(
-    scope,
-    target.type,
-    live,
-    detectForeignFields(scope.operator, live, object),
-    metadataAction,
-  );
+  const repair = correctDrift(scope, target.type, live, detectForeignFields(live, object), metadataAction);
   const requestedSize = storageRequestOf(live);
   if ((toStoredMilliValue(size) ?? 0n) <= (toStoredMilliValue(requestedSize) ?? 0n)) return repair;
   const patch = {

@@ -21,6 +21,7 @@ import {
   selectorLabels,
 } from '../../engine/ownership.ts';
 import {
+  cachedPerContext,
   managedResourceName,
   type RenderContext,
   type CachedJob,
@@ -104,7 +105,7 @@ export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Sp
       ? {}
       : { lock: { name: options.mutex, holderState: (scope) => getLockState(scope, resource) } }),
     name: (scope) => managedResourceName(scope, options.id),
-    observe: (scope) => {
+    observe: cachedPerContext((scope): Observation => {
       const predecessor = options.after?.observe(scope);
       if (predecessor?.completed === false) {
         const name = resource.name(scope);
@@ -125,7 +126,7 @@ export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Sp
         ...acknowledgeRetryRequest(scope, resource, observation),
         jobInputs: serializeJobInputs(inputs),
       };
-    },
+    }),
   };
   return resource;
 }

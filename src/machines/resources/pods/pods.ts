@@ -2,7 +2,7 @@ import type { V1ContainerStatus, V1ContainerStateTerminated } from '@kubernetes/
 import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type KubeObject, type Wire } from '../../../kube/object.ts';
 import { KubernetesLabel, Label } from '../../engine/annotations.ts';
-import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
+import { hasPassed, type RenderContext, type CachedPod } from '../../engine/render-context.ts';
 
 /** A problem with a Pod, as a condition reason and message. */
 export interface PodFailure {
@@ -323,8 +323,8 @@ const hasCrashed = memoizeByIdentity(({ status }: CachedPod) =>
  * time `until`. A Pod that has crashed again also qualifies, because the workload status may still count it as ready.
  */
 export function findRecentlyCrashedPod(
+  scope: RenderContext<unknown>,
   pods: readonly CachedPod[],
-  now: number,
 ): (PodFailure & { readonly until?: number }) | undefined {
   for (const pod of pods.filter(hasCrashed)) {
     const { since = 0 } = podReadinessTimes(pod);
@@ -335,7 +335,7 @@ export function findRecentlyCrashedPod(
     const failed = down ?? containerStatuses.find((container) => container.ready && isRestartedAfterFailure(container));
     const until = since + stabilizationMs;
     if (failed === undefined || pod.metadata.deletionTimestamp !== undefined) continue;
-    if (down === undefined && until <= now) continue;
+    if (down === undefined && hasPassed(scope, until)) continue;
     const involvedObject = { kind: Builtin.Pod.kind, name: pod.metadata.name };
     return {
       ...describeCrashLoop(`Pod/${pod.metadata.name}`, failed),

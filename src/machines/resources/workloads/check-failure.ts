@@ -17,7 +17,7 @@ export function diagnoseExitCode<Spec>(
   describe: (exitCode: number) => CheckFailure | undefined,
 ): Partial<Observation> | undefined {
   const pods = listWorkloadPods(scope, id);
-  const failure = findPodFailure(pods) ?? findRecentlyCrashedPod(pods, scope.now);
+  const failure = findPodFailure(pods) ?? findRecentlyCrashedPod(scope, pods);
   const pod = pods.find(({ metadata }) => metadata.name === failure?.involvedObject.name);
   const { state, lastState } = pod?.status?.containerStatuses?.find(({ name }) => name === id) ?? {};
   const described = describe((state?.terminated ?? lastState?.terminated)?.exitCode ?? 0);

@@ -12,7 +12,7 @@ import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { isProvisioned, isSameInputValue } from '../../engine/checkpoint.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
-import { cachedPerContext, type RenderContext, type CachedPod, type Cached } from '../../engine/render-context.ts';
+import { callCached, type RenderContext, type CachedPod, type Cached } from '../../engine/render-context.ts';
 import {
   serverSideAppliedResource,
   isLastApplied,
@@ -86,7 +86,7 @@ export function deploymentResource<Spec>(
 ): ManagedResource<Spec> {
   const podWithAntiAffinity = (scope: RenderContext<Spec>): V1PodSpec =>
     // Spread the replicas, so that the loss of one node does not affect several of them.
-    withAffinity(options.pod(scope), podAntiAffinityFor(scope, options.id, 'Preferred'));
+    withAffinity(callCached(scope, options.pod), podAntiAffinityFor(scope, options.id, 'Preferred'));
   const strategyFor = (spec: Spec) =>
     typeof options.strategy === 'function' ? options.strategy(spec) : options.strategy;
   const pod = (scope: RenderContext<Spec>) =>
@@ -147,11 +147,10 @@ export function workloadResource<Spec, T extends Workload>(
   });
   const podImages = (scope: RenderContext<Spec>) => {
     if (options.blockedBy?.(scope) !== undefined) return undefined;
-    const { containers, initContainers = [] } = options.pod(scope);
+    const { containers, initContainers = [] } = callCached(scope, options.pod);
     return [...containers, ...initContainers].flatMap(({ image }) => image ?? []);
   };
-  // Workflow guards and holds also observe a workload.
-  const resource = { ...applied, observe: cachedPerContext(applied.observe), desiredImage: options.image, podImages };
+  const resource = { ...applied, desiredImage: options.image, podImages };
   if (options.isAuxiliary === true || type === Builtin.DaemonSet) return resource;
   return {
     ...resource,
@@ -159,7 +158,7 @@ export function workloadResource<Spec, T extends Workload>(
       const live = scope.lookup.get<Workload>(type, { namespace: scope.namespace, name: resource.name(scope) });
       const observation = resource.observe(scope);
       const pods = listWorkloadPods(scope, options.id);
-      const { until = Infinity, ...availability } = assessAvailability(live, pods, scope.now);
+      const { until = Infinity, ...availability } = assessAvailability(scope, live, pods);
       const podFailure = !availability.available && observation.action?.verb === 'apply' && findPodFailure(pods);
       const requeueAt = Math.min(observation.requeueAt ?? Infinity, until);
       return {
@@ -177,13 +176,13 @@ export function workloadResource<Spec, T extends Workload>(
  * the time at which the result can change without a watch event.
  */
 function assessAvailability(
+  scope: RenderContext<unknown>,
   live: Workload | undefined,
   pods: readonly CachedPod[],
-  now: number,
 ): Pick<Observation, 'available' | 'since' | 'interruptedAt'> & { readonly until?: number } {
   if (live === undefined || live.kind === 'DaemonSet') return { available: false };
   const { readyReplicas = 0, conditions } = live.status ?? {};
-  const recentCrash = readyReplicas === 1 ? findRecentlyCrashedPod(pods, now) : undefined;
+  const recentCrash = readyReplicas === 1 ? findRecentlyCrashedPod(scope, pods) : undefined;
   const isAvailable = readyReplicas > 0 && recentCrash === undefined;
   const until = recentCrash?.until === undefined ? {} : { until: recentCrash.until };
   const [pod] = pods;
@@ -273,7 +272,7 @@ function assessWorkloadHealth<Spec, T extends Workload>(
   const rollout = getRolloutStatus(live, allPods, scope);
   const pods = rollout.pods ?? allPods;
   const wasReady = completedImage === image && hasDesiredImage && !rollout.rolling;
-  const recentCrash = wasReady ? findRecentlyCrashedPod(pods, scope.now) : undefined;
+  const recentCrash = wasReady ? findRecentlyCrashedPod(scope, pods) : undefined;
   if (recentCrash !== undefined) {
     const { reason, message, involvedObject, until } = recentCrash;
     return {
