@@ -151,7 +151,7 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     (type, ref) => caches.get(type, ref),
     (reason, regression) => restoreDetector.reportRegression(reason, regression),
   );
-  const observationCaches = new ObservationCaches(clock);
+  const observationCaches = new ObservationCaches(clock, working.signal);
   const context: ReconcileContext = {
     caches,
     observationCaches,
@@ -244,7 +244,6 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
       await Promise.race([caches.relistStale(clock.monotonic() - freshSince), waitForAbort(working.signal)]);
       void resyncPeriodically();
       await controller.run(workers, working.signal);
-      observationCaches.releaseAll();
     },
     stop: async () => {
       restoreDetector.stop();

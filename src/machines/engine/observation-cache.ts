@@ -22,6 +22,12 @@ export class ObservationCache {
   readonly #graph = new DependencyGraph();
   #current!: Scope;
   #tracked: Scope | undefined;
+  #nested: ObservationCache | undefined;
+
+  /** The cache for a second context that is evaluated while a computation of this cache is running. */
+  get nested(): ObservationCache {
+    return (this.#nested ??= new ObservationCache());
+  }
 
   /** Makes the `cachedPerContext` functions use this cache when they are called with `scope`. */
   attach(scope: Scope): void {

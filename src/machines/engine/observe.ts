@@ -110,11 +110,9 @@ export function observeCustomResource(
   cache?: ObservationCache,
 ): ObservedState {
   const { snapshot, hasMissingDependency } = trackMissingDependencies(cr, cluster);
-  const contextFor = memoizeByIdentity((checkpoint: Checkpoint) => {
-    const context = createRenderContext(kind, cr, snapshot, checkpoint);
-    cache?.attach(context);
-    return context;
-  });
+  const contextFor = memoizeByIdentity((checkpoint: Checkpoint) =>
+    createRenderContext(kind, cr, snapshot, checkpoint, cache),
+  );
   const scope = createPatchedRenderContext(kind, snapshot.checkpoint, contextFor);
   const outcome = getOutcome(scope);
   const lifecycle = effectiveLifecycle(scope);
@@ -352,6 +350,7 @@ export function createRenderContext(
   cr: CustomResource<unknown>,
   snapshot: RenderInputs,
   checkpoint: Checkpoint,
+  cache?: ObservationCache,
 ): RenderContext<unknown> {
   const workflowStates = new Map<string, string>();
   const scope: RenderContext<unknown> = {
@@ -381,7 +380,8 @@ export function createRenderContext(
     findUnhealthyStep: () => {
       const { [kind.operator.annotations.rotate]: _, ...annotations } = cr.metadata.annotations ?? {};
       const withoutRequest = { ...cr, metadata: { ...cr.metadata, annotations } };
-      const { steps } = observeSteps(kind, createRenderContext(kind, withoutRequest, snapshot, checkpoint), undefined);
+      const nested = createRenderContext(kind, withoutRequest, snapshot, checkpoint, cache?.nested);
+      const { steps } = observeSteps(kind, nested, undefined);
       return Object.values(steps).find((step) => step.progress !== 'done' || !step.healthy);
     },
     workflowState: <State extends string>({ name }: { name: string; states: Record<State, unknown> }): State => {
@@ -409,6 +409,7 @@ export function createRenderContext(
       return { kind: dependency.kind, name, object: snapshot.getCustomResource(dependency.kind, name) };
     },
   };
+  cache?.attach(scope);
   return scope;
 }
 

@@ -1,24 +1,29 @@
 import type { Clock } from '../../kube/clock.ts';
 import { ObservationCache } from '../../machines/engine/observation-cache.ts';
 
-/** A custom resource loses its cache if it is not reconciled for this long. */
+/** A custom resource loses its cache if it is not evaluated for this long. */
 export const cacheIdleMs = 60_000;
 
-/** A typical cache retains about 200 KiB. Beyond this number, the least recently used cache is released. */
+/** Beyond this number, the least recently used cache is released. */
 export const maxCaches = 64;
 
-/** Holds the observation caches of the recently reconciled custom resources, by work queue key. */
+/** Holds the observation caches of the recently evaluated custom resources, by work queue key. */
 export class ObservationCaches {
   readonly #clock: Clock;
+  readonly #signal: AbortSignal | undefined;
   readonly #entries = new Map<string, { readonly cache: ObservationCache; readonly cancel: () => void }>();
 
-  constructor(clock: Clock) {
+  /** After `signal` is aborted, no cache or timer remains. */
+  constructor(clock: Clock, signal?: AbortSignal) {
     this.#clock = clock;
+    this.#signal = signal;
+    signal?.addEventListener('abort', () => this.releaseAll(), { once: true });
   }
 
   /** Returns the cache of a custom resource, and restarts its idle period. */
   acquire(key: string): ObservationCache {
     const cache = this.#entries.get(key)?.cache ?? new ObservationCache();
+    if (this.#signal?.aborted === true) return cache;
     this.release(key);
     this.#entries.set(key, { cache, cancel: this.#clock.after(cacheIdleMs, () => this.release(key)) });
     if (this.#entries.size > maxCaches) this.release(this.#entries.keys().next().value!);

@@ -147,7 +147,12 @@ export function createOperatorView(context: ViewContext): {
       if (typeof parsed === 'string') return parsed;
       const termination = await getTerminationState(context, kind, cr, signal);
       const snapshot = await buildClusterSnapshot(context, kind, parsed, undefined, termination, signal);
-      const { machineInput, skippedStates = [], unusedResources = [] } = observeCustomResource(kind, parsed, snapshot);
+      const cache = context.observationCaches.acquire(reconcileKey(kind.declaration.kind, cr));
+      const {
+        machineInput,
+        skippedStates = [],
+        unusedResources = [],
+      } = observeCustomResource(kind, parsed, snapshot, cache);
       const decision = nextState(kind, readStoredStatus(cr)?.machine, machineInput);
       return {
         machineInput,

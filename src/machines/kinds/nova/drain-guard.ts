@@ -91,6 +91,15 @@ export function listUntoleratedTaints(scope: RenderContext<LibvirtSpec>, host: s
   return (listCustomTaints(scope, host) ?? []).filter((key) => !tolerated.includes(key));
 }
 
+/** Returns the time by which a host needs ready guard Pods, or undefined if it has them. */
+const getGuardDeadline = cachedPerContext((scope: RenderContext<unknown>, host: string) => {
+  const live = getGuardDeployment(scope, host);
+  if (live === undefined || listGuardPods(scope, host).filter(isPodReady).length >= guardReplicas) return undefined;
+  const available = live.status?.conditions?.find(({ type }) => type === 'Available');
+  const since = Date.parse(available?.lastTransitionTime ?? live.metadata.creationTimestamp ?? '');
+  return { host, at: since + guardStartGraceMs };
+});
+
 /**
  * Finds the hosts that have too few ready guard Pods to block a drain.
  *
@@ -98,14 +107,8 @@ export function listUntoleratedTaints(scope: RenderContext<LibvirtSpec>, host: s
  * the time at which the next host reaches that limit, or undefined if no other host is in this state.
  */
 export function findUnguardedHosts<Spec>(scope: RenderContext<Spec>, hosts: readonly string[]) {
-  const deadlines = hosts.flatMap((host) => {
-    const live = getGuardDeployment(scope, host);
-    if (live === undefined || listGuardPods(scope, host).filter(isPodReady).length >= guardReplicas) return [];
-    const available = live.status?.conditions?.find(({ type }) => type === 'Available');
-    const since = Date.parse(available?.lastTransitionTime ?? live.metadata.creationTimestamp ?? '');
-    return [{ host, at: since + guardStartGraceMs }];
-  });
-  const upcoming = deadlines.map(({ at }) => at).filter((at) => at > scope.now);
+  const deadlines = hosts.flatMap((host) => getGuardDeadline(scope, host) ?? []);
+  const upcoming = deadlines.map(({ at }) => at).filter((at) => !hasPassed(scope, at));
   return {
     unguarded: deadlines.filter(({ at }) => hasPassed(scope, at)).map(({ host }) => host),
     requeueAt: upcoming.length === 0 ? undefined : Math.min(...upcoming),
