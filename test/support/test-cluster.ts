@@ -18,14 +18,20 @@ import {
   type TestCluster,
   type TestClusterOptions,
 } from '../../src/testing/test-cluster.ts';
+import { compareWithUncached } from './cache-comparison.ts';
 
 export { cachedCrdFor, conditionOf, isReady, namespace, silentLogger, type TestCluster };
 
 await loadX509();
 
 /** Creates a simulated cluster that has the OpenStack kinds by default. No operator is running in it: call `start`. */
-export function createTestCluster(options: Partial<TestClusterOptions> = {}): Promise<TestCluster> {
-  return createCluster({ kinds: allKinds, ...options });
+export async function createTestCluster(options: Partial<TestClusterOptions> = {}): Promise<TestCluster> {
+  return withCacheComparison(await createCluster({ kinds: allKinds, ...options }));
+}
+
+/** Starts operators that compare cached observations with uncached ones. */
+function withCacheComparison(cluster: TestCluster): TestCluster {
+  return { ...cluster, start: (options) => cluster.start({ observe: compareWithUncached(), ...options }) };
 }
 
 /** A custom resource to apply. */
@@ -86,7 +92,7 @@ export async function createReadyCluster(
   const random = seededRandom(2);
   const world = startSimulatedCluster({ clock, random, ...options });
   world.restore(snapshot);
-  return wrapSandbox(world, clock, random, allKinds);
+  return withCacheComparison(wrapSandbox(world, clock, random, allKinds));
 }
 
 async function bringUp(resources: readonly ResourceManifest[], options: ReadyClusterOptions) {
