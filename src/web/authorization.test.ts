@@ -65,9 +65,9 @@ describe('a user with permission to list Keystones but not all of their owned ob
     expect(new Set((body['items'] as { kind: string }[]).map(({ kind }) => kind))).toEqual(
       new Set(['Deployment', 'Service']),
     );
-    expect(body['hidden']).toEqual(['Job', 'Pod', 'Secret']);
+    expect(body['hidden']).toEqual(['Job', 'NetworkPolicy', 'Pod', 'Secret']);
     const page = await textOf(`${keystone}/resources`);
-    expect(page).toContain('Job, Pod, Secret');
+    expect(page).toContain('Job, NetworkPolicy, Pod, Secret');
     // The user may read the Keystone resource. Check that the page names only the Pods, Jobs and Secrets that this
     // resource also names.
     const resourceJson = JSON.stringify(cloud.cr('Keystone', 'keystone'));

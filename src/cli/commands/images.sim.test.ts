@@ -8,6 +8,7 @@ import { createCephKeySecrets } from '../../../test/support/ceph.ts';
 import { createTestCli } from '../../../test/support/cli.ts';
 import { createIdentitySecret, testProvider } from '../../../test/support/identity.ts';
 import { conditionOf, createTestCluster, isReady, namespace } from '../../../test/support/test-cluster.ts';
+import { defaultOperatorConfig } from '../../machines/openstack/operator.ts';
 import { isGate } from '../../../test/support/tier.ts';
 import { Builtin, ofType } from '../../kube/object.ts';
 import { runCli } from '../run.ts';

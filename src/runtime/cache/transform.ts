@@ -245,7 +245,7 @@ const maxTransportPorts = 16;
 function parseTransportPorts(value: string | undefined): Pick<CachedSecret, 'transportPorts'> {
   if (value === undefined) return {};
   const [, hosts = ''] = /^\w+:\/\/([^/?]*)/.exec(Buffer.from(value, 'base64').toString()) ?? [];
-  const ports = hosts.split(',').map((host) => Number(/^[^@]*@[\w.-]+:(\d+)$/.exec(host)?.[1]));
+  const ports = hosts.split(',').map((host) => Number(/^[^@:]+:[^@]*@[\w.-]+:(\d+)$/.exec(host)?.[1]));
   if (!ports.every((port) => port >= 1 && port <= 65_535)) return {};
   return { transportPorts: [...new Set(ports)].slice(0, maxTransportPorts) };
 }

@@ -36,8 +36,8 @@ interface ExposureSpec {
 const specOf = (object: KubeObject) => object['spec'] as ExposureSpec;
 
 /** Starts a Ready control plane, with fake controllers for Gateways, Ingresses and load balancers. */
-async function setUp(overrides: object = {}) {
-  const cloud: TestCluster = await createReadyCluster([[controlPlane, 'c', { ...base, ...overrides }]]);
+async function setUp() {
+  const cloud: TestCluster = await createReadyCluster([[controlPlane, 'c', base]]);
   await installStubCrd(cloud, HTTPRoute);
   await installStubCrd(cloud, BackendTLSPolicy);
   await cloud.start();
@@ -89,7 +89,6 @@ async function setUp(overrides: object = {}) {
     async change(desired: object | undefined): Promise<void> {
       await cloud.apply(controlPlane, 'c', {
         ...base,
-        ...overrides,
         ...(desired && { endpoints: { public: desired } }),
       });
       await cloud.clock.advance(300_000);
@@ -203,7 +202,7 @@ describe('a change of exposure', () => {
   });
 
   it('keeps the routes and their TLS policies until the APIs accept the plaintext connections of an Ingress', async () => {
-    const harness = await setUp({ tls: { enabled: true } });
+    const harness = await setUp();
     const { cloud } = harness;
     const mode = () => getTlsSpec(cloud.cr('Glance', 'c-glance')).tls?.mode;
     await harness.change(gateway('a'));

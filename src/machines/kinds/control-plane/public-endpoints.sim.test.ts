@@ -46,7 +46,21 @@ async function setRouteAcceptance(status: 'True' | 'False', message = '', isReso
   }
 }
 
+/** Acts as the Gateway controller and accepts every BackendTLSPolicy. */
+async function acceptPolicies(): Promise<void> {
+  const status = { ancestors: [{ ancestorRef: gateway, conditions: [{ type: 'Accepted', status: 'True' }] }] };
+  for (const name of names(BackendTLSPolicy))
+    await cloud.admin.mergePatch(
+      BackendTLSPolicy,
+      { namespace: 'default', name },
+      { status },
+      { subresource: 'status' },
+    );
+}
+
 describe('Public endpoints through a Gateway', () => {
+  beforeEach(async () => void (await installStubCrd(cloud, BackendTLSPolicy)));
+
   it('are in the first spec of a new service whose accepted route has no backend yet', async () => {
     const release = cloud.world.overridePodBehavior(({ metadata }) => metadata.name === 'c-mariadb-0', {
       neverReady: true,
@@ -61,7 +75,10 @@ describe('Public endpoints through a Gateway', () => {
       metadata: { generation: 1 },
       spec: { publicEndpoint: 'https://glance.one.example.org' },
     });
-    expect(endpointsCondition()).toMatchObject({ status: 'False', reason: 'BackendUnavailable' });
+    await acceptPolicies();
+    await setRouteAcceptance('True', '', false);
+    await waitFor(() => endpointsCondition()?.reason === 'BackendUnavailable');
+    expect(endpointsCondition()?.status).toBe('False');
   });
 
   it('are published once the Gateway API is installed, without blocking the core services', async () => {
@@ -77,6 +94,8 @@ describe('Public endpoints through a Gateway', () => {
 
     await installStubCrd(cloud, HTTPRoute);
     await waitFor(() => names(HTTPRoute).length === 5);
+    await waitFor(() => names(BackendTLSPolicy).length === 5);
+    await acceptPolicies();
     await waitFor(() => endpointsCondition()?.reason === 'RouteNotAccepted');
     expect(endpointsCondition()?.message).toEqual(mentioning('Gateway/public', 'gateways'));
     await setRouteAcceptance('False', 'no listener allows this namespace');
@@ -92,7 +111,7 @@ describe('Public endpoints through a Gateway', () => {
       rules: [
         {
           matches: [{ path: { type: 'PathPrefix', value: '/' } }],
-          backendRefs: [{ group: '', kind: 'Service', name: 'c-glance-api', port: 9292, weight: 1 }],
+          backendRefs: [{ group: '', kind: 'Service', name: 'c-glance-api', port: 13292, weight: 1 }],
           timeouts: { request: '0s' },
         },
       ],
@@ -126,7 +145,7 @@ describe('Public endpoints through a Gateway', () => {
 
 describe('A Gateway in front of APIs with TLS', () => {
   const exposure = { domains: ['example.org'], gateway, consoles: true };
-  const tls = { tls: { enabled: true } };
+  const withoutTls = { tls: { enabled: false } };
   const modes = () => {
     const all = services.map(
       (name) => specOf(cloud.cr(kindOf(name), `c-${name}`))['tls'] as { mode: string } | undefined,
@@ -158,19 +177,19 @@ describe('A Gateway in front of APIs with TLS', () => {
   }
 
   it.each([
-    { fallback: 'when TLS is disabled', finalMode: 'none', revert: () => applyExposure(exposure) },
+    { fallback: 'when TLS is disabled', finalMode: 'none', revert: () => applyExposure(exposure, withoutTls) },
     {
       fallback: 'when backendTLS is false',
       finalMode: 'Preferred',
-      revert: () => applyExposure({ ...exposure, gateway: { ...gateway, backendTLS: false } }, tls),
+      revert: () => applyExposure({ ...exposure, gateway: { ...gateway, backendTLS: false } }),
     },
   ])(
     'switches a running cloud to TLS once the BackendTLSPolicy is accepted, and returns to plaintext $fallback',
     async ({ finalMode, revert }) => {
       await installStubCrd(cloud, HTTPRoute);
-      await applyExposure(exposure);
+      await applyExposure(exposure, withoutTls);
       await acceptRoutesUntil(() => isReady(cr()));
-      await applyExposure(exposure, tls);
+      await applyExposure(exposure);
       await acceptRoutesUntil(
         () =>
           endpointsCondition()?.reason === 'CRDNotInstalled' &&
@@ -184,14 +203,7 @@ describe('A Gateway in front of APIs with TLS', () => {
         { port: 13774, weight: 0 },
       ]);
 
-      const status = { ancestors: [{ ancestorRef: gateway, conditions: [{ type: 'Accepted', status: 'True' }] }] };
-      for (const name of names(BackendTLSPolicy))
-        await cloud.admin.mergePatch(
-          BackendTLSPolicy,
-          { namespace: 'default', name },
-          { status },
-          { subresource: 'status' },
-        );
+      await acceptPolicies();
       await acceptRoutesUntil(() => modes() === 'Required' && isReady(cr()));
       expect(backends('c-nova')).toMatchObject([{ port: 13774, weight: 1 }]);
       expect(specOf(cloud.get(BackendTLSPolicy, 'c-neutron'))['validation']).toMatchObject({
