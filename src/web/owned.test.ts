@@ -142,7 +142,8 @@ describe('a control plane in which Placement is not Ready and blocks Nova', () =
 
   it('lists the services with their messages as children and as owned dependencies', async () => {
     const { items } = (await requestPath(`/api/v1${controlPlanePath}/children`)).body as { items: object[] };
-    expect(items).toHaveLength(9);
+    // Nine components, and the Secret of the CA.
+    expect(items).toHaveLength(10);
     expect(items).toContainEqual({
       kind: 'Nova',
       name: 'cloud-nova',

@@ -60,6 +60,8 @@ const spec = z.strictObject({
 
 type Spec = z.output<typeof spec>;
 
+const ports = { amqps: amqpsPort, management: rabbitmqManagementTlsPort, prometheus: 15692 };
+
 const server = clusterableServer<Spec, 'clusterEnabled'>({
   statefulSet: rabbitmqStatefulSetOptions,
   flagField: 'clusterEnabled',
@@ -144,7 +146,7 @@ export const rabbitmq = defineKind(
             id: 'service',
             suffix: '',
             workloadId: 'server',
-            ports: () => ({ amqps: amqpsPort, prometheus: 15692 }),
+            ports: () => ports,
             headless: true,
           }),
           checked.workload,
@@ -179,7 +181,7 @@ function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
       // Disable busy-waiting in idle Erlang schedulers, which wastes CPU.
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+sbwt none +sbwtdcpu none +sbwtdio none',
     },
-    ports: { amqps: amqpsPort, management: rabbitmqManagementTlsPort, prometheus: 15692 },
+    ports,
     mounts: [
       { path: '/etc/rabbitmq', secret: managedResourceName(scope, 'config') },
       { path: '/var/lib/rabbitmq', volume: 'data' },

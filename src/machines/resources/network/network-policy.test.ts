@@ -106,12 +106,11 @@ it('allows every connection that a Pod is configured for, and no connection that
   );
   // List the allowed connections that appear in no Pod's configuration. Three destinations are expected:
   //
-  // - Nova's metadata port, which the agents use by default.
-  // - RabbitMQ's non-TLS port.
+  // - Nova's metadata ports, which the configuration of the agents does not name together with the host.
+  // - The Memcached server of the other services, for which Keystone has no certificate.
   // - OVN's southbound port, for fake-driver compute hosts.
   const unreferenced = [...edges].filter((item) => !used.has(item)).toSorted();
-  const plaintextEdges = ['a node', 'neutron', 'nova'].map((from) => `${from} → rabbitmq:5672`);
-  expect(unreferenced).toEqual(['a node → nova:8775', ...plaintextEdges, 'nova → ovnnetwork:6642'].toSorted());
+  expect(unreferenced).toEqual(['a node → nova:13775', 'a node → nova:8775', 'keystone → memcached:11212', 'nova → ovnnetwork:6642']);
   expect(edges.size).toBeGreaterThan(10);
 });
 
@@ -138,12 +137,18 @@ it('allows unrelated Pods to reach only the APIs', () => {
       )
       .map(({ port }) => `${name}:${port}`),
   );
+  // The Ingress has no backend TLS, so the HTTP ports are also open.
   expect(exposed.toSorted()).toEqual([
+    'c-glance-api:13292',
     'c-glance-api:9292',
+    'c-keystone-api:13000',
     'c-keystone-api:5000',
+    'c-neutron-server:13696',
     'c-neutron-server:9696',
+    'c-nova-api:13774',
     'c-nova-api:8774',
     'c-nova-novncproxy:6080',
+    'c-placement-api:13778',
     'c-placement-api:8778',
   ]);
 });
