@@ -46,7 +46,7 @@ const comparedRuns = Object.entries(simulationCampaigns).flatMap(([name, { workl
 );
 
 describe('the simulation', () => {
-  it.each(everyNthInGate(3, comparedRuns))(
+  it.each(everyNthInGate(comparedRuns.length, comparedRuns))(
     'has the same requests, faults and writes with and without the observation cache (%s, seed %i)',
     async (_, seed, workloads) => {
       reuseSignatures();

@@ -74,6 +74,7 @@ type ViewContext = Pick<
   | 'config'
   | 'effectContext'
   | 'kinds'
+  | 'observationCaches'
   | 'operatorNamespace'
   | 'redactor'
   | 'podEventDiagnoser'
