@@ -17,14 +17,14 @@ export interface KubeClient {
   /** Creates an object. Fails with `AlreadyExists` if the name is in use. */
   create<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options?: WriteOptions): Promise<T>;
   /**
-   * Performs a forced server-side apply, which creates the object if necessary. The caller then owns exactly the fields
+   * Performs a server-side apply, which creates the object if necessary. The caller then owns exactly the fields
    * that `object` sets.
    *
    * `metadata.resourceVersion` and `metadata.uid` are preconditions. The call fails with `Conflict` if an existing
    * object has a different resourceVersion. No object has `resourceVersion: '1'`, so that value means "create only". If
    * a UID is given, a missing object or a different UID also causes a `Conflict`. Verified against kube-apiserver 1.36.
    */
-  apply<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options?: WriteOptions): Promise<T>;
+  apply<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options?: ApplyOptions): Promise<T>;
   /** Replaces an object (PUT). Fails with `Conflict` unless `metadata.resourceVersion` is current. */
   replace<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options?: WriteOptions): Promise<T>;
   /** JSON merge patch (RFC 7386). Put `metadata.resourceVersion` in the patch to make it conditional. */
@@ -85,6 +85,13 @@ export interface WriteOptions extends CallOptions {
   /** Set to `status` to write only the object's status. All other fields are then ignored. */
   subresource?: 'status';
   dryRun?: boolean;
+}
+
+export interface ApplyOptions extends WriteOptions {
+  /** Defaults to the field manager of the client. */
+  fieldManager?: string;
+  /** If false, a change to a field of another manager fails with `Conflict`. Defaults to true. */
+  force?: boolean;
 }
 
 export interface DeleteOptions extends CallOptions {

@@ -1,14 +1,15 @@
 /** Reads manifests, and converts them to the writes that `kubectl apply` would send. */
 import { LineCounter, parseAllDocuments, visit } from 'yaml';
 import { isObject } from '../kube/difference.ts';
-import type { KubeObject } from '../kube/object.ts';
-import { recordAt } from '../sandbox/json.ts';
+import type { KubeObject, ObjectRef } from '../kube/object.ts';
 import { PlanError } from './schema.ts';
 
-/** One write by a user. For `patch`, the object is a JSON merge patch. */
+/** One write by a user. `apply` is a client-side apply. For `patch`, the object is a JSON merge patch. */
 export interface Change {
   readonly verb: 'apply' | 'patch' | 'delete';
   readonly object: KubeObject;
+  /** The object that a dry run of the write returned. If set, the simulation stores this object. */
+  readonly result?: KubeObject;
 }
 
 /** Returns `Kind/name`. */
@@ -86,44 +87,51 @@ export function withoutServerFields({ metadata, status: _, ...rest }: KubeObject
   return { ...rest, metadata: { name, ...(namespace !== undefined && { namespace }), labels, annotations } };
 }
 
-/**
- * Returns the merge patch that applies a manifest. It removes the fields that the previous apply set and the manifest
- * omits. Fields that were set in another way, such as by `kubectl patch`, stay.
- */
-export function buildApplyPatch(live: KubeObject, manifest: KubeObject, operatorName: string): KubeObject {
-  const { annotations = {}, managedFields = [] } = live.metadata;
-  const lastApplied = annotations[lastAppliedAnnotation];
-  const serverSide = managedFields
-    // Helm 3 also removes omitted fields, but sends a patch.
-    .filter(({ operation, manager }) =>
-      operation === 'Apply' ? manager !== operatorName : /^helm(-controller)?$/.test(manager ?? ''),
-    )
-    // A tool that applies only metadata does not replace the last client-side apply.
-    .filter(
-      ({ subresource, fieldsV1 }) =>
-        !subresource &&
-        (lastApplied === undefined || Object.keys(recordAt(fieldsV1)).some((key) => key !== 'f:metadata')),
-    )
-    .map(({ fieldsV1 }) => fieldsV1)
-    .toSorted((a, b) => JSON.stringify(b).length - JSON.stringify(a).length)[0];
-  const previous = serverSide === undefined ? (JSON.parse(lastApplied ?? '{}') as object) : toFieldTree(serverSide);
-  const applied = withoutServerFields({ metadata: {}, ...previous } as KubeObject);
-  const [labels, untracked] = [applied.metadata.labels, applied.metadata.annotations].map((map) =>
-    Object.fromEntries(Object.entries(map ?? {}).filter(([key]) => !trackingKey.test(key))),
-  );
-  return withRemovals({ ...applied, metadata: { labels, annotations: untracked } }, manifest) as KubeObject;
+/** Returns the object that an apply sends. It includes the tracking labels and annotations of the live object. */
+export function toAppliedManifest(object: KubeObject, ref: ObjectRef, live: KubeObject | undefined): KubeObject {
+  const manifest = withoutServerFields(object);
+  const metadata: KubeObject['metadata'] = { ...ref };
+  for (const field of ['labels', 'annotations'] as const) {
+    const tracking = Object.entries(live?.metadata[field] ?? {}).filter(([key]) => trackingKey.test(key));
+    if (object.metadata[field] || tracking.length > 0)
+      metadata[field] = { ...Object.fromEntries(tracking), ...manifest.metadata[field] };
+  }
+  return { ...manifest, metadata };
 }
 
-/** Converts the `fieldsV1` of a field manager to an object that has the same fields. */
-function toFieldTree(fields: object): object {
-  const named = Object.entries(fields).filter(([key]) => key.startsWith('f:'));
-  return Object.fromEntries(named.map(([key, value]) => [key.slice(2), toFieldTree(value as object)]));
+/**
+ * Returns the merge patch of a client-side `kubectl apply`. It removes the fields that the last-applied annotation has
+ * and the manifest omits. Field managers have no effect on it.
+ *
+ * @throws PlanError if the annotation is not valid JSON.
+ */
+export function buildApplyPatch(live: KubeObject, manifest: KubeObject): KubeObject {
+  let lastApplied: KubeObject;
+  try {
+    lastApplied = { metadata: {}, ...JSON.parse(live.metadata.annotations?.[lastAppliedAnnotation] || '{}') };
+  } catch {
+    // The SyntaxError quotes the annotation, which can contain Secret values.
+    throw new PlanError(
+      `${describeObject(live)}: the annotation ${lastAppliedAnnotation} is not valid JSON. Replace it with kubectl apply set-last-applied`,
+    );
+  }
+  const previous = toAppliedManifest(lastApplied, { name: live.metadata.name }, undefined);
+  // kubectl always sends its own annotation, so it never removes the annotations as a whole.
+  return withRemovals(previous, { ...manifest, metadata: { annotations: {}, ...manifest.metadata } }) as KubeObject;
+}
+
+/** Returns the merge patch that turns `before` into `after`, except for the fields that the server sets. */
+export function buildPatchBetween(before: KubeObject, after: KubeObject): KubeObject {
+  return withRemovals(withoutServerFields(before), withoutServerFields(after)) as KubeObject;
 }
 
 /** Returns a merge patch that sets the fields of `next`, and removes those that only `previous` has. */
 export function withRemovals(previous: unknown, next: unknown): unknown {
   if (!isObject(previous) || !isObject(next)) return next;
   return Object.fromEntries(
-    Object.keys({ ...previous, ...next }).map((key) => [key, withRemovals(previous[key], next[key]) ?? null]),
+    Object.keys({ ...previous, ...next })
+      // As in kubectl, an explicit null removes a field only the first time.
+      .filter((key) => previous[key] !== null || next[key] !== null)
+      .map((key) => [key, withRemovals(previous[key], next[key]) ?? null]),
   );
 }

@@ -9,6 +9,7 @@ import {
   type StoredResource,
 } from '../machines/engine/status/stored-status.ts';
 import { recordAt } from '../sandbox/json.ts';
+import { applyDryRunResults, type ApplyTarget } from './apply.ts';
 import type { ClusterCopy } from './cluster-copy.ts';
 import { compareObjects } from './differences.ts';
 import { describeObject, withRemovals, type Change } from './manifests.ts';
@@ -21,8 +22,8 @@ export interface PlanRequest {
   readonly changes: readonly Change[];
   /** Manifests that are deployed to the copy first. The plan starts from the result. */
   readonly baseline?: readonly KubeObject[];
-  /** Checks each valid change before the simulation, for example with a dry run. Resolves to warnings. */
-  readonly admit?: (change: AppliedChange) => Promise<readonly string[]>;
+  /** The real API server. If set, the plan simulates the objects that its dry runs return. */
+  readonly target?: ApplyTarget;
   /** Checks the objects that the simulation created or changed against the real cluster. */
   readonly verify?: (objects: readonly KubeObject[]) => Promise<Pick<Plan, 'holds' | 'warnings'>>;
 }
@@ -34,7 +35,7 @@ export interface PlanRequest {
  */
 export async function createPlan(
   kinds: readonly KindDefinition[],
-  { copy, changes, baseline, admit, verify }: PlanRequest,
+  { copy, changes, baseline, target, verify }: PlanRequest,
 ): Promise<Plan> {
   const simulation = new Simulation(kinds, copy);
   try {
@@ -42,11 +43,12 @@ export async function createPlan(
     const recorder = new Recorder(kinds, simulation.listObjects());
     const earlierHolds = listHolds(simulation);
     const earlierReleases = listReleases(simulation);
-    const applied = simulation.apply(changes);
-    const warnings = listWarnings(simulation, changes, applied);
+    const { applied, warnings } = target
+      ? await applyDryRunResults(simulation, changes, target)
+      : { applied: simulation.apply(changes), warnings: [] as string[] };
+    warnings.push(...listWarnings(simulation, changes, applied));
     if (hasUnavailableApi(simulation))
       warnings.push('An API is already unavailable. The plan lists only additional downtime.');
-    for (const change of applied) warnings.push(...((await admit?.(change)) ?? []));
 
     const elapsedMs = await simulation.run(recorder);
     const effects = recorder.summarize(simulation.listObjects());

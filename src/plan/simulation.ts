@@ -11,6 +11,7 @@ import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import type { StoredResource } from '../machines/engine/status/stored-status.ts';
 import { createOperator, type Operator, type OperatorOptions } from '../runtime/operator.ts';
+import { decodeRequestObject } from '../sandbox/api/decode.ts';
 import { startSimulatedCluster, type SimulatedCluster } from '../sandbox/cluster.ts';
 import { cloneJson, deepFreeze, recordAt } from '../sandbox/json.ts';
 import { runsToCompletion, type PodBehavior } from '../sandbox/nodes/behavior.ts';
@@ -23,8 +24,10 @@ import { listManagedTypes, type ClusterCopy } from './cluster-copy.ts';
 import { PodDurations } from './durations.ts';
 import {
   buildApplyPatch,
+  buildPatchBetween,
   describeObject,
   lastAppliedAnnotation,
+  toAppliedManifest,
   validateSecret,
   withoutServerFields,
   type Change,
@@ -34,8 +37,7 @@ import { PlanError } from './schema.ts';
 
 /** The result of a `Change`. `before` is undefined for a new object, and `after` for a deleted one. */
 export interface AppliedChange {
-  readonly type: ResourceType;
-  /** The new object or the merge patch. */
+  /** The manifest or the merge patch of the user. */
   readonly request: KubeObject;
   readonly before: KubeObject | undefined;
   readonly after: KubeObject | undefined;
@@ -168,7 +170,7 @@ export class Simulation {
     return applied;
   }
 
-  #write({ verb, object }: Change, report: (problem: string) => void): AppliedChange[] {
+  #write({ verb, object, result }: Change, report: (problem: string) => void): AppliedChange[] {
     const { api } = this.world;
     const type = api.registry.byKind(object.apiVersion, object.kind);
     if (type === undefined) {
@@ -179,22 +181,31 @@ export class Simulation {
       return [];
     }
     const ref = { name: object.metadata.name, ...(type.namespaced && { namespace: this.copy.namespace }) };
-    const manifest = withoutServerFields({ ...object, metadata: { ...object.metadata, ...ref } });
     const before = api.find(type, ref);
+    const manifest = toAppliedManifest(object, ref, before);
     if (verb === 'delete') {
       api.delete(type, ref);
-      return [{ type, request: manifest, before, after: undefined }];
+      return [{ request: manifest, before, after: undefined }];
     }
     for (const path of unknownMetadata(object)) report(`unknown field "${path}"`);
     if (object.kind === 'Secret') validateSecret(object).forEach(report);
     const options = { manager: 'kubectl', warn: (text: string) => text.startsWith('unknown field') && report(text) };
+    if (result !== undefined) {
+      // The dry run of a patch drops unknown fields, but kubectl rejects them.
+      decodeRequestObject(api.registry.find(type), cloneJson(manifest), undefined, options);
+      const { manager } = options;
+      const after = before
+        ? api.mergePatch(type, ref, buildPatchBetween(before, result), { manager })
+        : api.create(type, withoutServerFields(result), { manager });
+      return [{ request: manifest, before, after }];
+    }
     if (before === undefined) {
       const annotations = { ...manifest.metadata.annotations, [lastAppliedAnnotation]: JSON.stringify(manifest) };
       const after = api.create(type, { ...manifest, metadata: { ...manifest.metadata, annotations } }, options);
-      return [{ type, request: manifest, before, after }];
+      return [{ request: manifest, before, after }];
     }
-    const request = verb === 'patch' ? manifest : buildApplyPatch(before, manifest, getOperatorOf(this.kinds).name);
-    return [{ type, request, before, after: api.mergePatch(type, ref, request, options) }];
+    const patch = verb === 'patch' ? manifest : buildApplyPatch(before, manifest);
+    return [{ request: manifest, before, after: api.mergePatch(type, ref, patch, options) }];
   }
 
   /**

@@ -64,7 +64,11 @@ export async function previewChange(
     const copy = await readClusterCopy(client, view.kinds, { ...operator, namespace, time: view.now() }, maxCopyBytes);
     const object = { apiVersion: cr.apiVersion, kind: cr.kind, metadata: { name }, spec };
     return hideKinds(
-      await context.planner(view.kinds, { copy, changes: [{ verb: 'patch', object }] }, disconnect.signal),
+      await context.planner(
+        view.kinds,
+        { copy, changes: [{ verb: 'patch', object, result: changed }] },
+        disconnect.signal,
+      ),
       hidden,
     );
   } finally {

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Dispatcher } from 'undici';
 import type {
+  ApplyOptions,
   CallOptions,
   DeleteOptions,
   GetOptions,
@@ -103,8 +104,8 @@ export class HttpKubeClient implements KubeClient {
     return this.#write<T>({ verb: 'create', type, ref: refOf(object), query, body: object }, options);
   }
 
-  apply<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options: WriteOptions = {}): Promise<T> {
-    const query = { fieldValidation: 'Strict', force: true };
+  apply<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options: ApplyOptions = {}): Promise<T> {
+    const query = { fieldValidation: 'Strict', force: options.force ?? true };
     return this.#write<T>({ verb: 'apply', type, ref: refOf(object), query, body: object }, options);
   }
 
@@ -153,10 +154,10 @@ export class HttpKubeClient implements KubeClient {
     return this.#options.timeoutMs ?? 30_000;
   }
 
-  #write<R>(call: ApiCall, { subresource, dryRun, ...options }: WriteOptions): Promise<R> {
+  #write<R>(call: ApiCall, { subresource, dryRun, fieldManager, ...options }: ApplyOptions): Promise<R> {
     const query = {
       ...call.query,
-      fieldManager: this.#options.fieldManager,
+      fieldManager: fieldManager ?? this.#options.fieldManager,
       dryRun: dryRun === true ? 'All' : undefined,
     };
     return this.#requestJson<R>({ ...call, subresource, query }, options);

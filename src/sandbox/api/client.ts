@@ -1,4 +1,4 @@
-import type { KubeClient } from '../../kube/client.ts';
+import type { ApplyOptions, KubeClient } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';
 import type { SandboxApi } from './api.ts';
 import { WatchStream } from './watch.ts';
@@ -20,8 +20,9 @@ export function createSandboxClient(
     if (signal?.aborted === true) throw new ApiError('Network', 'the request was aborted', { cause: signal.reason });
     return run() as never;
   };
-  const toWriteOptions = (options: { subresource?: 'status'; dryRun?: boolean } | undefined) => ({
-    manager,
+  const toWriteOptions = (options: ApplyOptions | undefined) => ({
+    manager: options?.fieldManager ?? manager,
+    force: options?.force ?? true,
     subresource: options?.subresource,
     dryRun: options?.dryRun,
   });

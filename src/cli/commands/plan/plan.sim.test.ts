@@ -14,6 +14,7 @@ import {
 } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { defaultOperatorConfig } from '../../../machines/openstack/operator.ts';
+import { lastAppliedAnnotation } from '../../../plan/manifests.ts';
 import { Plan } from '../../../plan/schema.ts';
 import { runCli } from '../../run.ts';
 
@@ -96,9 +97,23 @@ describe('kubectl openstack plan', () => {
       { namespace: 'default', name: 'keystone' },
       { spec: newImage },
     );
-    expect((await plan(cluster, [manifest('Keystone')])).changes).toMatchObject([
+    expect((await plan(cluster, [manifest('Keystone')], '--server-side')).changes).toMatchObject([
       { fields: [{ path: 'spec.podLabels.a', before: 'b' }] },
     ]);
+  });
+
+  it('reports the dropped database of a service that a client-side apply added and now omits', async () => {
+    const [kind, name, spec] = minimalControlPlane;
+    const cluster = await createReadyCluster([minimalControlPlane]);
+    const withHeat = { spec: { ...spec, heat: { deletionPolicy: 'Delete' } } };
+    const metadata = { annotations: { [lastAppliedAnnotation]: JSON.stringify(withHeat) } };
+    await cluster.admin.mergePatch(cluster.typeOf(kind), { namespace: 'default', name }, { ...withHeat, metadata });
+    const operator = await cluster.start();
+    expect(await cluster.clock.advanceUntil(() => isReady(cluster.cr('Heat', `${name}-heat`)))).toBe(true);
+    operator.kill();
+    const { code, deletedData } = await plan(cluster, [{ ...manifest(kind, spec), metadata: { name } }]);
+    expect(deletedData.map(({ object }) => object)).toContain(`Job/${name}-heat-db-drop`);
+    expect(code).toBe(2);
   });
 
   it('continues an upgrade without repeating its migration, and plans its rollback', async () => {

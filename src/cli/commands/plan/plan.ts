@@ -1,15 +1,13 @@
 import { Option } from 'commander';
 import type { KubeClient } from '../../../kube/client.ts';
-import { isApiError } from '../../../kube/errors.ts';
-import { asWorkload, refOf, type KubeObject } from '../../../kube/object.ts';
+import { asWorkload, type KubeObject } from '../../../kube/object.ts';
 import type { OperatorConfig } from '../../../machines/engine/operator-definition.ts';
-import { API_GROUP, defaultOperatorConfig } from '../../../machines/openstack/operator.ts';
+import { defaultOperatorConfig } from '../../../machines/openstack/operator.ts';
 import { createEmptyCopy, readClusterCopy } from '../../../plan/cluster-copy.ts';
 import { describeObject, type Change } from '../../../plan/manifests.ts';
 import type { Plan } from '../../../plan/schema.ts';
-import type { AppliedChange } from '../../../plan/simulation.ts';
 import { UsageError } from '../../../usage-error.ts';
-import { CommandError, outputOption, toJson, type CommandDefinition } from '../../command.ts';
+import { outputOption, toJson, type CommandDefinition } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { defaultOperatorNamespace } from '../../operator-health.ts';
 import { checkAdmission } from '../preflight/admission.ts';
@@ -25,6 +23,9 @@ interface Flags {
   readonly filename: readonly string[];
   readonly from?: readonly string[];
   readonly delete?: true;
+  readonly serverSide?: true;
+  readonly fieldManager?: string;
+  readonly forceConflicts?: true;
   readonly operatorFlags?: OperatorConfig;
   readonly output: keyof typeof formats;
 }
@@ -37,6 +38,7 @@ export const planCommand: CommandDefinition<Flags> = {
   summary: 'Show what applying a manifest would do',
   description:
     'Run the operator on a simulated copy of the cluster, and show the Jobs, restarts, downtime, irreversible steps and holds that a change would cause. The command changes nothing.\n\n' +
+    'The command plans a client-side kubectl apply. If you apply with --server-side, --field-manager or --force-conflicts, pass the same flags.\n\n' +
     'The exit code is 0 for no change, 1 for a change, 2 for a disruptive change, 3 for an error, and 4 for a change that would not complete.\n\n' +
     "Requires permission to list the custom resources and the objects that they manage, including Secrets, and to get the digest key Secret and the Lease in the operator's namespace. With --from, it needs no cluster.",
   options: [
@@ -49,11 +51,17 @@ export const planCommand: CommandDefinition<Flags> = {
       'Start from these manifests instead of the cluster. Objects that only they contain are deleted.',
     ),
     new Option('--delete', 'Plan the deletion of the objects in the manifests'),
+    ...[
+      new Option('--server-side', 'Plan a server-side apply'),
+      new Option('--field-manager <name>', 'Field manager of the server-side apply. Defaults to kubectl.'),
+      new Option('--force-conflicts', 'Let the server-side apply change fields that other field managers own'),
+    ].map((option) => option.conflicts(['from', 'delete'])),
     operatorFlagsOption,
     outputOption(...Object.keys(formats)),
   ],
   examples: {
     'Plan a change': 'plan -n openstack -f cloud.yaml',
+    'Plan a server-side apply': 'plan -n openstack -f cloud.yaml --server-side',
     'Plan a deletion': 'plan -n openstack -f cloud.yaml --delete',
     'Describe a pull request without a cluster': 'plan --from old.yaml -f cloud.yaml -o markdown',
   },
@@ -77,6 +85,11 @@ export const planCommand: CommandDefinition<Flags> = {
   },
   async run(context, flags) {
     const { cli, client } = context;
+    const { serverSide, fieldManager = 'kubectl', forceConflicts: force = false } = flags;
+    if (!serverSide && (force || flags.fieldManager !== undefined))
+      throw new UsageError(
+        '--field-manager and --force-conflicts affect only a server-side apply. Add --server-side, or omit them.',
+      );
     const manifests = readManifests(flags.filename);
     if (manifests.length === 0) throw new UsageError(`${flags.filename.join(', ')} contains no objects.`);
     const namespace = selectNamespace(manifests, context);
@@ -85,7 +98,7 @@ export const planCommand: CommandDefinition<Flags> = {
     const request = {
       copy,
       changes: toChanges(manifests, flags.delete),
-      admit: (change: AppliedChange) => dryRun(client, change),
+      target: { client, serverSide: serverSide && { fieldManager, force } },
       verify: (objects: readonly KubeObject[]) => verify(client, namespace, objects),
     };
     const plan = await (await loadPlanner()).createPlan(cli.kinds, request);
@@ -100,23 +113,6 @@ function toChanges(objects: readonly KubeObject[], isDeletion = false): Change[]
 function report(cli: CliEnvironment, plan: Plan, { output }: Flags): number {
   cli.print(formats[output](plan));
   return exitCodes[plan.result];
-}
-
-/** Lets the real API server check a custom resource with its own CRD and admission policies. Returns warnings. */
-async function dryRun(client: KubeClient, { type, request, before, after }: AppliedChange): Promise<string[]> {
-  if (after === undefined || type.group !== API_GROUP) return [];
-  try {
-    await (before
-      ? client.mergePatch(type, refOf(before), request, { dryRun: true })
-      : client.create(type, request, { dryRun: true }));
-    return [];
-  } catch (error) {
-    if (!isApiError(error, 'NotFound', 'Forbidden', 'Invalid', 'BadRequest')) throw error;
-    // A denial by RBAC has the same status as a denial by an admission webhook, and differs only in this text.
-    const isUnchecked = error.reason === 'NotFound' || / cannot \w+ resource /.test(error.message);
-    if (!isUnchecked) throw new CommandError(`The API server rejects ${describeObject(request)}: ${error.message}`);
-    return [`The API server could not check ${describeObject(request)} in a dry run: ${error.message}`];
-  }
 }
 
 /** Runs the preflight checks of what the simulation can only assume. A check that lacks a permission is skipped. */
