@@ -217,6 +217,21 @@ describe('the HTTP API', () => {
     expect(cloud.world.api.store.version).toBe(before);
   });
 
+  it('previews the object that a mutating webhook returns', async () => {
+    await pages.close();
+    cloud = await createReadyCluster(keystoneStack);
+    pages = await startTestWebServer(cloud, (await cloud.start()).view, authenticate, (type, ref) =>
+      cloud.admin.mergePatch(type, ref, { spec: { replicas: 2 } }, { dryRun: true }),
+    );
+    await cloud.clock.advance(0);
+    const { body } = await requestPath(`/api/v1${keystone}/whatif`, {
+      method: 'POST',
+      headers: { 'Content-Type': 'application/json' },
+      body: JSON.stringify({ spec: { replicas: 3 } }),
+    });
+    expect(body['changes']).toMatchObject([{ fields: [{ path: 'spec.replicas', after: 2 }] }]);
+  });
+
   it.each([
     {
       description: 'a different database',
