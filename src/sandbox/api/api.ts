@@ -296,8 +296,7 @@ export class SandboxApi {
     const admitted = served.custom ? defaulted : admitCreate(this.store, type, defaulted, () => ++this.#serial);
     if (!served.custom) {
       validateBuiltInObject(type, admitted);
-      if (!this.#options.isCopy) rejectUnsupportedFeatures(type, admitted);
-      if (type.kind === 'CustomResourceDefinition') assertCrdSchemasSupported(admitted);
+      this.#rejectUnsupported(type, admitted);
     }
     const existing = this.store.get(type, storageKeyFor(type, object.metadata));
     if (existing !== undefined) {
@@ -400,8 +399,14 @@ export class SandboxApi {
     if (custom) return;
     validateBuiltInUpdate(type, live, next, (name) => this.store.get(Builtin.StorageClass, `/${name}`));
     validateBuiltInObject(type, next, live);
-    if (!this.#options.isCopy) rejectUnsupportedFeatures(type, next);
-    if (type.kind === 'CustomResourceDefinition') assertCrdSchemasSupported(next);
+    this.#rejectUnsupported(type, next);
+  }
+
+  /** A copy of a cluster skips these checks, so it compiles the schema of a CRD only on first use. */
+  #rejectUnsupported(type: ResourceType, object: KubeObject): void {
+    if (this.#options.isCopy) return;
+    rejectUnsupportedFeatures(type, object);
+    if (type.kind === 'CustomResourceDefinition') assertCrdSchemasSupported(object);
   }
 
   #checkNamespace(type: ResourceType, name: string, namespace: string | undefined): void {

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { type ASTNode, parse } from '@marcbachmann/cel-js';
+import { memoizeRecent } from '../../kube/memoize.ts';
 import { isRecord, type JsonObject } from '../json.ts';
 import { notEmulatedError } from '../status-errors.ts';
 import {
@@ -79,6 +80,9 @@ function isCIDR(text: string): boolean {
 
 const MAX_MESSAGE_BYTES = 5 * 1024;
 
+/** Most expressions occur in many CRDs, and again in each section of the control plane. */
+const parseExpression = memoizeRecent(2000, (source) => parse(source).ast);
+
 function compileExpression(
   source: string,
   node: SchemaNode,
@@ -86,7 +90,7 @@ function compileExpression(
 ): Expression & Pick<CelProgram, 'usesOldSelf'> {
   let ast: ASTNode;
   try {
-    ({ ast } = parse(source));
+    ast = parseExpression(source);
   } catch (cause) {
     throw notEmulatedError(`the CEL rule ${source}: ${cause instanceof Error ? cause.message : String(cause)}`);
   }
