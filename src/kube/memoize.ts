@@ -28,3 +28,9 @@ export function memoizeRecent<Value extends object | string>(
     return result;
   };
 }
+
+/** Returns a function that computes a value on its first call, and returns the same value afterward. */
+export function lazy<Value extends object>(compute: () => Value): () => Value {
+  let value: Value | undefined;
+  return () => (value ??= compute());
+}

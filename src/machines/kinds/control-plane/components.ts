@@ -140,8 +140,6 @@ export function defineComponents(
   return sections.map((component) => {
     const { kind, id, section, isOptional } = component;
     const isOptionalService = isOptional === true && isOpenStackService(kind);
-    const { shape } = kind.declaration.spec;
-    const referenced = sections.filter((other) => `${other.id}Ref` in shape);
     const getSection = (spec: ControlPlaneSpec) =>
       kind === rabbitmq && !needsRabbitMQ(spec, services) ? undefined : sectionOf(spec, section);
     return {
@@ -155,6 +153,8 @@ export function defineComponents(
       spec: (scope) => {
         const ownSettings = getSection(scope.cr.spec);
         if (ownSettings === undefined) return undefined;
+        const { shape } = kind.declaration.spec;
+        const referenced = sections.filter((other) => `${other.id}Ref` in shape);
         const configured = withCloudPodSettings(scope.cr.spec, ownSettings);
         const { deletionPolicy, ceph, housekeeping, imagePins } = scope.cr.spec;
         return omitUndefined({

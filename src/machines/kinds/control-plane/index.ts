@@ -3,6 +3,7 @@
  */
 
 import * as z from 'zod';
+import { lazy } from '../../../kube/memoize.ts';
 import type { KubeObject } from '../../../kube/object.ts';
 import { defineKind, type ConditionInput, type KindDefinition, type ReconcileStep } from '../../engine/kind.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
@@ -145,6 +146,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
   const requiredCoreKinds = inPhase('CoreServices').flatMap(({ id, type }) =>
     optionalNames.includes(id) ? [] : [type.kind],
   );
+  const getSpec = lazy(() => controlPlaneSpecSchema(sections));
   return defineKind(
     {
       operator: openStackOperator,
@@ -153,7 +155,9 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
       shortNames: ['oscp'],
       description:
         'OpenStackControlPlane deploys a complete OpenStack cloud. It creates a custom resource for each component in dependency order: first MariaDB, RabbitMQ, Memcached and OVN, then Keystone, and then the other OpenStack services.',
-      spec: controlPlaneSpecSchema(sections),
+      get spec() {
+        return getSpec();
+      },
       minimalSpec: { ovnNetwork: {} } as {},
       maxNameLength: 20,
       status: statusSchema,

@@ -73,9 +73,7 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
 
 /** Returns the rules that require `spec.ceph` if and only if a service uses it. */
 export function cephValidationRules(services: readonly OpenStackServiceKind[]): CelValidationRule[] {
-  const names = services
-    .filter(({ declaration }) => 'ceph' in declaration.spec.shape)
-    .map(({ service }) => service.name);
+  const names = services.filter(({ service }) => service.usesCeph).map(({ service }) => service.name);
   const isUsed = `(${names.map((name) => `(has(self.${name}) && has(self.${name}.rbd))`).join(' || ') || 'false'})`;
   return [
     {

@@ -63,6 +63,7 @@ import type { ControlPlaneIntegration, OpenStackServiceKind, ServiceDescriptor }
 import { blockIfRejected, defineServiceUpgrade, type ServiceUpgradeOptions } from '../upgrade/service-upgrade.ts';
 import { commonServiceDependencies, commonServiceFields, databaseServiceRules } from '../config/spec-fields.ts';
 import { servicePodDefaults } from '../config/timeouts.ts';
+import { lazy } from '../../../kube/memoize.ts';
 import { omitUndefined } from '../../../kube/object.ts';
 import { dependencyServers } from '../pods/server-addresses.ts';
 import { openStackOperator } from '../operator.ts';
@@ -267,24 +268,34 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   const steps = buildStandardSteps(options, context, { entry, isKeystoneClient, messaging, standardDependencies });
   const upgrade = withHoldsAndUpgrade(options, options.steps?.(steps, context) ?? steps);
 
-  const spec = z.strictObject({
-    ...(isKeystoneClient ? commonServiceFields : identityServiceFields),
-    ...messaging.fields,
-    ...notifications.fields,
-    ...scalingFields(options),
-    ...definition.fields,
-    extraConfig: extraConfigField(options.configFileNames, restrictedOptions, crd.extraConfigRules, options.components),
-    policyOverrides: policyOverridesField,
-    disabledPatches: disabledPatchesField(kind),
-    ...(options.housekeeping && { housekeeping: housekeepingField }),
-  });
+  // Building the schemas is expensive, and most commands of the kubectl plugin need none of them.
+  const getSpec = lazy(() =>
+    z.strictObject({
+      ...(isKeystoneClient ? commonServiceFields : identityServiceFields),
+      ...messaging.fields,
+      ...notifications.fields,
+      ...scalingFields(options),
+      ...definition.fields,
+      extraConfig: extraConfigField(
+        options.configFileNames,
+        restrictedOptions,
+        crd.extraConfigRules,
+        options.components,
+      ),
+      policyOverrides: policyOverridesField,
+      disabledPatches: disabledPatchesField(kind),
+      ...(options.housekeeping && { housekeeping: housekeepingField }),
+    }),
+  );
   const serviceKind = defineKind(
     {
       operator: openStackOperator,
       kind,
       plural: options.plural ?? defaultPlural(kind),
       description: options.description,
-      spec,
+      get spec() {
+        return getSpec();
+      },
       ...omitUndefined({ minimalSpec: crd.minimalSpec }),
       status: z.object({ ...apiStatusFields, ...crd.status }),
       columns: [...(crd.columns ?? []), apiEndpointColumn],
@@ -330,6 +341,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     catalogType: catalog.type,
     ...(wsgi === undefined ? {} : { wsgiModule: wsgi.replace(/:.*/, '') }),
     usesMessaging: options.messaging !== undefined,
+    usesCeph: 'ceph' in (definition.fields ?? {}),
     notificationExchange: notificationExchangeOf(options),
     usesApiVolume: (section) => options.usesApiVolume?.(section as BaseServiceSpec) === true,
     hasAudit: (own) => options.audit !== undefined && options.audit.isEnabled?.(own as BaseServiceSpec) !== false,
