@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
   lstatSync,
@@ -13,18 +13,26 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { version } from '../src/version.ts';
+import { ExitCode } from '../src/cli/command.ts';
 import { buildKubectlPlugin } from './build-plugin.ts';
 
 describe('the code cache of the kubectl plugin', () => {
   const folder = mkdtempSync(join(tmpdir(), 'plugin-bundle-'));
   const plugin = join(folder, 'kubectl-openstack');
-  beforeAll(() => buildKubectlPlugin(plugin));
+  beforeAll(() => {
+    // The rules of the cache do not depend on the bundle, so a small program replaces the plugin.
+    const program = `setImmediate(() => { console.log('done'); process.exitCode = process.argv.includes('fail') ? ${ExitCode.error} : 0; })`;
+    writeFileSync(join(folder, 'main.js'), program);
+    return buildKubectlPlugin(plugin, join(folder, 'main.js'));
+  });
   afterAll(() => rmSync(folder, { recursive: true }));
 
-  function runPlugin(cacheHome: string, cwd = folder): void {
+  function runPlugin(cacheHome: string, args: readonly string[] = [], cwd = folder): void {
     const env = { XDG_CACHE_HOME: cacheHome, HOME: '.' };
-    expect(execFileSync(process.execPath, [plugin, '--version'], { cwd, env, encoding: 'utf8' })).toBe(`${version}\n`);
+    expect(spawnSync(process.execPath, [plugin, ...args], { cwd, env, encoding: 'utf8' })).toMatchObject({
+      stdout: 'done\n',
+      stderr: '',
+    });
   }
 
   function createCache(): { cacheHome: string; file: string } {
@@ -41,6 +49,18 @@ describe('the code cache of the kubectl plugin', () => {
     expect(statSync(file).mtimeMs).toBe(mtimeMs);
   });
 
+  it('is extended once, by the first status query that reaches the cluster', () => {
+    const { cacheHome, file } = createCache();
+    const initial = statSync(file);
+    for (const arg of ['fail', '--help', '--watch']) runPlugin(cacheHome, ['status', arg]);
+    expect(statSync(file).mtimeMs).toBe(initial.mtimeMs);
+    runPlugin(cacheHome, ['status']);
+    const extended = statSync(file);
+    expect(extended.size).toBeGreaterThan(initial.size);
+    runPlugin(cacheHome, ['why']);
+    expect(statSync(file).mtimeMs).toBe(extended.mtimeMs);
+  });
+
   it('is replaced if other users can write to it', () => {
     const { cacheHome, file } = createCache();
     chmodSync(file, 0o666);
@@ -50,9 +70,10 @@ describe('the code cache of the kubectl plugin', () => {
 
   it('is replaced if it is invalid', () => {
     const { cacheHome, file } = createCache();
+    const { size } = statSync(file);
     writeFileSync(file, 'invalid');
     runPlugin(cacheHome);
-    expect(statSync(file).size).toBeGreaterThan(100_000);
+    expect(statSync(file).size).toBe(size);
   });
 
   it('is replaced if it is a symbolic link', () => {
@@ -75,15 +96,15 @@ describe('the code cache of the kubectl plugin', () => {
     const { cacheHome, file } = createCache();
     rmSync(file);
     chmodSync(dirname(file), 0o777);
-    runPlugin(cacheHome);
+    runPlugin(cacheHome, ['status']);
     expect(readdirSync(dirname(file))).toEqual([]);
   });
 
   it('is never relative to the working directory', () => {
     const cwd = mkdtempSync(join(folder, 'checkout-'));
-    runPlugin('.', cwd);
+    runPlugin('.', ['status'], cwd);
     expect(readdirSync(cwd)).toEqual([]);
   });
 
-  it('is not required', () => runPlugin('/dev/null'));
+  it('is not required', () => runPlugin('/dev/null', ['status']));
 });

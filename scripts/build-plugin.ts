@@ -12,10 +12,10 @@ const nodeVersionCheck = readFileSync(new URL('require-node.cjs', import.meta.ur
 /**
  * Bundles `kubectl-openstack` into one executable file. The file works from any directory and requires only Node.js.
  */
-export async function buildKubectlPlugin(file: string): Promise<void> {
+export async function buildKubectlPlugin(file: string, entryPoint = 'src/cli/main.ts'): Promise<void> {
   const { outputFiles } = await build({
     ...bundleOptions,
-    entryPoints: ['src/cli/main.ts'],
+    entryPoints: [entryPoint],
     target: 'node22',
     // The plugin prints no stack traces.
     minifyIdentifiers: true,

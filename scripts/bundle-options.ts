@@ -1,22 +1,7 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { BuildOptions, Plugin } from 'esbuild';
 import { inlineAssets } from './inline-assets.ts';
-
-/**
- * Reduces @kubernetes/client-node to the classes in use, such as `KubeConfig`. It has the same effect as
- * `sideEffects: false` in the package.json of the library. It works only if the library is imported statically.
- */
-const keepOnlyKubeConfig: Plugin = {
-  name: 'keep-only-kubeconfig',
-  setup(hooks) {
-    hooks.onResolve({ filter: /^\./ }, ({ path, resolveDir }) =>
-      resolveDir.includes('/@kubernetes/client-node/dist')
-        ? { path: join(resolveDir, path), sideEffects: false }
-        : undefined,
-    );
-  },
-};
+import { librarySubsets } from './library-subsets.ts';
 
 /**
  * Escapes the non-ASCII characters of the web UI and its libraries, which esbuild leaves unchanged in tagged templates
@@ -41,7 +26,7 @@ export const bundleOptions = {
   // `node:http`, these exports cost 14 MiB of resident memory.
   format: 'iife',
   define: { 'process.env.NODE_ENV': '"production"' },
-  plugins: [inlineAssets, keepOnlyKubeConfig, escapeWebSources],
+  plugins: [inlineAssets, librarySubsets, escapeWebSources],
   // Identifiers are not minified, so that stack traces contain the function names.
   minifySyntax: true,
   minifyWhitespace: true,

@@ -13,12 +13,35 @@ declare const BUNDLE: string, BUNDLE_HASH: string;
 
 // V8 compares only the length of the source, so the name must identify the bundle.
 const cacheName = `${BUNDLE_HASH}-${process.version}`;
+const markerName = `${cacheName}.extended`;
+/** `ExitCode.error`. Importing it would add Commander to this launcher. */
+const errorExitCode = 3;
 
 const cachedData = tryCache(readCache);
 const script = new Script(BUNDLE, { filename: 'kubectl-openstack', cachedData });
+const isMissing = cachedData === undefined || script.cachedDataRejected === true;
+const shouldExtend = isStatusQuery() && (isMissing || tryCache(isExtended) === false);
+// This stops the bundle from changing the V8 flags.
+if (shouldExtend) process.env['WRITE_CODE_CACHE'] = 'true';
 (script.runInThisContext() as (load: NodeJS.Require) => void)(require);
 // Write the cache after the top-level code has run, so that it includes the functions that this code calls.
-if (cachedData === undefined || script.cachedDataRejected === true) tryCache(writeCache);
+if (isMissing) tryCache(writeCache);
+// A command that has reached the cluster has also compiled the Kubernetes client, which all commands use.
+if (shouldExtend) process.on('exit', (code) => code < errorExitCode && tryCache(extendCache));
+
+/** Returns true for a short command that reads from the cluster. A long run discards unused compiled code. */
+function isStatusQuery(): boolean {
+  const [command = '', ...args] = process.argv.slice(2);
+  return ['status', 'why'].includes(command) && !args.some((arg) => /^(-A?[hw]|--help|--watch)/.test(arg));
+}
+
+function isExtended(directory: string): boolean {
+  return fs.existsSync(join(directory, markerName));
+}
+
+function extendCache(directory: string): void {
+  if (writeCache(directory)) fs.writeFileSync(join(directory, markerName), '', { flag: 'wx' });
+}
 
 /** Calls `access` with the cache directory. Returns undefined if there is no such directory, or if `access` throws. */
 function tryCache<T>(access: (directory: string) => T): T | undefined {
@@ -46,13 +69,15 @@ function readCache(directory: string): Buffer | undefined {
   }
 }
 
-function writeCache(directory: string): void {
+/** Returns false if the directory is not private. */
+function writeCache(directory: string): boolean {
   fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
   // With `sudo`, the directory can belong to the calling user.
-  if (!isPrivate(fs.lstatSync(directory))) return;
+  if (!isPrivate(fs.lstatSync(directory))) return false;
   // Delete the caches of other versions.
   for (const name of fs.readdirSync(directory)) if (/^[\da-f]{64}-v/.test(name)) fs.unlinkSync(join(directory, name));
   const tempFile = join(directory, `${cacheName}.${process.pid}`);
   fs.writeFileSync(tempFile, script.createCachedData(), { mode: 0o600, flag: 'wx', flush: true });
   fs.renameSync(tempFile, join(directory, cacheName));
+  return true;
 }

@@ -8,11 +8,13 @@ import { operatorConfigFromFlags, reportFatalError } from './flags.ts';
 import { parseSandboxFlags, type SandboxFlags } from './sandbox-flags.ts';
 import { faultDescriptions } from './sandbox/faults/fault-spec.ts';
 import { createPlayground } from './playground/playground.ts';
+import { tuneForShortRun } from './runtime/system.ts';
 import { runSandbox } from './testing/run-sandbox.ts';
 
 const namespace = 'openstack';
 const samplesDir = join(import.meta.dirname, '..', 'samples');
 
+tuneForShortRun();
 try {
   const flags = parseSandboxFlags(process.argv.slice(2));
   if (flags.fault?.includes('help') === true) printFaultHelp();

@@ -3,7 +3,7 @@ import { createLogReader } from '../runtime/client/pod-log.ts';
 import { kinds } from '../machines/index.ts';
 import { HttpKubeClient } from '../runtime/client/client.ts';
 import { loadKubeConfig } from '../runtime/client/kubeconfig.ts';
-import { disableWasmOptimizer, systemClock } from '../runtime/system.ts';
+import { systemClock, tuneForShortRun } from '../runtime/system.ts';
 import { ExitCode } from './command.ts';
 import { openBrowser, prompt, trapSignals } from './desktop.ts';
 import { connectToPod, execAttached } from './pod-streams.ts';
@@ -17,13 +17,16 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(error.code === 'EPIPE' ? 141 : ExitCode.error);
 });
 
+// V8 rejects a code cache that was written with other flags. `scripts/launch-plugin.ts` writes the cache right after the
+// top-level code, and also at exit if it has set this variable.
+if (process.env['WRITE_CODE_CACHE'] !== 'true') queueMicrotask(tuneForShortRun);
+
 /** The client that `connect` creates. It is closed after the command finishes. */
 let client: HttpKubeClient | undefined;
 void runCli(process.argv.slice(2), {
   kinds,
   connect: async ({ kubeconfig, context }) => {
     const access = await loadKubeConfig({ clock: systemClock, kubeconfig, context });
-    disableWasmOptimizer();
     // Limit the pool to 4 connections. A command lists about 20 kinds at once, and each new connection costs a TLS
     // handshake.
     client = new HttpKubeClient(access, {

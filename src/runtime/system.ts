@@ -45,3 +45,12 @@ function after(ms: number, run: () => void): () => void {
 export function disableWasmOptimizer(): void {
   setFlagsFromString('--no-wasm-dynamic-tiering --no-wasm-tier-up');
 }
+
+/**
+ * Makes V8 optimize only the most frequently called functions. In a process that is busy for a few seconds, optimizing
+ * the others costs more CPU time than it saves. Includes `disableWasmOptimizer`.
+ */
+export function tuneForShortRun(): void {
+  disableWasmOptimizer();
+  setFlagsFromString('--invocation-count-for-maglev=5000 --invocation-count-for-turbofan=100000');
+}

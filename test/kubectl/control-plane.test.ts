@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -13,7 +13,7 @@ it('shows a control plane starting up, including which service blocks it and why
   // Build the plugin as it is released: a single file without dependencies.
   const folder = mkdtempSync(join(tmpdir(), 'plugin-'));
   await buildKubectlPlugin(join(folder, 'kubectl-openstack'));
-  const env = { PATH: `${folder}:${process.env['PATH']}` };
+  const env = { PATH: `${folder}:${process.env['PATH']}`, XDG_CACHE_HOME: join(folder, 'cache') };
   const plugin = (...args: string[]): Promise<string> => sandbox.kubectlWithEnv(env, 'openstack', ...args);
   try {
     expect(await plugin('--version')).toBe(`${version}\n`);
@@ -43,6 +43,9 @@ it('shows a control plane starting up, including which service blocks it and why
     expect(JSON.parse(await plugin('status', '-o', 'json'))).toMatchObject({
       items: Array.from({ length: 10 }, () => ({ ready: 'True' })),
     });
+    // If V8 rejected the extended code cache, this run would replace it and delete the marker.
+    await plugin('--version');
+    expect(readdirSync(join(env.XDG_CACHE_HOME, 'kubectl-openstack')).join()).toContain('.extended');
     await sandbox.waitFor('all nine services are Ready', async () => / 9\/9\b/.test(await kubectl('get', 'oscp')));
     await sandbox.waitFor('the sandbox logs that all resources are Ready', () =>
       /\d s {2}[^\d/\n]*\b10\b.*Ready\n[^]*Web UI: http[^]*export KUBECONFIG=/.test(sandbox.output),

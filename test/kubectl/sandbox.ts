@@ -46,7 +46,7 @@ export class SandboxProcess {
   static async #start(args: readonly string[], appliedCount: number, resourceCount: number): Promise<SandboxProcess> {
     if (!existsSync(kubectlPath))
       throw new Error(`${kubectlPath} does not exist; build it with cluster/build.sh cluster`);
-    const nodeArgs = ['src/sandbox-main.ts', '--speed', '10', ...args];
+    const nodeArgs = ['scripts/start-sandbox.ts', '--speed', '10', ...args];
     const sandbox = new SandboxProcess(
       spawn(process.execPath, nodeArgs, { stdio: ['ignore', 'pipe', 'pipe'] }),
       resourceCount,

@@ -1,0 +1,47 @@
+import { join } from 'node:path';
+import type { Plugin } from 'esbuild';
+
+/**
+ * Replacements for the index modules of @kubernetes/client-node, by path in `node_modules`. Each exports only what this project
+ * uses. The build fails if a module imports anything else.
+ */
+export const kubernetesClientSubset: Readonly<Record<string, string>> = {
+  '@kubernetes/client-node/dist/index.js': `
+    export { KubeConfig } from './config.js';
+    export { Exec } from './exec.js';
+    export { ApiException } from './gen/index.js';
+    export { Log } from './log.js';
+    export { PortForward } from './portforward.js';`,
+  // The original loads more than 800 generated modules. `PortForward` needs the two API clients only to find the Pod of
+  // a Service or Deployment, and the kubectl plugin always names the Pod.
+  '@kubernetes/client-node/dist/gen/index.js': `
+    export { ApiException } from './apis/exception.js';
+    export { createConfiguration } from './configuration.js';
+    export { ServerConfiguration } from './servers.js';
+    export const AppsV1Api = undefined, CoreV1Api = undefined;`,
+};
+
+const subsets = {
+  ...kubernetesClientSubset,
+  // The original also loads mocks, caches, interceptors and WebSockets.
+  'undici/index.js': `
+    Object.assign(require('./lib/dispatcher/dispatcher').prototype, require('./lib/api'));
+    export const Agent = require('./lib/dispatcher/agent');
+    export const ProxyAgent = require('./lib/dispatcher/proxy-agent');
+    export const fetch = (...args) => require('./lib/web/fetch').fetch(...args);`,
+};
+
+/** An esbuild plugin that omits the unused parts of libraries. */
+export const librarySubsets: Plugin = {
+  name: 'library-subsets',
+  setup(hooks) {
+    for (const [path, contents] of Object.entries(subsets))
+      hooks.onLoad({ filter: new RegExp(`/node_modules/${path}$`) }, () => ({ contents }));
+    // Without this hint, the operator would contain the WebSocket library of the unused `Exec` and `PortForward`.
+    hooks.onResolve({ filter: /^\.\/(exec|portforward)\.js$/ }, ({ path, resolveDir }) =>
+      resolveDir.endsWith('/@kubernetes/client-node/dist')
+        ? { path: join(resolveDir, path), sideEffects: false }
+        : undefined,
+    );
+  },
+};

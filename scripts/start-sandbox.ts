@@ -1,0 +1,15 @@
+/** The entry point of `npm start`. It runs `src/sandbox-main.ts` with a cheaper way to load its modules (ADR 52). */
+import { enableCompileCache, registerHooks } from 'node:module';
+import { compileCacheDir } from './compile-cache.ts';
+import { kubernetesClientSubset } from './library-subsets.ts';
+
+enableCompileCache(compileCacheDir);
+const hooks = registerHooks({
+  load(url, context, nextLoad) {
+    const source = kubernetesClientSubset[url.replace(/.*\/node_modules\//, '')];
+    return source === undefined ? nextLoad(url, context) : { format: 'module', source, shortCircuit: true };
+  },
+});
+await import('@kubernetes/client-node');
+hooks.deregister();
+await import('../src/sandbox-main.ts');
