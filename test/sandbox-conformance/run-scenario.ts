@@ -74,7 +74,10 @@ export async function runConformanceScenario(
   async function runCollectStep({ watch, events }: CollectWatchStep): Promise<HttpExchange> {
     const { opened, stream } = streams.get(watch)!;
     const readsToEnd = events === 'all' || stream.status >= 400;
-    await waitFor(() => stream.ended || (!readsToEnd && stream.lines.length >= events), target.waitTimeoutMs);
+    const isComplete = (): boolean => stream.ended || (!readsToEnd && stream.lines.length >= events);
+    await waitFor(isComplete, target.waitTimeoutMs);
+    if (!isComplete())
+      throw new Error(`${opened.path} sent ${stream.lines.length} events, but the scenario waits for ${events}`);
     const lines = readsToEnd ? stream.lines : stream.lines.slice(0, events);
     stream.close();
     return {

@@ -133,10 +133,11 @@ export const watchRequestsSuite: ConformanceSuite = {
         ),
         post(leasesPath(), leaseObject('a')),
         post(leasesPath(), leaseObject('b')),
+        // The server rejects this update, because it has no resourceVersion. It causes no event.
         put(leasesPath('/b'), leaseObject('b', { spec: { holderIdentity: 'me' } })),
         remove(leasesPath('/b')),
-        collectWatchEvents('w', 3),
-        collectWatchEvents('path', 3),
+        collectWatchEvents('w', 2),
+        collectWatchEvents('path', 2),
         openWatch('bad', leasesPath('?watch=1&fieldSelector=spec.holderIdentity=me')),
         collectWatchEvents('bad', 'all'),
       ],
