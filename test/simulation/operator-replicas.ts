@@ -59,6 +59,7 @@ export class OperatorReplicas {
   readonly #processes = new Map<number, SimulatedProcess>();
   #started = 0;
   #isStopped = true;
+  #isElectionFrozen = false;
 
   constructor(options: OperatorReplicasOptions) {
     this.#options = options;
@@ -83,6 +84,23 @@ export class OperatorReplicas {
   stop(): void {
     this.#isStopped = true;
     for (const process of this.#processes.values()) process.kill();
+  }
+
+  /** Stops time for the leader election. The leader can still write, but no process reads or renews the Lease. */
+  freezeElection(): void {
+    this.#isElectionFrozen = true;
+  }
+
+  #createElectionClock(clock: Clock): Clock {
+    let lastTime = clock.monotonic();
+    return {
+      now: () => clock.now(),
+      monotonic: () => (this.#isElectionFrozen ? lastTime : (lastTime = clock.monotonic())),
+      after: (ms, callback) =>
+        clock.after(ms, () => {
+          if (!this.#isElectionFrozen) callback();
+        }),
+    };
   }
 
   #startProcess(slot: number): void {
@@ -122,7 +140,7 @@ export class OperatorReplicas {
     const leadership = new Promise<void>((resolve) => (resolveLeadership = resolve));
     const elector = new LeaderElector({
       client: networkClient,
-      clock: operatorClock,
+      clock: this.#createElectionClock(operatorClock),
       random,
       namespace,
       name: 'openstack-operator',
