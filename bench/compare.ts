@@ -5,8 +5,8 @@
  *
  * Options: `--rounds 3`, `--clouds 20` and `--on`, which is `api` (a real API server with simulated nodes), `sandbox`
  * (as in `npm start`), `node` (a real node, which requires root), `nodes` (300 simulated compute nodes),
- * `cost` (the reference cloud on a real node), `web` (the web UI in Chromium) or `startup` (the start of the operator
- * and of the kubectl plugin).
+ * `cost` (the reference cloud on a real node), `web` (the web UI in Chromium), `startup` (the start of the operator
+ * and of the kubectl plugin) or `commands` (the CPU time of `npm start`, `status` and `plan`).
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
@@ -71,6 +71,15 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   sandbox: {
     args: (folder) => [join(folder, 'src/sandbox-main.ts'), '--once'],
     metrics: { 's until all is Ready': /([\d.]+) s {2}All \d+ resources are Ready/ },
+  },
+  commands: {
+    args: (folder) => ['bench/commands.ts', '--checkout', folder],
+    metrics: {
+      'npm start, first run: CPU-s': /^first npm start: ([\d.]+)/m,
+      'npm start: CPU-s': /^npm start: ([\d.]+)/m,
+      'status: CPU-s': /^status: ([\d.]+)/m,
+      'plan: CPU-s': /^plan: ([\d.]+)/m,
+    },
   },
   startup: {
     args: (folder) => ['bench/startup.ts', '--checkout', folder],
