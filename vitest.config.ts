@@ -1,8 +1,12 @@
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { compileCacheDir } from './scripts/compile-cache.ts';
 import { plannedFiles, selectEndToEndFiles, toPlannedName } from './test/e2e/plan.ts';
 import { isNightlyFile } from './test/support/nightly-files.ts';
 import { byTier } from './test/support/tier.ts';
+
+// The workers inherit this variable.
+process.env['NODE_COMPILE_CACHE'] ??= compileCacheDir;
 
 type ProjectOptions = NonNullable<TestProjectInlineConfiguration['test']>;
 
