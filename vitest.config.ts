@@ -143,6 +143,7 @@ const integration: ProjectOptions[] = [
     ...testFiles('monitoring', { nightlyOnly: ['alerts', 'scrape'] }),
     ...timeout(15),
   },
+  { name: 'integration:build', include: ['scripts/*.integration.test.ts'], ...timeout(15) },
   { name: 'integration:model', include: ['test/model/**/*.integration.test.ts'], ...timeout(30) },
   { name: 'integration:operator-upgrade', include: ['test/operator-upgrade/**/*.test.ts'], ...timeout(15) },
   // This project is last because its clusters keep running until Vitest exits.
