@@ -62,10 +62,13 @@ export function withDisabledPatches({ cr }: RenderContext<unknown>, env?: Env): 
 /** The patches that every API, worker and agent loads before it imports OpenStack. */
 export const serverPatches: readonly PatchName[] = ['openssl-error-queue', 'rpc-requeue', 'rpc-reply-polling'];
 
-const siteModule = 'sitecustomize.py';
+/** Python imports this module from `PYTHONPATH` at every start, before a program can change `sys.path`. */
+export const siteModule = 'sitecustomize.py';
 
 /** The module of `sitePatches`, as a file for the configuration Secret. */
-export const sitePatchFiles: FileTemplates = { [siteModule]: [patchScript(serverPatches)] };
+export const sitePatchFiles: FileTemplates = {
+  [siteModule]: [patchScript(serverPatches), asset(import.meta.url, 'load_cache_client.py')],
+};
 
 /**
  * Returns the environment and files that load `serverPatches` into a worker or agent. Python imports `sitecustomize.py`

@@ -86,6 +86,7 @@ const patches = {
       'memcache:_Host.connect uses _get_socket',
       'memcache:_Host.mark_dead uses deaduntil flush_on_reconnect',
     ],
+    onImport: 'memcache',
     onFailure: 'exit',
     offSwitch: 'The patch is loaded only if Memcached has the Hardened profile.',
     source: asset(import.meta.url, 'scripts/memcache_tls.py'),

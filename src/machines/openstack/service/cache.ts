@@ -1,6 +1,5 @@
 /** The connection from an OpenStack service to the Memcached that is its `cache` dependency (ADR 68). */
 
-import { asset } from '../../engine/asset.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
@@ -9,7 +8,7 @@ import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
 import { isHardened } from '../../resources/security-profile.ts';
 import { getCachedSecret } from '../../tls/candidate-certificate.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
-import { patchScript } from '../patches/load.ts';
+import { patchScript, siteModule } from '../patches/load.ts';
 import { specFields } from './availability.ts';
 
 type Scope = RenderContext<unknown>;
@@ -23,13 +22,13 @@ export const cacheServers = {
   keystone: { port: 11213, certificate: CertificateSecretID.keystoneCache },
 } as const;
 
-const moduleFile = 'memcache.py';
-const moduleScript = asset(import.meta.url, 'scripts/load_memcache.py') + patchScript(['memcached-tls']);
+const moduleFile = 'memcached-hook.py';
+const moduleScript = patchScript(['memcached-tls']);
 
 const serverFor = ({ kind }: Scope) => cacheServers[kind === 'Keystone' ? 'keystone' : 'services'];
 
-/** The same directory as in `sitePatches`, because both set `PYTHONPATH`. */
-const moduleDirectory = ({ kind }: Scope): string => `/etc/${kind.toLowerCase()}`;
+/** `memcache_tls.py` and `load_cache_client.py` read from this directory. */
+const moduleDirectory = '/etc/memcached-client';
 
 function certificateRef(scope: Scope, key: string): SecretValueRef {
   const { kind, name } = scope.dependency('cache');
@@ -86,11 +85,11 @@ export function cacheClientFiles(scope: Scope): FileTemplates {
 /** Returns the mounts of `cacheClientFiles`. A container without them gets only cache misses. */
 export function cacheClientMounts(scope: Scope): ContainerMount[] {
   const secret = managedResourceName(scope, 'config');
-  const directory = moduleDirectory(scope);
-  return Object.keys(cacheClientFiles(scope)).map((file) => ({ path: `${directory}/${file}`, secret, file }));
+  const pathOf = (file: string) => `${moduleDirectory}/${file === moduleFile ? siteModule : file}`;
+  return Object.keys(cacheClientFiles(scope)).map((file) => ({ path: pathOf(file), secret, file }));
 }
 
 /** Returns the environment variables with which Python finds the module in `cacheClientMounts`. */
 export function cacheClientEnv(scope: Scope): Readonly<Record<string, string>> | undefined {
-  return isCacheTlsEnabled(scope) ? { PYTHONPATH: moduleDirectory(scope) } : undefined;
+  return isCacheTlsEnabled(scope) ? { PYTHONPATH: moduleDirectory } : undefined;
 }

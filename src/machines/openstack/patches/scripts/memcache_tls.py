@@ -1,4 +1,4 @@
-"""Makes python-memcached connect with mutual TLS (ADR 68). The certificate files are next to `memcache.py`."""
+"""Makes python-memcached connect with mutual TLS (ADR 68)."""
 
 import logging
 import socket
@@ -9,7 +9,7 @@ from typing import Any
 
 import memcache
 
-directory = Path(memcache.__file__).parent
+directory = Path("/etc/memcached-client")
 context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 context.load_verify_locations(directory / "memcached-ca.crt")
 context.load_cert_chain(directory / "memcached-tls.crt", directory / "memcached-tls.key")
