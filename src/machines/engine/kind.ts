@@ -174,6 +174,8 @@ export interface ReconcileStep<Spec, DependencyName extends string = string> {
    * - `{ after }`: when the named step is done, in parallel with the steps in between.
    */
   readonly order?: 'sequential' | 'parallel' | 'sticky' | { readonly after: string };
+  /** Returns true if a `sticky` step must create its objects although an earlier step is not done. */
+  readonly startsEarly?: (scope: RenderContext<Spec>) => boolean;
   /**
    * The lock that the custom resource claims while this is the first incomplete step. The actions of the step wait
    * until it is held.

@@ -279,7 +279,9 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
   let stepLock: LockUse<unknown> | undefined;
   for (const [name, step] of Object.entries(kind.plan.steps)) {
     const dependencyStatus = findUnreadyDependency(kind.plan.dependencies, scope, step.dependsOn ?? []);
-    const isCreationBlocked = dependencyStatus !== undefined || (step.order === 'sticky' && hasIncompleteStep);
+    const isCreationBlocked =
+      dependencyStatus !== undefined ||
+      (step.order === 'sticky' && hasIncompleteStep && step.startsEarly?.(scope) !== true);
     const lock = hasIncompleteStep ? undefined : step.lock;
     const stepResources = selectStepResources(kind, scope, name, !hasIncompleteStep).flatMap((declared) =>
       expandInstances([declared], scope).map((managed) => {

@@ -1,5 +1,5 @@
 import { annotationKeys } from './annotations.ts';
-import type { KubeObject } from '../../kube/object.ts';
+import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
 import { commonSecretEncodings, type SecretEncodings } from './secret-template.ts';
 import { commonRunbook } from './status/runbook.ts';
 import type { Runbook } from './status/runbook-entry.ts';
@@ -76,6 +76,8 @@ export interface Impact {
 }
 
 export interface PauseContext {
+  readonly operator: { readonly group: string };
+  readonly lookup: { readonly get: (type: ResourceType, ref: ObjectRef) => KubeObject | undefined };
   readonly cr: KubeObject;
   /** The current time, in milliseconds since the epoch. */
   readonly now: number;

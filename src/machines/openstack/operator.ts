@@ -2,7 +2,7 @@ import { defineOperator } from '../engine/operator-definition.ts';
 import type { StoredResource } from '../engine/status/stored-status.ts';
 import { certificateSecrets } from '../tls/certificate-secrets.ts';
 import { secretEncodings } from './config/secret-encodings.ts';
-import { describeRestore } from './database/restore-state.ts';
+import { describeRestore, findRestoreOfData } from './database/restore-state.ts';
 import { jobOutputPatterns } from './job-outputs.ts';
 import { explainMissingPin } from './pods/image-tags.ts';
 import { runbook } from './runbook/runbook.ts';
@@ -110,8 +110,7 @@ export const openStackOperator = defineOperator({
     const { metadata, spec }: StoredResource<{ mariadbRef: string }> = scope.cr;
     const name = metadata.annotations?.[annotations.restore];
     if (name === undefined || metadata.annotations?.[`${API_GROUP}/paused`] !== 'true') return undefined;
-    const mariadb = scope.getCustomResource('MariaDB', spec?.mariadbRef ?? metadata.name);
-    const isDataIntact = mariadb?.metadata.annotations?.[annotations.restore] === undefined;
+    const isDataIntact = findRestoreOfData(scope, spec?.mariadbRef ?? metadata.name) === undefined;
     return { ...describeRestore(scope, name, isDataIntact), runType: 'Restore' };
   },
 });

@@ -9,7 +9,7 @@ import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts'
 import { managedResourceName } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
-import { describeRestore } from '../../openstack/database/restore-state.ts';
+import { describeRestore, findRestoreOfData } from '../../openstack/database/restore-state.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { specRelease } from '../../openstack/upgrade/releases.ts';
@@ -24,12 +24,11 @@ import {
   controlPlaneType,
   describeObject,
   getControlPlane,
-  getMariaDB,
   getStorage,
   isWaiting,
   listServices,
+  mariadbName,
   requireMariaDB,
-  restoreOf,
   storageKey,
   waitFor,
   type DataKinds,
@@ -181,7 +180,7 @@ const publicKeySecret = generatedSecret<Spec>({
 /** Returns why the undo backup makes no progress. It reports a stall if waiting may not help. */
 function describeUndoBackup(scope: Scope, backup: Backup): BlockedResult {
   const { state, cause, waitingFor = 'It has not started' } = backup.status ?? {};
-  const earlier = restoreOf(getMariaDB(scope));
+  const earlier = findRestoreOfData(scope, mariadbName(scope));
   const isIncomplete = earlier !== undefined && describeRestore(scope, earlier).stalled === true;
   // The backup would succeed after the other restore, and this one would then replace the repaired data again.
   if (earlier !== undefined && !isIncomplete) {

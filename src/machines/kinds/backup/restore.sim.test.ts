@@ -123,6 +123,43 @@ it('a restore without its undo backup does not start after another restore has r
   expect([cr(kind, 'r')?.status?.state, job('r-import')]).toEqual(['Failed', undefined]);
 });
 
+it.each(['OpenStackControlPlane', 'MariaDB'])('a recreated %s does not use a partial import', async (recreated) => {
+  const cloud = await startCloud();
+  const { admin, apply, clock, controlPlane, cr, get, job, patch, typeOf, until } = cloud;
+  const spec = controlPlane()!.spec!;
+  await backUp(cloud);
+  const repair = cloud.override('import', { exitCode: 1 });
+  await cloud.restore('r', { backupRef: 'b', backupCurrentState: false });
+  await until(() => cr(kind, 'r')?.status?.cause?.reason === 'JobFailed');
+  await admin.delete(typeOf(kind), { namespace, name: 'r' });
+  if (recreated === 'MariaDB') {
+    await admin.delete(typeOf(recreated), { namespace, name: 'c-mariadb' });
+    await patch(recreated, 'c-mariadb', { metadata: { finalizers: null } });
+    await patch('Keystone', 'c-keystone', { metadata: { annotations: { [Annotation.paused]: null } } });
+  } else {
+    await admin.delete(typeOf(recreated), { namespace, name: 'c' });
+    await until(() => controlPlane() === undefined);
+    await cloud.restartOperator(() => apply(recreated, 'c', spec));
+  }
+  await apply('OpenStackBackup', 'partial', backupSpec);
+  await clock.advance(5 * minute);
+  expect(conditionOf(cr('Keystone', 'c-keystone'), 'Stalled')).toMatchObject({
+    status: 'True',
+    reason: 'RestoreIncomplete',
+  });
+  expect(conditionOf(controlPlane(), 'Stalled')).toMatchObject({
+    status: 'True',
+    message: expect.stringContaining(`${kind}/r`),
+  });
+  expect(cr('Glance', 'c-glance')?.status?.waitingFor).not.toContain('resume');
+  expect(services.filter((name) => get(Builtin.Deployment, `c-${name}-api`)?.spec?.replicas)).toEqual([]);
+  expect(job('partial-upload')).toBeUndefined();
+
+  repair();
+  expect(await restore(cloud, 'second', { backupRef: 'b', backupCurrentState: false })).toContain('c-neutron-ovn-sync');
+  await until(() => isReady(controlPlane()) && isReady(cr('OpenStackBackup', 'partial')));
+});
+
 it('an interrupted restore that a GitOps tool recreates does not block the next restore', async () => {
   const cloud = await startCloud();
   const { admin, apply, cr, job, typeOf, until } = cloud;

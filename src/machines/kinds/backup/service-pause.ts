@@ -1,11 +1,12 @@
 /**
  * Stops the services of a control plane for a restore, and resumes them afterwards.
  *
- * The `restore` annotation holds the name of an OpenStackRestore. On the MariaDB resource, it marks the data as
- * incomplete, and keeps the database lock even if the restore is deleted. On a service's resource, it records that a restore, and not a user, paused it.
+ * The `restore` annotation holds the name of an OpenStackRestore. On the MariaDB resource and its retained Secret, it
+ * marks the data as incomplete, and keeps the database lock even if the restore or the control plane is deleted.
+ * On a service's resource, it records that a restore, and not a user, paused it.
  */
 
-import { Builtin, refOf } from '../../../kube/object.ts';
+import { Builtin, refOf, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
@@ -25,6 +26,7 @@ import {
 } from './cloud.ts';
 import type { CommonSpec } from '../../openstack/backup/spec.ts';
 import { annotate, type TaskProgress } from '../../resources/operation.ts';
+import { findRestoreOfData, getRetainedSecret } from '../../openstack/database/restore-state.ts';
 import { Annotation } from '../../openstack/operator.ts';
 
 type Scope = RenderContext<CommonSpec>;
@@ -35,8 +37,26 @@ type Scope = RenderContext<CommonSpec>;
  */
 export function stopServices(scope: Scope, kinds: DataKinds, mariadb: StoredResource): TaskProgress {
   const steps = listServices(scope, kinds).flatMap((service) => stopService(scope, service) ?? []);
-  if (steps.length > 0 || restoreOf(mariadb) === scope.name) return steps.find((step) => 'verb' in step) ?? steps[0];
-  return annotate(kinds.mariadb.type, mariadb, { [Annotation.restore]: scope.name }, 'locking the databases');
+  if (steps.length > 0) return steps.find((step) => 'verb' in step) ?? steps[0];
+  if (getRetainedSecret(scope, mariadb.metadata.name) === undefined)
+    return waitFor(
+      scope,
+      mariadb,
+      `Waiting for the root password Secret of ${describeObject(mariadb)}`,
+      'DependencyNotReady',
+    );
+  return markData(scope, kinds, mariadb, scope.name);
+}
+
+/** Returns the next request that sets the annotation on the MariaDB and on its retained Secret. Null removes it. */
+function markData(scope: Scope, kinds: DataKinds, mariadb: StoredResource, name: string | null): TaskProgress {
+  const why = `${name === null ? 'unlocking' : 'locking'} the databases`;
+  const mark = (type: ResourceType, object: KubeObject | undefined) =>
+    object && (restoreOf(object) ?? null) !== name
+      ? annotate(type, object, { [Annotation.restore]: name }, why)
+      : undefined;
+  // The MariaDB is last, because its change triggers a reconcile of the services.
+  return mark(Builtin.Secret, getRetainedSecret(scope, mariadb.metadata.name)) ?? mark(kinds.mariadb.type, mariadb);
 }
 
 function stopService(scope: Scope, { kind, live }: CloudService): TaskProgress {
@@ -90,12 +110,11 @@ export function restartComputes(scope: Scope, kinds: DataKinds, importedAt: stri
  */
 export function resumeServices(scope: Scope, kinds: DataKinds, importedAt: string): TaskProgress {
   const mariadb = getMariaDB(scope);
-  if (mariadb === undefined || restoreOf(mariadb) !== scope.name) return undefined;
+  if (mariadb === undefined || findRestoreOfData(scope, mariadb.metadata.name) !== scope.name) return undefined;
   const restart = restartPod(listPodsOf(scope, 'Memcached', componentName(scope, 'memcached')), importedAt);
   if (restart !== undefined) return restart;
   const paused = listServices(scope, kinds).find(({ live }) => restoreOf(live) !== undefined);
-  if (paused === undefined)
-    return annotate(kinds.mariadb.type, mariadb, { [Annotation.restore]: null }, 'unlocking the databases');
+  if (paused === undefined) return markData(scope, kinds, mariadb, null);
   const resume = { [Annotation.paused]: null, [Annotation.restore]: null };
   return annotate(paused.kind.type, paused.live, resume, `resuming ${describeObject(paused.live)}`);
 }

@@ -10,6 +10,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { diagnoseComponents } from '../../engine/status/diagnosis.ts';
 import { isPrivilegeMissing } from '../../engine/status/nodes.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
+import { findRestoreOfData } from '../../openstack/database/restore-state.ts';
 import { auditConditionType } from '../../openstack/service/audit.ts';
 import { extraConfigConditionType } from '../../openstack/service/config-check.ts';
 import { housekeepingConditionType } from '../../openstack/service/housekeeping.ts';
@@ -183,11 +184,14 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           haRollout.withStartCheck<Spec>(controlPlaneCASecret),
         ),
         IdentityReady: phaseStep('Keystone deployed', 'Keystone has become Ready at least once.', inPhase('Identity')),
-        CoreServicesReady: phaseStep(
-          'core services deployed',
-          `${joinWithAnd(requiredCoreKinds)} have each become Ready at least once.`,
-          inPhase('CoreServices'),
-        ),
+        CoreServicesReady: {
+          ...phaseStep(
+            'core services deployed',
+            `${joinWithAnd(requiredCoreKinds)} have each become Ready at least once.`,
+            inPhase('CoreServices'),
+          ),
+          startsEarly: isWaitingForRestore,
+        },
         PublicEndpointsReady: {
           description:
             'The OpenStack APIs are exposed outside the cluster as configured in spec.endpoints.public. If that field is omitted, nothing is exposed.',
@@ -234,6 +238,16 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
       }),
     },
   );
+}
+
+/**
+ * Returns true if only a restore can make Keystone Ready. That restore needs the resources of all services, so a
+ * recreated control plane must create them first. They do not use their databases until the restore has finished.
+ */
+function isWaitingForRestore(scope: RenderContext<Spec>): boolean {
+  const database = getComponent(scope, mariadb, 'mariadb');
+  if (database === undefined || getComponent(scope, keystone, 'keystone') === undefined) return false;
+  return findRestoreOfData(scope, database.metadata.name) !== undefined;
 }
 
 function buildStatus(scope: RenderContext<Spec>, enabled: readonly ControlPlaneComponent<Spec>[]) {

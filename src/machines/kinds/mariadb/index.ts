@@ -27,6 +27,7 @@ import { serverCertificateFiles, defineServerCertificate } from '../../tls/serve
 import { findMissingClaim, singleReplicaVolume } from '../../resources/data/volume.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network/network-policy.ts';
 import { lockRestart } from '../../openstack/database/database-lock.ts';
+import { mariadbCheckpointSecretId } from '../../openstack/database/restore-state.ts';
 import { serviceResource } from '../../resources/network/service.ts';
 import { singleOrClusteredResource } from '../../resources/for-each.ts';
 import { deletionPolicyField, spreadField } from '../../openstack/config/spec-fields.ts';
@@ -141,7 +142,7 @@ export const mariadb = defineKind(
     version: 1,
     podDefaults: ({ cr }) => (cr.spec.galeraEnabled ? { sysctls: tcpKeepaliveSysctls } : {}),
     scaleTarget: 'server',
-    checkpointSecret: 'root-password',
+    checkpointSecret: mariadbCheckpointSecretId,
     allowFrom: { dependents: [3306], otherKinds: { OpenStackBackup: [3306], OpenStackRestore: [3306] } },
     workflows: [serverCertificate.caRollover, galeraCertificate.caRollover, mariadbStatefulSetOptions.membership],
     steps: {
@@ -151,7 +152,7 @@ export const mariadb = defineKind(
         resources: [
           ingressNetworkPolicy<Spec>(),
           generatedSecret<Spec>({
-            id: 'root-password',
+            id: mariadbCheckpointSecretId,
             keys: { password: passwordGenerator(32) },
             rotate: {
               target: 'root-password',

@@ -17,7 +17,7 @@ import {
   isPodTerminating,
   listComponentPods,
 } from '../../resources/pods/pods.ts';
-import { Annotation } from '../operator.ts';
+import { findRestoreOfData } from './restore-state.ts';
 
 type Scope = RenderContext<unknown>;
 type Mode = 'restore' | 'upgrade' | 'conversion' | 'dump' | 'migration' | 'keyRotation' | 'restart';
@@ -111,7 +111,7 @@ function restartsPods(action: Action, pods: readonly CachedPod[]): boolean {
  * unconfirmed one that has reused the name.
  */
 function findUnfinishedRestore(scope: Scope, mariadb: string): LockHolder | undefined {
-  const name = scope.getCustomResource(databaseLock.kind, mariadb)?.metadata.annotations?.[Annotation.restore];
+  const name = findRestoreOfData(scope, mariadb);
   if (name === undefined) return undefined;
   const restore = scope.getCustomResource(restoreKind, name);
   const { state, startTime, conditions = [] } = restore?.status ?? {};

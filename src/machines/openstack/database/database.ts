@@ -15,7 +15,6 @@ import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { databaseClientTimeouts } from '../config/timeouts.ts';
 import { observeSkippedCleanup } from '../service/cleanup.ts';
 import { caFileName, caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
-import { Annotation } from '../operator.ts';
 import {
   externalServerCommand,
   getExternalServer,
@@ -23,7 +22,7 @@ import {
   mysqlPort,
   parseExternalDataID,
 } from './external-server.ts';
-import { describeRestore } from './restore-state.ts';
+import { describeRestore, findRestoreOfData } from './restore-state.ts';
 import { releaseBeforeRestoreKey, releaseBeforeRestore, schemaRelease } from '../upgrade/releases.ts';
 import { secretDigest, userSecret, generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { dependencyImage } from '../pods/images.ts';
@@ -120,7 +119,7 @@ function getDatabaseServerStatus<Spec>(scope: RenderContext<Spec>): DatabaseServ
 export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | BlockedResult {
   const server = scope.dependency('database');
   const involvedObject = { kind: server.kind, name: server.name };
-  const restore = server.object?.metadata.annotations?.[Annotation.restore];
+  const restore = findRestoreOfData(scope, server.name);
   if (restore !== undefined) return { blocked: describeRestore(scope, restore) };
   const currentID = getDatabaseDataID(scope);
   if (currentID === undefined) {

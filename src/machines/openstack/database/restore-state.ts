@@ -1,13 +1,29 @@
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { PauseCause, PauseContext } from '../../engine/operator-definition.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 
 const kind = 'OpenStackRestore';
 
+/** The ID of the Secret that stores the checkpoint of a MariaDB. It is retained together with the data volumes. */
+export const mariadbCheckpointSecretId = 'root-password';
+
+/** Returns the Secret that keeps the `restore` annotation if the MariaDB resource `mariadb` is deleted. */
+export function getRetainedSecret({ lookup, cr }: PauseContext, mariadb: string): KubeObject | undefined {
+  const { namespace = '' } = cr.metadata;
+  return lookup.get(Builtin.Secret, { namespace, name: `${mariadb}-${mariadbCheckpointSecretId}` });
+}
+
+/** Returns the name of the restore that has started, but not finished, to replace the data of the MariaDB `mariadb`. */
+export function findRestoreOfData(scope: PauseContext, mariadb: string): string | undefined {
+  const read = (object: KubeObject | undefined) => object?.metadata.annotations?.[`${scope.operator.group}/restore`];
+  return read(getRetainedSecret(scope, mariadb)) ?? read(scope.getCustomResource('MariaDB', mariadb));
+}
+
 /**
  * Explains why a service is stopped while a `restore` annotation has the value `name`. The result has a time to check
  * again, because a change of the restore triggers no reconcile of the service.
  *
- * @param isDataIntact Set if the MariaDB lacks the annotation, so that no import has started.
+ * @param isDataIntact Set if no import has started.
  */
 export function describeRestore(
   { getCustomResource, now, cr }: PauseContext,
