@@ -2102,7 +2102,7 @@ spec:
                       type: object
                       properties:
                         maxUnavailable:
-                          description: Maximum number or percentage of nodes whose Pods are updated at the same time, such as 2 or "20%". A rollout starts with one node. Unreachable nodes do not count toward this limit. Defaults to 1.
+                          description: Maximum number or percentage of nodes whose Pods are updated at the same time, such as 2 or "20%". A rollout starts with one node. Nodes that were unreachable before their update do not count toward this limit. Defaults to 1.
                           x-kubernetes-validations:
                             - rule: string(self).matches(r'^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$')
                               message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
@@ -5090,7 +5090,7 @@ spec:
                       type: object
                       properties:
                         maxUnavailable:
-                          description: Maximum number or percentage of nodes whose Pods are updated at the same time, such as 2 or "20%". A rollout starts with one node. Unreachable nodes do not count toward this limit. Defaults to 1.
+                          description: Maximum number or percentage of nodes whose Pods are updated at the same time, such as 2 or "20%". A rollout starts with one node. Nodes that were unreachable before their update do not count toward this limit. Defaults to 1.
                           x-kubernetes-validations:
                             - rule: string(self).matches(r'^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$')
                               message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
@@ -5563,7 +5563,7 @@ spec:
                       type: object
                       properties:
                         maxUnavailable:
-                          description: Maximum number or percentage of nodes whose Pods are updated at the same time, such as 2 or "20%". A rollout starts with one node. Unreachable nodes do not count toward this limit. Defaults to 1.
+                          description: Maximum number or percentage of nodes whose Pods are updated at the same time, such as 2 or "20%". A rollout starts with one node. Nodes that were unreachable before their update do not count toward this limit. Defaults to 1.
                           x-kubernetes-validations:
                             - rule: string(self).matches(r'^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$')
                               message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%

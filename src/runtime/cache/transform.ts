@@ -56,7 +56,9 @@ export function cacheTransform(
 
 function trimNode(operator: OperatorDefinition, node: KubeObject): KubeObject {
   const { conditions = [], allocatable } = ofType(Builtin.Node, node)?.status ?? {};
-  const ready = conditions.flatMap(({ type, status }) => (type === 'Ready' ? [{ type, status }] : []));
+  const ready = conditions.flatMap(({ type, status, lastTransitionTime }) =>
+    type === 'Ready' ? [omitUndefined({ type, status, lastTransitionTime })] : [],
+  );
   const trimmed = trimMetadata(operator, node);
   // A node selector can name any label.
   const metadata = { ...trimmed.metadata, ...omitUndefined({ labels: node.metadata.labels }) };
@@ -312,6 +314,7 @@ function trimPod(operator: OperatorDefinition, pod: KubeObject & Pick<Pod, 'spec
       annotations,
       creationTimestamp,
       deletionTimestamp,
+      deletionGracePeriodSeconds: pod.metadata.deletionGracePeriodSeconds,
     }).filter(([, value]) => value !== undefined),
   );
   const nodeAddress = hostNetworkAddress(pod);

@@ -51,6 +51,13 @@ export const commonRunbook = (group: string): Runbook => ({
       'A requested credential rotation is waiting for a custom resource that is not Ready. The rotation starts automatically when all custom resources that use the credential are Ready.',
     commands: [describeResourceCommand],
   },
+  NodeLostDuringRollout: {
+    requiresUserAction: true,
+    description:
+      'A node became unreachable after the rollout of a DaemonSet had reached it, so the operator has stopped the rollout. If the change disconnected the node, revert the change first, and then repair the node through its console. Otherwise, bring the node back online or delete its Node object. To continue without the node, delete the Pod that the message names with `kubectl delete pod --force`.',
+    commands: ['kubectl get nodes', editSpecCommand],
+    docsPage: 'configure/nodes.md',
+  },
   TooManyUnreachableNodes: {
     requiresUserAction: true,
     description:

@@ -31,6 +31,8 @@ interface AgentState {
   readonly canProgress: boolean;
   /** True if an unfinished rollout has already replaced a Pod, or if a Pod is missing because it cannot be created. */
   readonly hasStarted: boolean;
+  /** True if the rollout is stopped because it may have disconnected a node. */
+  readonly isStopped: boolean;
 }
 
 /** Makes an update of Open vSwitch wait for ovn-controller on the gateway nodes. */
@@ -43,7 +45,12 @@ export function holdForControllers<Spec extends NodeNetworkSpec>(pending: Pendin
   if (!isUpgrade) return holdForAgent(pending, openVSwitch, controller, gateways);
   // An upgrade updates ovn-controller only after Open vSwitch. It cannot wait for an ovn-controller that needs an update.
   if (controller.pods.some((pod) => brokenAt(pod) <= scope.now)) return undefined;
-  return holdForAgent(pending, openVSwitch, { ...controller, isRolling: controller.canProgress }, gateways);
+  return holdForAgent(
+    pending,
+    openVSwitch,
+    { ...controller, isRolling: controller.canProgress, isStopped: false },
+    gateways,
+  );
 }
 
 /** Makes an update of ovn-controller in a gateway group wait for Open vSwitch, which goes first if both have an update. */
@@ -74,7 +81,8 @@ function holdForAgent<Spec>(
   const isSettled = !other.isRolling && other.pods.filter(isServing).length >= gateways;
   const isBroken = (pod: CachedPod): boolean => brokenAt(pod) <= scope.now;
   const mayRepair = own.pods.some(isBroken) || other.pods.filter(isBroken).length >= gateways;
-  if (gateways < 2 || isSettled || own.hasStarted || mayRepair) return undefined;
+  // A single gateway has no redundancy to keep, but it must not get a change that has disconnected another node.
+  if ((gateways < 2 && !other.isStopped) || isSettled || own.hasStarted || own.isStopped || mayRepair) return undefined;
   const awaited = `${other.displayName} to be updated and ready on all gateway nodes`;
   const deadlines = [...own.pods, ...other.pods].filter((pod) => !isBroken(pod)).map(brokenAt);
   const requeueAt = Math.min(observation.requeueAt ?? Infinity, ...deadlines);
@@ -100,6 +108,7 @@ function readAgents(scope: Scope): { controller: AgentState; openVSwitch: AgentS
       isRolling: groups.some(({ isRolling }) => isRolling),
       canProgress: groups.some(({ canProgress }) => canProgress),
       hasStarted: groups.some(({ hasStarted }) => hasStarted),
+      isStopped: groups.some(({ isStopped }) => isStopped),
     },
     openVSwitch: {
       ...openVSwitch,
@@ -112,7 +121,8 @@ function readAgents(scope: Scope): { controller: AgentState; openVSwitch: AgentS
 
 function readDaemonSet(scope: Scope, id: string) {
   const live = getLive(scope, id);
-  if (live === undefined) return { pods: [], nodes: 0, isRolling: false, canProgress: false, hasStarted: false };
+  if (live === undefined)
+    return { pods: [], nodes: 0, isRolling: false, canProgress: false, hasStarted: false, isStopped: false };
   const pods = getDaemonSetPods(scope, id, live);
   const isRolling = live.spec?.updateStrategy?.type !== 'OnDelete' && rollingDaemonSetStatus(live, pods).rolling;
   const revisions = new Set(pods.reachable.map(({ metadata }) => metadata.labels?.[KubernetesLabel.revision]));
@@ -123,6 +133,7 @@ function readDaemonSet(scope: Scope, id: string) {
     isRolling,
     canProgress: isRolling && Number(readRolloutBudget(live)) > pods.unreachableNodes.length,
     hasStarted: isRolling && (revisions.size > 1 || pods.reachable.length < nodes),
+    isStopped: isRolling && pods.lostInRollout.length > 0,
   };
 }
 

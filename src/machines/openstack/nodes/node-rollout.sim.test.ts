@@ -99,16 +99,9 @@ describe('an unreachable node does not block', () => {
   it('a rollout if its Pod was already failing when the node was lost', async () => {
     cloud = await startComputeCluster();
     cloud.breakCompute('n4');
-    await cloud.change({ nova: debug });
-    const before = generationOf(compute);
-    const isFailing = () =>
-      cloud.podsOf(compute).some((pod) => {
-        const isNew = pod.metadata.labels?.['pod-template-generation'] !== before;
-        return nodeOf(pod) === 'n4' && isNew && recordAt(pod, 'status')['phase'] === 'Running';
-      });
-    await cloud.waitFor(isFailing);
+    await cloud.waitFor(() => !isReady(nova()));
     cloud.loseNode('n4');
-    await cloud.waitFor(() => cloud.updatedNodes(compute).join() === reachable.join() && isReady(nova()));
+    expect(await rollOut(() => cloud.change({ nova: debug }), [compute], reachable)).toBe(1);
   });
 
   it('the revocation of a credential, which waits for every reachable Pod', async () => {

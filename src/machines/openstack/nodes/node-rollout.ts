@@ -18,7 +18,7 @@ export const nodeRolloutField = z
       .meta(celValidations({ rule: `string(self).matches(r'${maxUnavailablePattern.source}')`, message }))
       .optional()
       .describe(
-        'Maximum number or percentage of nodes whose Pods are updated at the same time, such as 2 or "20%". A rollout starts with one node. Unreachable nodes do not count toward this limit. Defaults to 1.',
+        'Maximum number or percentage of nodes whose Pods are updated at the same time, such as 2 or "20%". A rollout starts with one node. Nodes that were unreachable before their update do not count toward this limit. Defaults to 1.',
       ),
   })
   .optional()

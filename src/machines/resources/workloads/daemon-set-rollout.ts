@@ -10,6 +10,8 @@ export interface DaemonSetPods {
   readonly unreachable: readonly CachedPod[];
   /** The sorted names of the unreachable nodes. */
   readonly unreachableNodes: readonly string[];
+  /** The unreachable Pods whose nodes the rollout may have disconnected. They stop the rollout. */
+  readonly lostInRollout: readonly CachedPod[];
   /** Number of nodes, including the unreachable ones. */
   readonly total: number;
 }
@@ -36,7 +38,7 @@ export function rollingDaemonSetStatus(live: DaemonSet, pods: DaemonSetPods): Ro
     rolling,
     message: `${count} of ${total} nodes ready; ${describeUnreachableNodes(unreachableNodes)}`,
     pods: reachable,
-    ...(rolling && hasTooManyUnreachableNodes(pods) ? { failed: tooManyUnreachable } : {}),
+    ...(rolling && { failed: describeStop(pods) }),
   };
 }
 
@@ -66,6 +68,18 @@ export function onDeleteDaemonSetStatus(
     rolling: false,
     message: clauses.join('; '),
     pods: reachable,
+  };
+}
+
+/** Returns why unreachable nodes stop the rollout, or undefined if they do not. */
+function describeStop(pods: DaemonSetPods): RolloutStatus['failed'] {
+  if (pods.lostInRollout.length === 0) return hasTooManyUnreachableNodes(pods) ? tooManyUnreachable : undefined;
+  const nodes = formatNodeList(pods.lostInRollout.flatMap(({ nodeName }) => nodeName ?? []).sort());
+  const names = formatNodeList(pods.lostInRollout.map(({ metadata }) => metadata.name).sort(), 'Pod/');
+  return {
+    reason: 'NodeLostDuringRollout',
+    stalled: true,
+    message: `the rollout is stopped because the update may have disconnected ${nodes}. Revert the change, and then restore the connection. If the change is not the cause, force-delete ${names} to continue`,
   };
 }
 

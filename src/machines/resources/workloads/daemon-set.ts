@@ -7,6 +7,7 @@ import { rollingDaemonSetStatus, onDeleteDaemonSetStatus, type DaemonSetPods } f
 import { isPodReady, isNodeUnreachable, findUnreadyPod, listWorkloadPods, findPodFailure } from '../pods/pods.ts';
 import { compareNodeSet } from './node-set.ts';
 import { computeRolloutBudget, readRolloutBudget } from './rollout-budget.ts';
+import { describeSettledRollout, findPodsLostInRollout } from './rollout-losses.ts';
 import { workloadResource, type WorkloadOptions } from './workload.ts';
 
 /** The fields of a custom resource that apply to all of its DaemonSets. */
@@ -38,10 +39,10 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
       Builtin.DaemonSet,
       (live, _, scope) => {
         const pods = getDaemonSetPods(scope, options.id, live);
-        return {
-          ...(isOnDelete(scope) ? onDeleteDaemonSetStatus : rollingDaemonSetStatus)(live, pods),
-          ...compareNodeSet(scope.checkpoint, options.id, live, pods),
-        };
+        const status = (isOnDelete(scope) ? onDeleteDaemonSetStatus : rollingDaemonSetStatus)(live, pods);
+        const nodeSet = compareNodeSet(scope.checkpoint, options.id, live, pods);
+        const settled = status.complete && describeSettledRollout(scope, options.id, live, pods);
+        return { ...status, ...nodeSet, digests: { ...nodeSet.digests, ...settled } };
       },
       (scope) => ({
         updateStrategy: isOnDelete(scope)
@@ -93,6 +94,7 @@ export function getDaemonSetPods<Spec>(
     reachable,
     unreachable,
     unreachableNodes: nodeNamesOf(unreachable),
+    lostInRollout: live === undefined ? [] : findPodsLostInRollout(scope, id, live, { reachable, unreachable }),
     total: live === undefined ? 0 : Math.max(desiredNumberScheduled, occupied),
   };
 }

@@ -27,10 +27,13 @@ const revisionOf = (pod: CachedPod) => pod.metadata.labels?.[KubernetesLabel.rev
 
 /**
  * Returns the `maxUnavailable` of a DaemonSet. A rollout stops one working Pod (the canary), and widens to the user's
- * limit when an updated Pod is ready. Kubernetes counts the Pods of unreachable nodes as unavailable, so they are added.
+ * limit when an updated Pod is ready. Kubernetes counts the Pods of unreachable nodes as unavailable, so they are added,
+ * unless the rollout may have disconnected a node.
  */
 export function computeRolloutBudget(input: RolloutBudgetInput): number {
   const { live, pods } = input;
+  // Kubernetes rejects a budget of 0. The lost node uses up a budget of 1.
+  if (pods.lostInRollout.length > 0) return 1;
   const unreachable = pods.unreachableNodes.length;
   const limit = toNodeCount(input.maxUnavailable, pods.total) + (hasTooManyUnreachableNodes(pods) ? 0 : unreachable);
   const canary = 1 + unreachable;

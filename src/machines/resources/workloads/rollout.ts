@@ -17,6 +17,8 @@ export interface RolloutStatus {
     | {
         readonly reason: string;
         readonly message: string;
+        /** Set if only a user can resume the rollout. */
+        readonly stalled?: true;
         /** When admission started to reject new Pods, in milliseconds since the epoch. */ readonly deniedAt?: number;
       };
   /** True if Pods are unready because members are leaving a cluster, or nodes are joining or leaving a DaemonSet. */

@@ -378,6 +378,7 @@ function diagnoseRollout<Spec>(
   { pods, failed }: RolloutStatus & { readonly pods: readonly KubeObject[] },
   isCompleted: boolean,
 ): RolloutProblem {
+  if (failed?.stalled) return { reason: failed.reason, detail: failed.message, stalled: true };
   const stuck = findStuckTerminatingPod(pods, scope.now);
   if (typeof stuck === 'object')
     return { reason: stuck.reason, detail: stuck.message, involvedObject: stuck.involvedObject, stalled: true };

@@ -1,0 +1,142 @@
+/** Rollouts whose change disconnects the nodes that it reaches. */
+import { afterEach, expect, it } from 'vitest';
+import {
+  nodeOf,
+  startComputeCluster,
+  templateGeneration,
+  type ComputeCluster,
+} from '../../../../test/support/compute-cluster.ts';
+import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';
+import { byTier } from '../../../../test/support/tier.ts';
+import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
+import { recordAt } from '../../../sandbox/json.ts';
+
+let cloud: ComputeCluster;
+afterEach(() => cloud.stop());
+
+const ovs = 'c-ovn-ovs';
+const podLabels = { faulty: 'true' };
+const isFaulty = ({ metadata }: KubeObject) => metadata.labels?.['faulty'] !== undefined;
+const isBound = (pod: KubeObject) => recordAt(pod, 'spec')['nodeName'] !== undefined;
+
+/** `pass` lets three minutes pass, and disconnects each node as soon as it has a matching Pod of the DaemonSet. */
+function disconnectNodes(daemonSet: string, matches = isFaulty) {
+  const lost = new Map<string, () => void>();
+  const pass = () => {
+    const end = cloud.clock.now() + 180_000;
+    return cloud.waitFor(() => {
+      for (const node of cloud.podsOf(daemonSet).filter(isBound).filter(matches).map(nodeOf))
+        if (!lost.has(node)) lost.set(node, cloud.loseNode(node));
+      return cloud.clock.now() >= end;
+    });
+  };
+  return { lost, pass };
+}
+
+function expectStoppedAt(lost: ReadonlyMap<string, unknown>, kind = 'OVNNetwork', name = 'c-ovn'): void {
+  expect(lost.size).toBe(1);
+  expect(conditionOf(cloud.cr(kind, name), 'Stalled')).toMatchObject({
+    status: 'True',
+    reason: 'NodeLostDuringRollout',
+    message: expect.stringContaining(`Node/${[...lost.keys()].join()}`),
+  });
+  expect(conditionOf(cloud.controlPlane(), 'Stalled')?.status).toBe('True');
+}
+
+const agents = [
+  { daemonSet: ovs, section: 'ovnNetwork', kind: 'OVNNetwork', name: 'c-ovn' },
+  { daemonSet: 'c-ovn-controller', section: 'ovnNetwork', kind: 'OVNNetwork', name: 'c-ovn' },
+  { daemonSet: 'c-nova-compute', section: 'nova', kind: 'Nova', name: 'c-nova' },
+  { daemonSet: 'c-nova-libvirt', section: 'nova', kind: 'Nova', name: 'c-nova' },
+  { daemonSet: 'c-neutron-metadata-agent', section: 'neutron', kind: 'Neutron', name: 'c-neutron' },
+];
+
+it.each(byTier({ gate: agents.slice(0, 1), nightly: agents }))(
+  'a canary of $daemonSet that disconnects its node stops the rollout until the revert',
+  async ({ daemonSet, section, kind, name }) => {
+    cloud = await startComputeCluster();
+    const { lost, pass } = disconnectNodes(daemonSet);
+    await cloud.change({ [section]: { podLabels } });
+    await pass();
+    expectStoppedAt(lost, kind, name);
+
+    const secondEdit = { podLabels: { team: 'a' }, nodeRollout: { maxUnavailable: 3 } };
+    await cloud.withOperatorStopped(() => cloud.change({ [section]: secondEdit }));
+    await pass();
+    expectStoppedAt(lost, kind, name);
+
+    await cloud.change({ [section]: { podLabels: null } });
+    await cloud.waitFor(() => isReady(cloud.controlPlane()));
+    // The node was lost before the next change, so that change skips it.
+    await cloud.change({ [section]: { podLabels: { team: 'b' } } });
+    await pass();
+    expect([cloud.updatedNodes(daemonSet).length, isReady(cloud.controlPlane())]).toEqual([3, true]);
+  },
+);
+
+it.each(['revert', 'deletion of its Pod'])(
+  'a later node that is lost with a ready Pod stops the rollout until the %s',
+  async (remedy) => {
+    cloud = await startComputeCluster();
+    const { lost, pass } = disconnectNodes(ovs, (pod) => isFaulty(pod) && isReady(pod) && nodeOf(pod) === 'n2');
+    await cloud.change({ ovnNetwork: { podLabels } });
+    await pass();
+    expect(cloud.updatedNodes(ovs)).not.toContain('n4');
+    expectStoppedAt(lost);
+
+    if (remedy === 'revert') await cloud.change({ ovnNetwork: { podLabels: null } });
+    else
+      for (const pod of [ovs, 'c-ovn-controller'].flatMap(cloud.podsOf).filter((each) => nodeOf(each) === 'n2'))
+        cloud.world.api.delete(Builtin.Pod, refOf(pod), { graceSeconds: 0 });
+    await cloud.waitFor(() => isReady(cloud.controlPlane()));
+    expect(cloud.podsOf(ovs).filter(isReady).filter(isFaulty)).toHaveLength(remedy === 'revert' ? 0 : 3);
+  },
+);
+
+it('a node that is lost while its old Pod terminates stops the rollout until the node returns', async () => {
+  cloud = await startComputeCluster();
+  const old = cloud.podsOf(ovs).find((pod) => nodeOf(pod) === 'n1')!;
+  const setFinalizers = (finalizers: string[]) =>
+    cloud.admin.mergePatch(Builtin.Pod, refOf(old), { metadata: { finalizers } });
+  // The Pod stays terminating while Kubernetes has not detected the loss of the node.
+  await setFinalizers(['example.org/test']);
+  await cloud.change({ ovnNetwork: { podLabels } });
+  await cloud.clock.advance(50_000);
+  const { lost, pass } = disconnectNodes(ovs, ({ metadata }) => metadata.deletionTimestamp !== undefined);
+  await pass();
+  expectStoppedAt(lost);
+
+  lost.get('n1')?.();
+  await setFinalizers([]);
+  await cloud.waitFor(() => cloud.updatedNodes(ovs).length === 4 && isReady(cloud.controlPlane()));
+});
+
+const controller = 'c-ovn-controller-east';
+
+it.each([
+  { broken: ovs, other: controller, gateways: ['n1', 'n2'] },
+  { broken: controller, other: ovs, gateways: ['n1', 'n2', 'n3'] },
+])('a gateway that $broken disconnects also holds $other, but not the revert', async ({ broken, other, gateways }) => {
+  cloud = await startComputeCluster();
+  const group = {
+    name: 'east',
+    roles: ['gateway'],
+    selector: { key: 'kubernetes.io/hostname', values: gateways },
+    networkMappings: [{ providerNetwork: 'east', bridge: 'br-ex', interface: 'eth1' }],
+  };
+  await cloud.change({ nodeGroups: [group], neutron: { providerNetworks: [{ name: 'east' }] } });
+  await cloud.waitFor(() => cloud.updatedNodes(controller).length === gateways.length && isReady(cloud.controlPlane()));
+  const generation = () => Number(templateGeneration(cloud.get(Builtin.DaemonSet, other)));
+  // Open vSwitch goes first, so it has the first change before ovn-controller fails.
+  const expected = generation() + (other === ovs ? 1 : 0);
+  const { lost, pass } = disconnectNodes(broken);
+  for (const labels of [podLabels, { team: 'a' }]) {
+    await cloud.change({ ovnNetwork: { podLabels: labels } });
+    await pass();
+    expectStoppedAt(lost);
+    expect(generation()).toBe(expected);
+  }
+  await cloud.change({ ovnNetwork: { podLabels: null } });
+  await cloud.waitFor(() => isReady(cloud.controlPlane()));
+  expect([ovs, controller].flatMap(cloud.podsOf).filter(isReady).filter(isFaulty)).toEqual([]);
+});
