@@ -1,6 +1,6 @@
 /** Recomputes a value only if something that it read has changed (ADR 90). */
 
-import { isProxy } from 'node:util/types';
+import { liveViews } from './memoize.ts';
 
 /** The nested objects whose fields are tracked separately. Any other value is tracked as a whole. */
 export interface Shape {
@@ -92,6 +92,7 @@ export class DependencyGraph {
           has(target, name) ? { value: get(target, name), enumerable: true, configurable: true } : undefined,
       },
     );
+    liveViews.add(proxy);
     const cell = inputCell(() => {
       const value = read();
       source = isPlainObject(value) ? value : {};
@@ -162,7 +163,8 @@ function isEqual(a: unknown, b: unknown, depth: number): boolean {
   if (depth === 0) return false;
   if (Array.isArray(a))
     return Array.isArray(b) && a.length === b.length && a.every((item, index) => isEqual(item, b[index], depth - 1));
-  if (!isPlainObject(a) || !isPlainObject(b) || isProxy(a) || isProxy(b) || 'resourceVersion' in a) return false;
+  if (!isPlainObject(a) || !isPlainObject(b) || liveViews.has(a) || liveViews.has(b) || 'resourceVersion' in a)
+    return false;
   const keys = Object.keys(a);
   const otherKeys = Object.keys(b);
   return (

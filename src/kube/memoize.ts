@@ -1,8 +1,9 @@
-import { isProxy } from 'node:util/types';
+/** The proxies whose content changes while their identity stays the same. */
+export const liveViews = /* @__PURE__ */ new WeakSet<object>();
 
 /**
- * Caches the result of a pure function for as long as its argument exists. The argument must be immutable. The result
- * for a proxy is not cached, because its content can change.
+ * Caches the result of a pure function for as long as its argument exists. The argument must be immutable, or one of the
+ * `liveViews`, for which nothing is cached.
  */
 export function memoizeByIdentity<Key extends object, Value extends object | string | number | boolean>(
   compute: (key: Key) => Value,
@@ -12,7 +13,7 @@ export function memoizeByIdentity<Key extends object, Value extends object | str
     let result = results.get(key);
     if (result !== undefined) return result;
     result = compute(key);
-    if (!isProxy(key)) results.set(key, result);
+    if (!liveViews.has(key)) results.set(key, result);
     return result;
   };
 }
