@@ -46,7 +46,7 @@ import {
 import { iniTemplate } from '../../openstack/config/secret-encodings.ts';
 import { withImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
-import { isHardened, scratchSizeField, securityProfileField } from '../../resources/security-profile.ts';
+import { scratchSizeField } from '../../resources/pods/scratch-volumes.ts';
 import { externalServerField } from '../../openstack/database/external-server.ts';
 import {
   defineExternalServer,
@@ -56,7 +56,6 @@ import {
   isExternal,
   unlessExternal,
 } from './external.ts';
-import { recordSecurityProfile } from './security-profile.ts';
 
 const checkVersionScript = asset(import.meta.url, 'scripts/check_version.sh');
 const startScript = asset(import.meta.url, 'scripts/start.sh');
@@ -69,7 +68,6 @@ const spec = z.strictObject({
   spread: spreadField,
   extraConfig: serverOptionsField('my.cnf', mariadbOptionGroups),
   backupMaxAgeHours: backupMaxAgeHoursField,
-  securityProfile: securityProfileField,
   scratchSizeGiB: scratchSizeField,
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
@@ -174,7 +172,7 @@ export const mariadb = defineKind(
           }),
           ...externalServerSecrets,
           ...serverCertificate.secrets.map(externalServer.withTrustedCA),
-          recordSecurityProfile(checked.config),
+          checked.config,
           ...galeraSecrets,
         ],
       },
@@ -284,7 +282,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         'loose-innodb_snapshot_isolation': 'OFF',
         ssl_cert: '/etc/mariadb/tls.crt',
         ssl_key: '/etc/mariadb/tls.key',
-        ...(isHardened(scope.cr.spec) && { require_secure_transport: 'ON' }),
+        require_secure_transport: 'ON',
         ...galera?.['mariadbd'],
       },
     }),
