@@ -221,6 +221,7 @@ export default defineConfig({
           page('Add an OpenStack service', '/contributing/add-a-service'),
           page('Run the tests', '/contributing/testing'),
           page('Kinds and workflows', '/contributing/workflows'),
+          page('API conventions', '/contributing/api-conventions'),
           page('Model-based tests', '/contributing/model-testing'),
           page('Workflow test coverage', '/contributing/workflow-coverage'),
           page('Simulation tests', '/contributing/simulation'),

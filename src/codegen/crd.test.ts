@@ -79,12 +79,51 @@ function isBounded(schema: Schema): boolean {
   }
 }
 
+const hasRule = (schema: Schema, part: string): boolean =>
+  JSON.stringify(schema['x-kubernetes-validations'] ?? []).includes(part);
+const fieldNames = ({ properties = {} }: Schema): string[] => Object.keys(properties);
+
+/** The rules of docs/contributing/api-conventions.md. Each function returns true if a field violates its rule. */
+const conventions: Record<string, (name: string, schema: Schema) => boolean> = {
+  'put the unit in the value': (name, { type, description = '' }) =>
+    /(Ms|Seconds|Minutes|Hours|Days|Bytes|[KMGT]i?B)$/.test(name) ||
+    (type === 'integer' && /\b(in|Number of) ((milli)?seconds|minutes|hours|days|bytes|[KMGT]i?B)\b/.test(description)),
+  'use secretNameField': (name, schema) =>
+    /secret/i.test(name) && !(/(^s|S)ecretName$/.test(name) && hasRule(schema, 'a Secret in this namespace')),
+  'use durationField': (name, schema) =>
+    (/(duration|timeout|timer|deadline|interval|period|retention|maxAge)$/i.test(name) ||
+      /^(Idle time|Time) /.test(schema.description ?? '')) &&
+    !hasRule(schema, 'duration(self)'),
+  'use sizeField': (name, schema) => /size$/i.test(name) && !hasRule(schema, 'isQuantity('),
+  'use labelSelectorField': (name, schema) =>
+    /selector$/i.test(name) && fieldNames(schema).join() !== 'matchLabels,matchExpressions',
+  'name the credentials of a server secretName': (name, schema) =>
+    (name === 'external' ||
+      fieldNames(schema).some((field) => /^(host|urls?|publicURL|endpoint|issuer)$/.test(field))) &&
+    fieldNames(schema)
+      .filter((field) => /secret/i.test(field) && field !== 'caSecretName')
+      .join() !== 'secretName',
+  'add suspend to a scheduled kind': (name, { properties = {} }) =>
+    name === 'spec' && 'schedule' in properties && properties['suspend']?.type !== 'boolean',
+};
+const exemptFields = new Set(['nodeSelector', 'tolerationSeconds', 'fernetKeyRotationInterval', 'mtu', 'tunnelMTU']);
+
 describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the CRD of $name', ({ name, kind }) => {
   const crd = crdOf(kind);
   const [version] = crd.spec.versions;
   const rootSchema = version.schema.openAPIV3Schema;
   const spec = rootSchema.properties?.['spec'] ?? {};
   const specFields = [...walkSchema(spec, 'spec')];
+
+  it('follows the API conventions', () => {
+    const violations = specFields.flatMap(([path, schema]) => {
+      const field = path.split('.').at(-1) ?? '';
+      return Object.entries(conventions)
+        .filter(([, isViolated]) => !exemptFields.has(field) && isViolated(field, schema))
+        .map(([rule]) => `${path}: ${rule}`);
+    });
+    expect(violations).toEqual([]);
+  });
 
   it('bounds every spec field and preserves unknown fields only in the state value', () => {
     expect(specFields.length).toBeGreaterThan(10);
