@@ -17,8 +17,8 @@ spec:
     # Replace with the FSID and the monitors of your Ceph cluster.
     fsid: 11111111-2222-4333-8444-555555555555
     monitors: [192.0.2.1, 192.0.2.2, 192.0.2.3]
-  housekeeping: { schedule: '0 3 * * *', retentionDays: 30 }
-  backupBeforeUpgrade: { maxAgeMinutes: 60, scheduleRef: nightly }
+  housekeeping: { schedule: '0 3 * * *', retention: 720h }
+  backupBeforeUpgrade: { maxAge: 1h, scheduleRef: nightly }
   ovnNetwork: {}
   glance: { rbd: {} }
   cinder: { backup: {} }

@@ -376,7 +376,7 @@ describe('kubectl openstack', () => {
   it('retry refuses an operation that has finished', async () => {
     await startCliFixtureWithKeystone();
     const spec = { controlPlaneRef: 'typo', storage: { claimName: 'backups' }, publicKeySecretName: 'key' };
-    await cliTestCluster.apply('OpenStackBackup', 'b', { ...spec, startDeadlineMinutes: 1 });
+    await cliTestCluster.apply('OpenStackBackup', 'b', { ...spec, startDeadline: '1m' });
     await cliTestCluster.clock.advanceUntil(
       () => cliTestCluster.cr('OpenStackBackup', 'b')?.status?.state === 'Failed',
     );

@@ -4,7 +4,7 @@ import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { buildCrdSchema } from './crd.ts';
 
-/** Matches the path of a string that names a Secret, such as `spec.caSecretName` or `spec.ldap[].caSecretRef.name`. */
+/** Matches the path of a string that names a Secret, such as `spec.database.secretName` or `spec.ldap[].caSecretName`. */
 const secretFieldPattern = /secret(Name|Ref)?s?(\[\])?(\.name)?$/i;
 
 /**

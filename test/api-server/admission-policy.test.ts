@@ -319,8 +319,8 @@ describe('a user who can edit custom resources and read one Secret', () => {
     bindDN: 'cn=a',
     groups: { baseDN: 'dc=a' },
     users: { baseDN: 'dc=a' },
-    caSecretRef: { name: 'readable' },
-    bindPasswordSecretRef: { name },
+    caSecretName: 'readable',
+    secretName: name,
   });
   beforeAll(async () => {
     const rules = [
@@ -334,10 +334,7 @@ describe('a user who can edit custom resources and read one Secret', () => {
   it.each<[string, (name: string) => KubeObject]>([
     ['spec.database.secretName', (secretName) => resource('Placement', { database: { secretName } })],
     ['spec.tls.caSecretName', (caSecretName) => cloud({ tls: { enabled: true, caSecretName } })],
-    [
-      'spec.keystone.ldap[].bindPasswordSecretRef.name',
-      (name) => cloud({ keystone: { ldap: ['readable', name].map(ldap) } }),
-    ],
+    ['spec.keystone.ldap[].secretName', (name) => cloud({ keystone: { ldap: ['readable', name].map(ldap) } })],
     [
       'spec.privateKeySecretName',
       (name) => resource('OpenStackRestore', { controlPlaneRef: 'a', backupRef: 'a', privateKeySecretName: name }),

@@ -44,18 +44,18 @@ const INITIAL_VALUES: Readonly<Record<string, (schema: OpenApiSchema) => unknown
   disabled: () => ({ attribute: 'userAccountControl' }),
   external: ({ properties = {} }) =>
     'host' in properties
-      ? { host: 'db.example.org', user: 'admin', passwordSecretName: 'external', caSecretName: 'external' }
+      ? { host: 'db.example.org', user: 'admin', secretName: 'external', caSecretName: 'external' }
       : { secretName: 'external' },
   notifications: ({ properties = {} }) => ('exchanges' in properties ? { exchanges: ['nova'] } : {}),
   s3: () => ({ endpoint: 'https://s3.example.org', bucket: 'images', secretName: 'external' }),
-  objectStore: () => ({ publicURL: 'https://rgw.example.org', passwordSecretName: 'external' }),
+  objectStore: () => ({ publicURL: 'https://rgw.example.org', secretName: 'external' }),
   providerNetworks: () => [{ name: 'physnet1' }],
   vlanRanges: () => [{ start: 1, end: 4094 }],
 };
 
 /**
- * Returns a few valid specs for a kind. Together they cover every test value of every numeric, quantity, Boolean and
- * enum field. Values that the CRD rejects are omitted.
+ * Returns a few valid specs for a kind. Together they cover every test value of every numeric, quantity, duration,
+ * Boolean and enum field. Values that the CRD rejects are omitted.
  *
  * @throws If the CRD rejects all test values of a field.
  */
@@ -108,6 +108,8 @@ function assignmentsIn(schema: OpenApiSchema, path: Assignment['path']): Assignm
 
 function valuesOf(schema: OpenApiSchema): readonly unknown[] {
   if ('x-kubernetes-int-or-string' in schema) return QUANTITIES;
+  const durationBounds = /a duration from (\w+) to (\w+)/.exec(schema['x-kubernetes-validations']?.[0]?.message ?? '');
+  if (durationBounds !== null) return durationBounds.slice(1);
   if (schema.type === 'boolean') return [false, true];
   const { minimum, maximum } = schema;
   if (minimum === undefined || maximum === undefined) return schema.enum ?? [];

@@ -60,7 +60,7 @@ describe.each(byTier({ gate: [mariadb], nightly: [mariadb, mysql] }))('$product'
   /** Runs a command of the script. `service` is the user of the service and its password. */
   async function run(command: readonly string[], login: Login = {}, [name, servicePassword] = ['', 'unused']) {
     const { host, port, user, password, ca } = { ...server, ...server.admin, ...login };
-    const spec = { host, port, user, passwordSecretName: 'password', caSecretName: 'ca' };
+    const spec = { host, port, user, secretName: 'password', caSecretName: 'ca' };
     const database = { host, port, isExternal: true, user: name, names: [] };
     const files = {
       ...externalServerFiles(spec),

@@ -115,22 +115,22 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
     provider = new RealProvider('127.0.0.1', await reservePort(), server.url);
     await Promise.all([directory.start(), silentDirectory.start(), provider.start()]);
     silentDirectory.freeze();
-    const secret = { name: 'identity' };
+    const secret = 'identity';
     const { layout, ldapsUrl, startTlsUrl, bindPassword } = directory;
     const ldapDomain = (domain: string, urls: string[], disabled?: object) => ({
       ...layout,
       domain,
       urls,
       users: { ...layout.users, disabled },
-      bindPasswordSecretRef: secret,
-      caSecretRef: secret,
+      secretName: secret,
+      caSecretName: secret,
     });
     const spec = {
       release,
       extraConfig,
       publicEndpoint: server.url,
-      passwordPolicy: { requireMixedCharacters: true, maxAgeDays: 90, history: 2, changeOnFirstUse: true },
-      lockoutPolicy: { failedAttempts: 2, inactiveDays: 30 },
+      passwordPolicy: { requireMixedCharacters: true, maxAge: '2160h', history: 2, changeOnFirstUse: true },
+      lockoutPolicy: { failedAttempts: 2, maxInactivity: '720h' },
       totpEnabled: true,
       auditEvents: 'All',
       ldap: [
@@ -144,8 +144,8 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
       oidc: {
         issuer: provider.issuer,
         clientID: 'keystone',
-        clientSecretRef: secret,
-        caSecretRef: secret,
+        secretName: secret,
+        caSecretName: secret,
         dashboardURLs: [dashboard],
         mapping: [{ value: 'physics', project: 'research' }],
       },

@@ -58,5 +58,5 @@ it('runs the commands that tune the servers', async () => {
   await waitForField('pod/cloud-ovn-sb-db-0', probe, '30000');
   await sandbox.kubectl('patch', 'oscp/cloud', '--type=merge', '-p', '{"spec":{"availability":"HA"}}');
   await runSections(tuningPage, 'Set the OVN election timer');
-  await waitForField('oscp/cloud', '.spec.ovnNetwork.electionTimerSeconds', '10');
+  await waitForField('oscp/cloud', '.spec.ovnNetwork.electionTimer', '10s');
 });

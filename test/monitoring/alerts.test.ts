@@ -125,7 +125,7 @@ const scenarios: readonly Scenario[] = [
     title: 'an upgrade that waits for a backup',
     run: async ({ change, recording }) => {
       await recording.record(2);
-      await change({ release: '2026.1', backupBeforeUpgrade: { maxAgeMinutes: 1 } });
+      await change({ release: '2026.1', backupBeforeUpgrade: { maxAge: '1m' } });
       await recording.record(20);
     },
     alerts: forKinds('OpenStackDegraded', [controlPlane]),
@@ -171,7 +171,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     title: 'an expired backup',
-    spec: { mariadb: { backupMaxAgeHours: 1 } },
+    spec: { mariadb: { backupMaxAge: '1h' } },
     run: withFaults(130),
     alerts: forKinds('OpenStackBackupTooOld', ['MariaDB']),
   },

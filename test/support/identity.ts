@@ -2,13 +2,13 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin } from '../../src/kube/object.ts';
 
-const secret = { name: 'identity' };
+const secret = 'identity';
 
 export const testDirectory = {
   domain: 'corp',
   urls: ['ldap://ldap.example.org'],
   bindDN: 'cn=keystone,dc=example,dc=org',
-  bindPasswordSecretRef: secret,
+  secretName: secret,
   users: { baseDN: 'ou=people,dc=example,dc=org' },
   groups: { baseDN: 'ou=groups,dc=example,dc=org' },
 };
@@ -16,7 +16,7 @@ export const testDirectory = {
 export const testProvider = {
   issuer: 'https://sso.example.org',
   clientID: 'keystone',
-  clientSecretRef: secret,
+  secretName: secret,
   mapping: [{ value: 'physics', project: 'research' }],
 };
 
@@ -24,6 +24,6 @@ export const identitySecretData = { bindPassword: 'bind$pass"word', clientSecret
 
 /** Creates the Secret that `testDirectory` and `testProvider` refer to. */
 export async function createIdentitySecret(client: KubeClient, namespace: string): Promise<void> {
-  const metadata = { ...secret, namespace };
+  const metadata = { name: secret, namespace };
   await client.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, stringData: identitySecretData });
 }

@@ -81,7 +81,7 @@ describe('kubectl openstack dump', () => {
   });
 
   it('refuses to dump an external server', async () => {
-    const external = { host: 'db.example.org', user: 'admin', passwordSecretName: 'db', caSecretName: 'db' };
+    const external = { host: 'db.example.org', user: 'admin', secretName: 'db', caSecretName: 'db' };
     await cloud.apply('MariaDB', 'other', { external });
     expect(await runDump(['mariadb/other'])).toBe(1);
     expect(err).toMatch(mentions('MariaDB/other', 'spec.external'));

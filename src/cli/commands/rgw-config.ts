@@ -45,7 +45,7 @@ async function printRgwConfig(context: CommandContext, { internal, showPassword 
   if (objectStore === undefined)
     throw notReady(`Keystone/${summary.name} has no object store. Set spec.keystone.objectStore on the control plane.`);
   if (url === undefined) throw notReady(`Keystone/${summary.name} has no endpoint yet. Wait until it is deployed.`);
-  const { passwordSecretName: name, accountInURL } = objectStore;
+  const { secretName: name, accountInURL } = objectStore;
   const lines = [
     '[client.rgw]',
     `rgw_keystone_url = ${sanitizeForTerminal(url).replace(/\/v3$/, '')}`,

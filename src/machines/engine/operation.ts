@@ -1,6 +1,6 @@
 /** The progress and the outcome of a custom resource that runs once, such as a backup (ADR 58). */
 
-import { toKubernetesTime } from '../../kube/time.ts';
+import { toKubernetesTime, durationToSeconds } from '../../kube/time.ts';
 import { containsPatch, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';
 import type { MachineInput } from './machine/machine-input.ts';
 import type { ManagedResource, Observation } from './managed-resource.ts';
@@ -14,7 +14,8 @@ export interface Operation<Spec> {
   readonly stageOf: Readonly<Record<string, number>>;
   /** The resources that record the operation. They are reconciled in every state. */
   readonly records: readonly ManagedResource<Spec>[];
-  readonly startDeadlineMinutes: (spec: Spec) => number;
+  /** Returns the time after its creation within which the operation must start, as a duration such as `1h`. */
+  readonly startDeadline: (spec: Spec) => string;
   /** If true, a custom resource fails if an earlier one with the same name has completed its first stage. */
   readonly refusesRepetition: boolean;
   /** Returns the progress that an older operator version recorded in another way, if there is any. */
@@ -185,7 +186,8 @@ function enterStage(operation: Operation<unknown>, scope: Scope, stage: number, 
 /** Returns the time at which the operation fails, in milliseconds since the epoch, or undefined if it has started. */
 export function getStartDeadline({ plan: { operation } }: OperationKind, scope: Scope): number | undefined {
   if (operation === undefined || getStage(scope) > 0 || getOutcome(scope) !== undefined) return undefined;
-  return Date.parse(scope.cr.metadata.creationTimestamp ?? '') + operation.startDeadlineMinutes(scope.cr.spec) * 60_000;
+  const createdAt = Date.parse(scope.cr.metadata.creationTimestamp ?? '');
+  return createdAt + durationToSeconds(operation.startDeadline(scope.cr.spec)) * 1000;
 }
 
 /**
@@ -218,7 +220,7 @@ export function advanceOperation(
   const final = observations.find(({ isFinal }) => isFinal === true);
   if (final !== undefined) return end({ state: 'Failed', step, reason: final.reason, message: final.message });
   if (scope.now < (getStartDeadline(kind, scope) ?? Infinity)) return undefined;
-  const minutes = operation.startDeadlineMinutes(scope.cr.spec);
-  const message = `${scope.kind}/${scope.name} did not start within its deadline of ${minutes} min, and changed nothing. Its last status was: ${steps[step]?.message}`;
+  const deadline = operation.startDeadline(scope.cr.spec);
+  const message = `${scope.kind}/${scope.name} did not start within its deadline of ${deadline}, and changed nothing. Its last status was: ${steps[step]?.message}`;
   return end({ state: 'Failed', step, reason: 'StartDeadlineExceeded', message });
 }

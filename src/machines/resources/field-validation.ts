@@ -1,5 +1,7 @@
 import * as z from 'zod';
 import type { CelValidationRule } from '../engine/kind.ts';
+import { parseQuantity } from '../../kube/quantity.ts';
+import { durationPattern, durationToSeconds } from '../../kube/time.ts';
 
 /**
  * Returns the schema of a string that must match a regular expression. The CRD gets both a CEL rule, for a helpful
@@ -34,5 +36,72 @@ export function objectNameField(subject: string, maxLength = 63) {
     maxLength,
     objectNamePattern,
     `the name of ${subject} must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit`,
+  );
+}
+
+/**
+ * Returns the schema of a reference to a Secret in the same namespace. A spec can choose the Secret but not the data
+ * key, so it cannot select an arbitrary value of a Secret and send it to an external server.
+ */
+export function secretNameField(maxLength?: number) {
+  return objectNameField('a Secret in this namespace', maxLength);
+}
+
+/** Returns a CEL expression that is true if `duration(value)` can parse the string. */
+export function isDurationExpression(value: string): string {
+  return `${value}.matches('${durationPattern.source}')`;
+}
+
+/**
+ * Returns the schema of a duration such as `1h30m`. Read the value with `durationToSeconds`. The inclusive bounds are
+ * appended to the description. Set `step` if the consumer counts in a larger unit than seconds, so that no value is
+ * rounded.
+ */
+export function durationField(
+  { min, max, step }: { readonly min: string; readonly max: string; readonly step?: string },
+  description: string,
+) {
+  const [lowest, highest, divisor] = [durationToSeconds(min), durationToSeconds(max), durationToSeconds(step ?? '1s')];
+  const range = `a duration from ${min} to ${max}${step === undefined ? '' : `, in steps of ${step}`}`;
+  const message = `the value must be ${range}. Use whole numbers with the units h, m and s`;
+  const bounds = `s >= ${lowest} && s <= ${highest}${step === undefined ? '' : ` && s % ${divisor} == 0`}`;
+  const rule = `${isDurationExpression('self')} && [duration(self).getSeconds()].all(s, ${bounds})`;
+  const isValid = (text: string): boolean => {
+    const seconds = durationToSeconds(text);
+    return seconds >= lowest && seconds <= highest && seconds % divisor === 0;
+  };
+  // A longer string could overflow Go's time.Duration.
+  return z
+    .string()
+    .max(16)
+    .refine(isValid, message)
+    .meta({ ...celValidations({ rule, message }), description: `${description} Must be ${range}.` });
+}
+
+/**
+ * Returns the schema of a Kubernetes quantity with bounds. `boundsExpression` is a CEL expression over the parsed
+ * quantity `q`.
+ *
+ * A CEL rule checks the format, because the error for a `pattern` would only quote the regular expression. The rule
+ * parses the string only once, because Kubernetes before 1.34 overestimates the cost of parsing and can reject the CRD.
+ */
+export function quantitySchema(boundsExpression: string, errorMessage: string) {
+  const rule = `[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, ${boundsExpression}))`;
+  return z
+    .union([z.int().min(0), z.string().max(32).refine(isQuantity, errorMessage)])
+    .meta(celValidations({ rule, message: errorMessage }));
+}
+
+function isQuantity(text: string): boolean {
+  return (parseQuantity(text) ?? -1) >= 0;
+}
+
+/** Returns the schema of a size in bytes, such as `10Gi`, with inclusive bounds. Read the value with `parseQuantity`. */
+export function sizeField({ min, max }: { readonly min: string; readonly max?: string }) {
+  const upperBound = max === undefined ? '' : ` && q.compareTo(quantity('${max}')) <= 0`;
+  const range = max === undefined ? `at least ${min}` : `from ${min} to ${max}`;
+  return quantitySchema(
+    `q.compareTo(quantity('${min}')) >= 0${upperBound}`,
+    `size must be ${range}. Include a unit, such as 10Gi, because a plain number means bytes`,
   );
 }

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { sizeField } from './field-validation.ts';
 
 /** Schema of `spec.securityProfile`. A control plane sets the field on its components. */
 export const securityProfileField = z
@@ -19,22 +20,19 @@ export function isHardened(spec: unknown): boolean {
   return (spec as SecurityProfileSpec | undefined)?.securityProfile === 'Hardened';
 }
 
-const defaultScratchSizeGiB = 20;
+const defaultScratchSize = '20Gi';
 
-/** Schema of `spec.scratchSizeGiB`. */
-export const scratchSizeField = z
-  .int()
-  .min(1)
-  .max(65_536)
+/** Schema of `spec.scratchSize`. */
+export const scratchSizeField = sizeField({ min: '1Gi', max: '64Ti' })
   .optional()
   .describe(
-    `Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to ${defaultScratchSizeGiB} if the security profile is Hardened, and to no limit otherwise.`,
+    `Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to ${defaultScratchSize} if the security profile is Hardened, and to no limit otherwise.`,
   );
 
 /** Returns the `emptyDir` source for the Pods of a custom resource. */
 export function scratchVolumeSource(spec: unknown): { sizeLimit?: string } {
-  const { scratchSizeGiB = isHardened(spec) ? defaultScratchSizeGiB : undefined } = (spec ?? {}) as {
-    scratchSizeGiB?: number;
+  const { scratchSize = isHardened(spec) ? defaultScratchSize : undefined } = (spec ?? {}) as {
+    scratchSize?: string | number;
   };
-  return scratchSizeGiB === undefined ? {} : { sizeLimit: `${scratchSizeGiB}Gi` };
+  return scratchSize === undefined ? {} : { sizeLimit: String(scratchSize) };
 }

@@ -5,7 +5,6 @@ import { managedResourceName, type RenderContext, type CachedSecret } from '../e
 import { mergePemBundles } from './ca-bundle.ts';
 import {
   earliestExpiryTime,
-  hourMs,
   leafCertificateLifetime,
   certificateRenewalTime,
   certificateValidityPeriod,
@@ -13,6 +12,7 @@ import {
 } from './lifetime.ts';
 import type { TlsSpec } from './tls-spec.ts';
 import { CertificateSecretID } from './certificate-secrets.ts';
+import { durationToSeconds } from '../../kube/time.ts';
 
 /**
  * A possible replacement for an API's current certificate. It comes from the CA or the cert-manager issuer in the spec.
@@ -115,9 +115,12 @@ export function apiCertificateCommonName({ cr }: RenderContext<TlsSpec>, [dnsNam
 
 /** The lifetime of an API certificate according to the spec. */
 export function apiCertificateLifetime({ cr }: RenderContext<TlsSpec>): CertificateLifetime {
-  const { durationHours = leafCertificateLifetime.duration / hourMs, renewBeforeHours = durationHours / 3 } =
-    cr.spec.tls?.certificate ?? {};
-  return { duration: durationHours * hourMs, renewBefore: Math.round(renewBeforeHours * hourMs) };
+  const { duration, renewBefore } = cr.spec.tls?.certificate ?? {};
+  const lifetimeMs = duration === undefined ? leafCertificateLifetime.duration : durationToSeconds(duration) * 1000;
+  return {
+    duration: lifetimeMs,
+    renewBefore: renewBefore === undefined ? Math.round(lifetimeMs / 3) : durationToSeconds(renewBefore) * 1000,
+  };
 }
 
 function validateCAChain(chain: readonly ParsedCertificate[]): string | undefined {

@@ -7,6 +7,7 @@ import { optionalResource } from '../resources/optional-resource.ts';
 import { currentConditionsOfType } from '../resources/conditions.ts';
 import { apiCertificateCommonName, certManagerCertificateId } from './candidate-certificate.ts';
 import type { TlsSpec } from './tls-spec.ts';
+import { durationToSeconds } from '../../kube/time.ts';
 
 /**
  * Declares the cert-manager Certificate of an API if the spec names an issuer. cert-manager renews the certificate
@@ -43,15 +44,15 @@ export function certManagerCertificate(
 
 /** The fields of a cert-manager Certificate for `tls.certificate`. Omitted fields use the cert-manager defaults. */
 function optionalFields({ cr }: RenderContext<TlsSpec>): object {
-  const { subject, durationHours, renewBeforeHours, keyType } = cr.spec.tls?.certificate ?? {};
+  const { subject, duration, renewBefore, keyType } = cr.spec.tls?.certificate ?? {};
   const [, algorithm, size] = /^(\w+)-P?(\d+)$/.exec(keyType ?? '') ?? [];
   return {
     // Omit an empty subject, because server-side apply fails if it removes the last key of a map that stays.
     ...(Object.keys(subject ?? {}).length === 0 ? {} : { subject }),
     // Write durations in Go's canonical form. cert-manager's webhook can rewrite other forms, which the operator would
     // treat as drift.
-    ...(durationHours === undefined ? {} : { duration: `${durationHours}h0m0s` }),
-    ...(renewBeforeHours === undefined ? {} : { renewBefore: `${renewBeforeHours}h0m0s` }),
+    ...(duration === undefined ? {} : { duration: `${durationToSeconds(duration) / 3600}h0m0s` }),
+    ...(renewBefore === undefined ? {} : { renewBefore: `${durationToSeconds(renewBefore) / 3600}h0m0s` }),
     // Set `rotationPolicy: Always`, because with `Never` cert-manager refuses to change the type of an existing key.
     ...(keyType === undefined ? {} : { privateKey: { algorithm, size: Number(size), rotationPolicy: 'Always' } }),
   };

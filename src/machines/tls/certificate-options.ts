@@ -1,9 +1,11 @@
 import * as z from 'zod';
 import { apiCertificateKeyTypes } from '../engine/certificates.ts';
-import { celValidations, patternStringField } from '../resources/field-validation.ts';
-
-/** The longest certificate lifetime that the spec accepts: ten years. */
-const maxCertificateHours = 87_600;
+import {
+  celValidations,
+  patternStringField,
+  isDurationExpression,
+  durationField,
+} from '../resources/field-validation.ts';
 
 const subjectValues = (label: string, value: z.ZodString = z.string().min(1).max(64)) =>
   z.array(value).min(1).max(4).optional().describe(`${label} in the certificate subject.`);
@@ -36,22 +38,14 @@ export const certificateOptionsField = z
       })
       .optional()
       .describe('Attributes of the certificate subject other than the common name.'),
-    durationHours: z
-      .int()
-      .min(1)
-      .max(maxCertificateHours)
-      .optional()
-      .describe(
-        'Lifetime of the certificate in hours. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160 (90 days).',
-      ),
-    renewBeforeHours: z
-      .int()
-      .min(1)
-      .max(maxCertificateHours - 1)
-      .optional()
-      .describe(
-        'Number of hours before expiry at which the certificate is renewed. Must be less than durationHours. Defaults to one third of the lifetime.',
-      ),
+    duration: durationField(
+      { min: '1h', max: '87600h', step: '1h' },
+      'Lifetime of the certificate. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160h (90 days).',
+    ).optional(),
+    renewBefore: durationField(
+      { min: '1h', max: '87599h', step: '1h' },
+      'Time before expiry at which the certificate is renewed. It must be shorter than the lifetime, and defaults to one third of it.',
+    ).optional(),
     keyType: z
       .enum(apiCertificateKeyTypes)
       .optional()
@@ -61,8 +55,12 @@ export const certificateOptionsField = z
   })
   .meta(
     celValidations({
-      rule: '!has(self.renewBeforeHours) || (has(self.durationHours) && self.renewBeforeHours < self.durationHours) || (!has(self.durationHours) && self.renewBeforeHours < 2160)',
-      message: 'renewBeforeHours must be less than durationHours, which defaults to 2160',
+      // A malformed duration passes this rule, because the field's own rule reports it.
+      rule:
+        `!has(self.renewBefore) || !${isDurationExpression('self.renewBefore')} || ` +
+        `(has(self.duration) && (!${isDurationExpression('self.duration')} || duration(self.renewBefore) < duration(self.duration))) || ` +
+        "(!has(self.duration) && duration(self.renewBefore) < duration('2160h'))",
+      message: 'renewBefore must be less than duration, which defaults to 2160h',
     }),
   )
   .optional()

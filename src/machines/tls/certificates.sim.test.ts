@@ -368,8 +368,8 @@ describe('an API certificate', () => {
   const certificate = {
     commonName: 'api.example.org',
     subject: { organizations: ['Größe'], countries: ['DE'] },
-    durationHours: 48,
-    renewBeforeHours: 2,
+    duration: '48h',
+    renewBefore: '2h',
     keyType: 'ECDSA-P384',
   };
   const keystone = () => cloud.cr('Keystone', 'keystone');
@@ -411,12 +411,12 @@ describe('an API certificate', () => {
     });
   });
 
-  it.each([{ renewBeforeHours: 2160 }, { durationHours: 10, renewBeforeHours: 10 }])(
+  it.each([{ renewBefore: '2160h' }, { duration: '10h', renewBefore: '10h' }])(
     'cannot be configured with %j',
     async (options) => {
       await start(keystoneStack());
       const spec = { tls: { caSecretName: 'mine', certificate: options } };
-      await expect(cloud.apply('Keystone', 'keystone', spec)).rejects.toThrow('renewBeforeHours');
+      await expect(cloud.apply('Keystone', 'keystone', spec)).rejects.toThrow('renewBefore');
     },
   );
 

@@ -2,7 +2,7 @@ import type { ParsedCertificate } from '../engine/certificates.ts';
 
 /** Durations and times in this file are in milliseconds. */
 
-export const hourMs = 3_600_000;
+const hourMs = 3_600_000;
 export const dayMs = 24 * hourMs;
 
 export interface CertificateLifetime {

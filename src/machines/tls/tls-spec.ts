@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { objectNameField, celValidations, patternStringField } from '../resources/field-validation.ts';
+import { objectNameField, celValidations, patternStringField, secretNameField } from '../resources/field-validation.ts';
 import { certificateOptionsField } from './certificate-options.ts';
 
 /** The TLS modes of an API, from least to most strict. */
@@ -22,7 +22,7 @@ export const issuerRefField = z
   .optional()
   .describe('Reference to the cert-manager issuer that issues and renews the API certificates.');
 
-export const caSecretNameField = objectNameField('a Secret in this namespace')
+export const caSecretNameField = secretNameField()
   .optional()
   .describe(
     'Name of a Secret that contains your own CA. If issuerRef is omitted, the operator signs the API certificates with the `tls.crt` and `tls.key` in this Secret. If issuerRef is set, you need this Secret only if the issuer does not provide its CA certificate. In that case, put the CA certificate in the key `ca.crt`.',

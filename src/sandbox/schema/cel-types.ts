@@ -5,7 +5,7 @@ import type { SchemaNode } from './schema-node.ts';
 
 /** The CEL type of a value, derived from its schema. */
 export type CelType =
-  | { readonly kind: 'bool' | 'int' | 'double' | 'string' | 'int or string' | 'quantity' }
+  | { readonly kind: 'bool' | 'int' | 'double' | 'string' | 'int or string' | 'quantity' | 'duration' }
   | { readonly kind: 'list'; readonly items: CelType }
   | { readonly kind: 'map'; readonly values: SchemaNode }
   | { readonly kind: 'object'; readonly node: SchemaNode; readonly isRoot: boolean };
@@ -60,7 +60,7 @@ export function isSameCelType(a: CelType, b: CelType): boolean {
  * differently from JavaScript.
  */
 export function isOrderedCelType({ kind }: CelType): boolean {
-  return kind === 'int' || kind === 'double';
+  return kind === 'int' || kind === 'double' || kind === 'duration';
 }
 
 /** Returns the API server's error message if the value has the wrong type. Returns undefined if the type matches. */
@@ -85,6 +85,7 @@ export function describeCelTypeMismatch(value: unknown, { kind }: CelType): stri
         ? undefined
         : 'expected XIntOrString value to be either a string or integer';
     case 'quantity':
+    case 'duration':
       return undefined;
   }
 }

@@ -15,6 +15,7 @@ import { countCodePoints } from './go-format.ts';
 import type { SchemaNode } from './schema-node.ts';
 import { parseQuantity, type QuantityParseError } from './quantity.ts';
 import { compileGoRegExp } from './re2.ts';
+import { durationToSeconds } from '../../kube/time.ts';
 
 /**
  * A compiled CEL validation rule. `run` throws `CelError` where the real API server would report an evaluation error.
@@ -112,6 +113,8 @@ const BOOL: CelType = { kind: 'bool' };
 const INT: CelType = { kind: 'int' };
 const STRING: CelType = { kind: 'string' };
 const QUANTITY: CelType = { kind: 'quantity' };
+/** At runtime, a duration is a number of seconds. */
+const DURATION: CelType = { kind: 'duration' };
 
 class Compiler {
   usesOldSelf = false;
@@ -170,6 +173,8 @@ class Compiler {
           return this.#throwUnsupported('operator + on non-string values');
         return { type: STRING, run: (env) => `${a.run(env) as string}${b.run(env) as string}` };
       }
+      case '%':
+        return this.#remainder(node.args, scope);
       case 'call':
         return this.#call(node.args[0], node.args[1], scope);
       case 'rcall':
@@ -246,6 +251,20 @@ class Compiler {
     return { type: BOOL, run: (env) => comparison(a.run(env) as number, b.run(env) as number) };
   }
 
+  #remainder([left, right]: readonly [ASTNode, ASTNode], scope: TypeScope): Expression {
+    const { type, run } = this.compile(left, scope);
+    const { op, args: divisor } = right as Ast;
+    if (type.kind !== 'int' || op !== 'value' || typeof divisor !== 'bigint' || divisor <= 0n)
+      return this.#throwUnsupported('operator % without an integer and a positive literal');
+    return { type: INT, run: (env) => (run(env) as number) % Number(divisor) };
+  }
+
+  #duration(text: string): number {
+    const seconds = durationToSeconds(text);
+    // The comparison also fails for NaN. Go's time.Duration holds 63 bits of nanoseconds.
+    return seconds < 2 ** 63 / 1e9 ? seconds : this.#throwUnsupported(`duration('${text}')`);
+  }
+
   #in([left, right]: readonly [ASTNode, ASTNode], scope: TypeScope): Expression {
     const item = this.compile(left, scope);
     const container = this.compile(right, scope);
@@ -306,6 +325,7 @@ class Compiler {
     if (name === 'isQuantity') {
       return { type: BOOL, run: (env) => typeof parseQuantity(arg.run(env) as string) === 'bigint' };
     }
+    if (name === 'duration') return { type: DURATION, run: (env) => this.#duration(arg.run(env) as string) };
     if (name === 'quantity') return { type: QUANTITY, run: (env) => parseQuantityOrThrow(arg.run(env) as string) };
     return this.#throwUnsupported(`function ${name}`);
   }
@@ -313,7 +333,7 @@ class Compiler {
   #method(name: string, target: ASTNode, args: readonly ASTNode[], scope: TypeScope): Expression {
     const self = this.compile(target, scope);
     if ((name === 'all' || name === 'exists') && args.length === 2) return this.#quantifier(name, self, args, scope);
-    if (name === 'size' && args.length === 0) return this.#size(self);
+    if (args.length === 0) return this.#getter(name, self);
     const [first] = args;
     if (args.length !== 1 || first === undefined) return this.#throwUnsupported(`function ${name}`);
     const arg = this.compile(first, scope);
@@ -331,6 +351,12 @@ class Compiler {
       return { type: INT, run: (env) => compareBigInts(self.run(env) as bigint, arg.run(env) as bigint) };
     }
     return this.#throwUnsupported(`function ${self.type.kind}.${name}`);
+  }
+
+  #getter(name: string, self: Expression): Expression {
+    if (name === 'size') return this.#size(self);
+    if (name === 'getSeconds' && self.type.kind === 'duration') return { type: INT, run: self.run };
+    return this.#throwUnsupported(`function ${name}`);
   }
 
   #size({ type, run }: Expression): Expression {
@@ -377,7 +403,7 @@ type Ast =
   | { op: 'list'; args: ASTNode[] }
   | { op: '!_'; args: ASTNode }
   | { op: '[]'; args: [ASTNode, ASTNode] }
-  | { op: '&&' | '||' | '==' | '!=' | '<' | '<=' | '>' | '>=' | 'in' | '+'; args: [ASTNode, ASTNode] }
+  | { op: '&&' | '||' | '==' | '!=' | '<' | '<=' | '>' | '>=' | 'in' | '+' | '%'; args: [ASTNode, ASTNode] }
   | { op: 'call'; args: [string, ASTNode[]] }
   | { op: 'rcall'; args: [string, ASTNode, ASTNode[]] };
 

@@ -7,6 +7,7 @@ import {
   stringFieldCases,
   unknownFieldCase,
   type FieldValidationCases,
+  durationFieldCases,
 } from './field-cases.ts';
 import { cronScheduleCases, secretNameCases } from './shared-fields.ts';
 
@@ -47,8 +48,8 @@ const commonFields = {
     boundary: 'a'.repeat(20),
   }),
   storage: storageCases,
-  startDeadlineMinutes: integerFieldCases('startDeadlineMinutes', 10_080, 1),
-  timeoutMinutes: integerFieldCases('timeoutMinutes', 2880, 1),
+  startDeadline: durationFieldCases('startDeadline', '1m', '168h'),
+  timeout: durationFieldCases('timeout', '1m', '48h'),
 };
 
 const booleanCases = (name: string): FieldValidationCases => ({
@@ -65,13 +66,13 @@ const backupFields = {
 };
 
 const immutableSpec = {
-  timeoutMinutes: {
-    ...commonFields.timeoutMinutes,
+  timeout: {
+    ...commonFields.timeout,
     invalidUpdates: [
       {
         description: 'a change of the spec',
         spec: {},
-        patch: { timeoutMinutes: 5 },
+        patch: { timeout: '5m' },
         field: 'spec',
         expectedError: celRuleMatching('self == oldSelf'),
       },

@@ -3,7 +3,7 @@ import { celRuleMatching, integerFieldCases, type FieldValidationCases, type Inv
 import { rejectedByRule, required, strings } from './node-groups.ts';
 import { objectCases } from './storage.ts';
 
-const external = { host: 'db.example.org', user: 'admin', passwordSecretName: 'db', caSecretName: 'db' };
+const external = { host: 'db.example.org', user: 'admin', secretName: 'db', caSecretName: 'db' };
 const immutable = { field: 'spec', expectedError: celRuleMatching('has(oldSelf.external)') };
 
 export const externalDatabaseCases: FieldValidationCases = {
@@ -13,7 +13,7 @@ export const externalDatabaseCases: FieldValidationCases = {
       ...strings('host', 253, ['', 'db:3306', 'a b', '$(id)', '::1']),
       ...integerFieldCases('port', 65_535, 1).invalid,
       ...strings('user', 80, ['', 'a\nhost = b', '-a']),
-      ...strings('passwordSecretName', 63, ['', 'My']),
+      ...strings('secretName', 63, ['', 'My']),
       ...strings('caSecretName', 63, ['', 'My']),
     ]),
     rejectedByRule({ external, galeraEnabled: true }, '!has(self.external) || !self.galeraEnabled'),

@@ -1,3 +1,6 @@
+import { parseQuantity } from '../../../src/kube/quantity.ts';
+import { durationToSeconds } from '../../../src/kube/time.ts';
+
 /**
  * The validation error that a test case expects. A string is part of a built-in Kubernetes message. `rule` selects one
  * of the field's CEL rules by part of its expression.
@@ -139,6 +142,37 @@ export function quantityFieldCases(
     boundary,
   };
   return withValidValues(field, path, ...valid);
+}
+
+/** Returns the cases for a size with inclusive bounds. */
+export function sizeFieldCases(path: string, min: string, max: string): FieldValidationCases {
+  const outOfRange = [Number(parseQuantity(min)) - 1, Number(parseQuantity(max)) + 1].map(String);
+  return {
+    invalid: quantityFieldCases(path, [...outOfRange, 20, '2GB'], { valid: [] }).invalid,
+    typical: min,
+    boundary: max,
+  };
+}
+
+/** Returns the cases for a duration with inclusive bounds. A valid value is a multiple of `step`. */
+export function durationFieldCases(locator: FieldLocator, min: string, max: string, step = '1s'): FieldValidationCases {
+  const invalidValues = [
+    step === '1s' ? `${min}500ms` : `${min}1s`,
+    `${durationToSeconds(min) - durationToSeconds(step)}s`,
+    `${max}${step}`,
+    '',
+    '30',
+    '30d',
+    `-${min}`,
+  ];
+  return {
+    invalid: [
+      ...invalidValues.map((value) => invalidValueCase(locator, value, celRuleMatching('duration(self)'))),
+      ...stringFieldCases(locator, 16, [], {}).invalid,
+    ],
+    typical: min,
+    boundary: max,
+  };
 }
 
 export function enumFieldCases(

@@ -9,14 +9,14 @@ import {
   stringFieldCases,
   withInvalidCases,
   type FieldValidationCases,
+  durationFieldCases,
 } from './field-cases.ts';
 import { itemOf, listCases, notABoolean, objectListCases, rejectedByRule, required, strings } from './node-groups.ts';
 import { sharedFieldCases } from './shared-fields.ts';
 import { objectCases } from './storage.ts';
 
-const secret = { name: 'identity' };
-const secretRefCases = (path: string) =>
-  objectCases(path, secret, [...required('name'), ...strings('name', 63, ['My'])]);
+const secret = 'identity';
+const secretNameCases = (path: string) => strings(path, 63, ['', 'My']);
 const stringListCases = (path: string, maxItems: number, item: string, maxLength: number, invalid: string[]) => [
   ...listCases(path, maxItems, () => item),
   ...stringFieldCases(itemOf(path), maxLength, invalid, {}).invalid,
@@ -50,7 +50,7 @@ const directory = (index: number) => ({
   domain: `corp-${index}`,
   urls: ['ldap://ldap.example.org'],
   bindDN: 'keystone@example.org',
-  bindPasswordSecretRef: secret,
+  secretName: secret,
   users: search,
   groups: search,
 });
@@ -59,7 +59,7 @@ const groupEntry = () => ({ group: 'Domain Users', ...grant });
 const completeDirectory = {
   ...directory(0),
   urls: ['ldaps://a.example.org', 'ldaps://192.0.2.1:3269'],
-  caSecretRef: secret,
+  caSecretName: secret,
   users: { ...searchFields, mailAttribute: 'mail', disabled: { attribute: 'userAccountControl', mask: 2 } },
   options: [{ key: 'page_size', value: '100' }],
   groups: { ...searchFields, memberAttribute: 'memberUid', membership: 'ID' },
@@ -74,10 +74,10 @@ const ldapCases: FieldValidationCases = {
       ...domainCases,
       ...stringListCases('urls', 4, 'ldap://a', 255, ['ldap.example.org', 'ldap://a/dc=b', 'ldap://a,ldap://b']),
       notEmpty('urls'),
-      rejectedByRule({ urls: ['ldap://a', 'ldaps://b'], caSecretRef: secret }, "u.matches('^ldaps:')"),
-      rejectedByRule({ urls: ['ldaps://a'] }, 'has(self.caSecretRef)'),
+      rejectedByRule({ urls: ['ldap://a', 'ldaps://b'], caSecretName: secret }, "u.matches('^ldaps:')"),
+      rejectedByRule({ urls: ['ldaps://a'] }, 'has(self.caSecretName)'),
       ...strings('bindDN', 255, notOneLine),
-      ...['bindPasswordSecretRef', 'caSecretRef'].flatMap(secretRefCases),
+      ...['secretName', 'caSecretName'].flatMap(secretNameCases),
       ...objectCases('users', search, [
         ...searchCases('mailAttribute'),
         ...objectCases('disabled', { attribute: 'nsAccountLock' }, [
@@ -112,7 +112,7 @@ const claimEntry = () => ({ claim: 'https://example.org/groups', value: '/physic
 const provider = {
   issuer: 'https://sso.example.org/realms/main',
   clientID: 'keystone',
-  clientSecretRef: secret,
+  secretName: secret,
   mapping: [claimEntry()],
 };
 const invalidDashboards = ['horizon.example.org', 'https://horizon.example.org/'];
@@ -120,10 +120,10 @@ const invalidDashboards = ['horizon.example.org', 'https://horizon.example.org/'
 const oidcCases: FieldValidationCases = {
   invalid: [
     ...objectCases('oidc', provider, [
-      ...required('issuer', 'clientID', 'clientSecretRef', 'mapping'),
+      ...required('issuer', 'clientID', 'secretName', 'mapping'),
       ...strings('issuer', 255, ['http://a', 'https://a/.well-known/openid-configuration', 'https://a/${HOME}']),
       ...strings('clientID', 255, ['', 'a b', 'a"']),
-      ...['clientSecretRef', 'caSecretRef'].flatMap(secretRefCases),
+      ...['secretName', 'caSecretName'].flatMap(secretNameCases),
       ...strings('displayName', 64, notOneLine),
       ...domainCases,
       ...stringListCases('scopes', 16, 'groups', 128, ['profile email']),
@@ -141,7 +141,7 @@ const oidcCases: FieldValidationCases = {
   ],
   typical: {
     ...provider,
-    caSecretRef: secret,
+    caSecretName: secret,
     displayName: 'Example SSO',
     domain: 'example.org',
     scopes: ['profile', 'groups'],
@@ -157,14 +157,14 @@ export const keystoneIdentityCases = {
   passwordPolicy: objectFieldCases('passwordPolicy', {
     minLength: integerFieldCases('passwordPolicy.minLength', 64, 1),
     requireMixedCharacters: booleanCases('passwordPolicy.requireMixedCharacters'),
-    maxAgeDays: integerFieldCases('passwordPolicy.maxAgeDays', 3650, 1),
+    maxAge: durationFieldCases('passwordPolicy.maxAge', '24h', '87600h', '24h'),
     history: integerFieldCases('passwordPolicy.history', 24, 1),
     changeOnFirstUse: booleanCases('passwordPolicy.changeOnFirstUse'),
   }),
   lockoutPolicy: objectFieldCases('lockoutPolicy', {
     failedAttempts: integerFieldCases('lockoutPolicy.failedAttempts', 100, 1),
-    durationMinutes: integerFieldCases('lockoutPolicy.durationMinutes', 525_600, 1),
-    inactiveDays: integerFieldCases('lockoutPolicy.inactiveDays', 3650, 1),
+    duration: durationFieldCases('lockoutPolicy.duration', '1m', '8760h'),
+    maxInactivity: durationFieldCases('lockoutPolicy.maxInactivity', '24h', '87600h', '24h'),
   }),
   totpEnabled: booleanCases('totpEnabled'),
   auditEvents: enumFieldCases('auditEvents', ['Changes', 'All']),

@@ -12,6 +12,7 @@ import {
   type ValidSpecCase,
   stringFieldCases,
   invalidValueCase,
+  durationFieldCases,
 } from './field-cases.ts';
 import { backupValidationCases } from './backup.ts';
 import { designateCases } from './designate.ts';
@@ -155,7 +156,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
     fields: {
       ...clusterableServerFields('galeraEnabled'),
       external: externalDatabaseCases,
-      backupMaxAgeHours: integerFieldCases('backupMaxAgeHours', 8760, 1),
+      backupMaxAge: durationFieldCases('backupMaxAge', '1h', '8760h'),
       extraConfig: withInvalidCases(
         mariadbOptionCases,
         unsupportedValueCase(
@@ -187,17 +188,13 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       dbStorage: storageFieldCases('dbStorage'),
       enableRaftClustering: enableOnlyFlag('enableRaftClustering'),
       spread,
-      electionTimerSeconds: {
+      electionTimer: {
         invalid: [
-          ...integerFieldCases('electionTimerSeconds', 60, 1).invalid,
-          unsupportedValueCase(
-            'electionTimerSeconds',
-            5,
-            celRuleMatching('electionTimerSeconds) || self.enableRaftClustering'),
-          ),
+          ...durationFieldCases('electionTimer', '1s', '60s').invalid,
+          unsupportedValueCase('electionTimer', '5s', celRuleMatching('electionTimer) || self.enableRaftClustering')),
         ],
       },
-      inactivityProbeSeconds: integerFieldCases('inactivityProbeSeconds', 600, 5),
+      inactivityProbe: durationFieldCases('inactivityProbe', '5s', '600s'),
       openVSwitchUpdateStrategy: enumFieldCases('openVSwitchUpdateStrategy', ['RollingUpdate', 'OnDelete']),
       nodeGroups: ovnNodeGroupCases,
     },
@@ -214,7 +211,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
           enableRaftClustering: true,
           northboundDBReplicas: 3,
           southboundDBReplicas: 3,
-          electionTimerSeconds: 60,
+          electionTimer: '60s',
         },
       },
     ],
@@ -332,7 +329,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       ...cloudMetadataCases,
       notifications: cloudNotificationCases,
       backupBeforeUpgrade: objectFieldCases('backupBeforeUpgrade', {
-        maxAgeMinutes: integerFieldCases('backupBeforeUpgrade.maxAgeMinutes', 10_080, 1),
+        maxAge: durationFieldCases('backupBeforeUpgrade.maxAge', '1m', '168h'),
         scheduleRef: secretNameCases('backupBeforeUpgrade.scheduleRef'),
       }),
       availability: {
@@ -395,7 +392,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       })),
       ...controlPlaneExternalDatabaseCases,
       unsupportedValueCase('mariadb.extraConfig', galeraOptions, celRuleMatching('self.mariadb.extraConfig')),
-      unsupportedValueCase('ovnNetwork.electionTimerSeconds', 5, celRuleMatching('electionTimerSeconds')),
+      unsupportedValueCase('ovnNetwork.electionTimer', '5s', celRuleMatching('electionTimer')),
       ...[{ mariadb: { replicas: 2 } }, { rabbitmq: { replicas: 4 } }].map((spec) => ({
         description: `${JSON.stringify(spec)}, an even number`,
         spec: { availability: 'HA', ...spec },
@@ -434,7 +431,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
     valid: [
       {
         description: 'cluster tuning with high availability',
-        spec: { availability: 'HA', mariadb: { extraConfig: galeraOptions }, ovnNetwork: { electionTimerSeconds: 1 } },
+        spec: { availability: 'HA', mariadb: { extraConfig: galeraOptions }, ovnNetwork: { electionTimer: '1s' } },
       },
       { description: 'an existing OVNNetwork', spec: { ovnNetwork: null, neutron: { ovnRef: 'my-ovn' } } },
       {

@@ -14,6 +14,8 @@ import {
   stringFieldCases,
   unknownFieldCase,
   invalidValueCase,
+  durationFieldCases,
+  sizeFieldCases,
 } from './field-cases.ts';
 import { policyOverridesCases } from './policy.ts';
 import { extraMetadataCases, nodeSelectorCases, resourceRequirementsCases, tolerationCases } from './scheduling.ts';
@@ -106,7 +108,7 @@ export function certificateOptionCases(required: object): FieldValidationCases {
       invalidValueCase(location, '', 'should be at least 1 chars long'),
     );
   const names = ['organizations', 'organizationalUnits', 'provinces', 'localities'];
-  const renewalRule = celRuleMatching('self.renewBeforeHours < self.durationHours');
+  const renewalRule = celRuleMatching('duration(self.renewBefore) <');
   return objectFieldCases(
     'tls.certificate',
     {
@@ -118,13 +120,13 @@ export function certificateOptionCases(required: object): FieldValidationCases {
           stringFieldCases(item('countries'), 2, ['', 'de'], { typical: 'DE', boundary: 'DE' }),
         ),
       }),
-      durationHours: { ...integerFieldCases(locate('.durationHours'), 87_600, 1), typical: 720 },
-      renewBeforeHours: { ...integerFieldCases(locate('.renewBeforeHours'), 87_599, 1), typical: 240 },
+      duration: { ...durationFieldCases(locate('.duration'), '1h', '87600h', '1h'), typical: '720h' },
+      renewBefore: { ...durationFieldCases(locate('.renewBefore'), '1h', '87599h', '1h'), typical: '240h' },
       keyType: enumFieldCases(locate('.keyType'), ['ECDSA-P256', 'ECDSA-P384', 'RSA-2048', 'RSA-3072', 'RSA-4096']),
     },
     [
-      invalidValueCase(locate(''), { renewBeforeHours: 2160 }, renewalRule),
-      invalidValueCase(locate(''), { durationHours: 10, renewBeforeHours: 10 }, renewalRule),
+      invalidValueCase(locate(''), { renewBefore: '2160h' }, renewalRule),
+      invalidValueCase(locate(''), { duration: '10h', renewBefore: '10h' }, renewalRule),
     ],
   );
 }
@@ -383,7 +385,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
       boundary: false,
     },
     schedule: cronScheduleCases('housekeeping.schedule'),
-    retentionDays: integerFieldCases('housekeeping.retentionDays', 3650, 1),
+    retention: durationFieldCases('housekeeping.retention', '24h', '87600h', '24h'),
   }),
   nodeRollout: nodeRolloutCases,
   nodePriorityClassName: nodePriorityClassCases,
@@ -451,7 +453,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
   consoleEndpoint: endpointUrlCases('consoleEndpoint'),
   availability: enumFieldCases('availability', ['Single', 'HA']),
   securityProfile: enumFieldCases('securityProfile', ['Hardened', 'Legacy']),
-  scratchSizeGiB: integerFieldCases('scratchSizeGiB', 65_536, 1),
+  scratchSize: sizeFieldCases('scratchSize', '1Gi', '65536Gi'),
   leastPrivilege: {
     invalid: [invalidValueCase('leastPrivilege', 'yes', 'must be of type boolean: "string"')],
     typical: true,

@@ -6,6 +6,7 @@ import {
   objectFieldCases,
   stringFieldCases,
   withValidValues,
+  sizeFieldCases,
 } from './field-cases.ts';
 
 /** Locates `field` in the object at `path`, which also needs the fields in `required`. */
@@ -75,12 +76,12 @@ function externalOr(name: string, other: FieldValidationCases, rule: string): Fi
   return { ...cases, typical: { [name]: other.typical }, boundary: { external: externalCases.boundary } };
 }
 
-const queueSizeCases = integerFieldCases('notifications.maxQueueSizeMiB', 10_240, 1);
+const queueSizeCases = sizeFieldCases('notifications.maxQueueSize', '1Mi', '10240Mi');
 
 export const notificationCases = externalOr('rabbitmqRef', nameCases('notifications.rabbitmqRef', 32), 'rabbitmqRef');
 
 export const cloudNotificationCases = withValidValues(
-  externalOr('maxQueueSizeMiB', queueSizeCases, 'maxQueueSizeMiB'),
+  externalOr('maxQueueSize', queueSizeCases, 'maxQueueSize'),
   'notifications',
   {},
 );
@@ -89,7 +90,7 @@ export const brokerNotificationCases = objectFieldCases(
   'notifications',
   {
     exchanges: stringListCases(inObject('notifications', 'exchanges', {}), 24, 32, ['', '.*', 'Nova']),
-    maxQueueSizeMiB: queueSizeCases,
+    maxQueueSize: queueSizeCases,
   },
   [missing('notifications', 'exchanges'), invalidValueCase('notifications.exchanges', [], 'at least 1 items')],
 );

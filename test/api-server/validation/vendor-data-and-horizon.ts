@@ -2,11 +2,11 @@
 import { testBranding } from '../../support/branding.ts';
 import {
   celRuleMatching,
-  integerFieldCases,
   invalidValueCase,
   objectFieldCases,
   stringFieldCases,
   type FieldValidationCases,
+  durationFieldCases,
 } from './field-cases.ts';
 import { itemOf, listCases, notABoolean } from './node-groups.ts';
 
@@ -49,7 +49,7 @@ export const horizonSettingCases: Readonly<Record<string, FieldValidationCases>>
     helpURL: brandingCases('helpURL', 255, invalidLinks),
     supportURL: brandingCases('supportURL', 255, invalidLinks),
   }),
-  sessionTimeoutMinutes: integerFieldCases('sessionTimeoutMinutes', 1440, 1),
+  sessionTimeout: durationFieldCases('sessionTimeout', '1m', '24h'),
   signInDomains: {
     invalid: [
       ...listCases('signInDomains', 32, String),

@@ -71,7 +71,7 @@ it('keeps all data and repeats no migration', async () => {
     ...openServerPolicies.map(({ metadata }) => metadata.name),
   ]);
   // The status still comes from the old version. A new generation is Ready only after this version has reconciled it.
-  const patch = JSON.stringify({ spec: { housekeeping: { retentionDays: 31 } } });
+  const patch = JSON.stringify({ spec: { housekeeping: { retention: '744h' } } });
   await kubectl(['patch', '-n', namespace, 'openstackcontrolplane', controlPlaneName, '--type=merge', '-p', patch]);
   await waitForStableReady(300);
   // The plan renders the objects with the code of this checkout.

@@ -20,7 +20,7 @@ export const cloudSpec = {
     extraConfig: [{ key: 'consumer_timeout', value: '3600000' }],
   },
   memcached: small,
-  ovnNetwork: { northboundDBReplicas: 1, southboundDBReplicas: 1, northdReplicas: 1, inactivityProbeSeconds: 30 },
+  ovnNetwork: { northboundDBReplicas: 1, southboundDBReplicas: 1, northdReplicas: 1, inactivityProbe: '30s' },
   keystone: { replicas: 1, resources: { requests: { cpu: '100m', memory: '384Mi' } } },
   glance: { ...small, rbd: {} },
   placement: small,

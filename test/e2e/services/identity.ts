@@ -26,8 +26,8 @@ const ldapSpec = (mapping: readonly object[] = [physics]) =>
     { domain: 'corp', urls: [directory.ldapsUrl], mapping },
     { domain: 'lab', urls: [otherDirectory.startTlsUrl], mapping: [{ group: 'visitors', project: 'tours' }] },
   ].map((entry) => {
-    const secret = { name: `ldap-${entry.domain}` };
-    return { ...entry, ...directory.layout, bindPasswordSecretRef: secret, caSecretRef: secret };
+    const secret = `ldap-${entry.domain}`;
+    return { ...entry, ...directory.layout, secretName: secret, caSecretName: secret };
   });
 
 function storeSecret(name: string, stringData: Readonly<Record<string, string>>): Promise<string> {
@@ -100,8 +100,8 @@ describe('external identity sources', () => {
     const oidc = {
       issuer: provider.issuer,
       clientID: 'keystone',
-      clientSecretRef: { name: 'oidc' },
-      caSecretRef: { name: 'oidc' },
+      secretName: 'oidc',
+      caSecretName: 'oidc',
       mapping: [{ value: 'physics', project: 'research' }],
     };
     await patchKeystone({ ldap: ldapSpec(), oidc });

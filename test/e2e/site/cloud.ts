@@ -52,7 +52,7 @@ async function prepareSite(): Promise<object> {
     nova: { virtType: 'qemu', rbd: {}, vendorData },
     horizon: {
       branding: testBranding,
-      sessionTimeoutMinutes: 30,
+      sessionTimeout: '30m',
       signInDomains: ['Default', 'staff'],
       launchDefaults: { createVolume: false },
     },

@@ -16,7 +16,7 @@ const applySecret = (name: string, stringData: Readonly<Record<string, string>>)
 
 function applyControlPlane(): Promise<string> {
   const { host, port, admin } = mysql;
-  const external = { host, port, user: admin.user, passwordSecretName: 'database', caSecretName: 'database' };
+  const external = { host, port, user: admin.user, secretName: 'database', caSecretName: 'database' };
   return applyObject({
     apiVersion: 'openstack.k8s.io/v1alpha1',
     kind: 'OpenStackControlPlane',
@@ -52,7 +52,7 @@ describe('A control plane on MySQL 8.4', () => {
   it('names the field of a wrong password, and creates no database', async () => {
     await applySecret('database', { password: 'wrong', 'ca.crt': mysql.ca });
     await applyControlPlane();
-    await waitForMessage('openstackcontrolplane', 'cloud', 'external.passwordSecretName');
+    await waitForMessage('openstackcontrolplane', 'cloud', 'external.secretName');
     expect(await mysql.query("SHOW DATABASES LIKE 'cloud%'")).toEqual([]);
   });
 

@@ -62,7 +62,7 @@ export async function prepareServiceSettings(): Promise<object> {
   return {
     memcached: { replicas: 2 },
     httpProxy: { url: `http://proxy.${namespace}.svc:3128`, noProxy: [nodeAddress], secretName: 'proxy' },
-    notifications: { maxQueueSizeMiB: 1 },
+    notifications: { maxQueueSize: '1Mi' },
   };
 }
 

@@ -227,7 +227,7 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
     },
     {
       version: 2,
-      startDeadlineMinutes: ({ startDeadlineMinutes }) => startDeadlineMinutes,
+      startDeadline: ({ startDeadline }) => startDeadline,
       migrate: (scope) =>
         migrateOutcome(scope) ?? (readLegacyStatus(scope) && getLiveJob(scope, backupJob.id) && { stage: 1 }),
       checks: {

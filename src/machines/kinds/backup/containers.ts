@@ -11,6 +11,7 @@ import { componentName, getControlPlane, getMariaDB, getStorage } from './cloud.
 import type { CommonSpec } from '../../openstack/backup/spec.ts';
 import { serviceAddress } from '../../openstack/pods/server-addresses.ts';
 import { httpProxyCredentials, httpProxyOf } from '../../resources/network/http-proxy.ts';
+import { durationToSeconds } from '../../../kube/time.ts';
 
 type Scope = RenderContext<CommonSpec>;
 
@@ -37,7 +38,7 @@ export function publicKeySecret<Spec extends { readonly publicKeySecretName: str
 }
 
 /**
- * Declares a Job whose deadline is `spec.timeoutMinutes` instead of the operator's default. Its ten attempts take at
+ * Declares a Job whose deadline is `spec.timeout` instead of the operator's default. Its ten attempts take at
  * least 40 minutes.
  */
 export function jobWithTimeout<Spec extends CommonSpec>(
@@ -45,7 +46,10 @@ export function jobWithTimeout<Spec extends CommonSpec>(
 ): ManagedResource<Spec> {
   const job = jobResource({ ...options, maxAttempts: 10 });
   const observe = (scope: RenderContext<Spec>) =>
-    job.observe({ ...scope, settings: { ...scope.settings, jobDeadlineSeconds: scope.cr.spec.timeoutMinutes * 60 } });
+    job.observe({
+      ...scope,
+      settings: { ...scope.settings, jobDeadlineSeconds: durationToSeconds(scope.cr.spec.timeout) },
+    });
   return { ...job, observe };
 }
 

@@ -203,9 +203,9 @@ function undoBackup({ type }: KindDefinition): ManagedResource<Spec> {
   const next = (scope: Scope): TaskProgress => {
     const backup = getBackup(scope, name(scope));
     if (backup === undefined) {
-      const { controlPlaneRef, startDeadlineMinutes, timeoutMinutes, resources } = scope.cr.spec;
+      const { controlPlaneRef, startDeadline, timeout, resources } = scope.cr.spec;
       const [storage, publicKeySecretName] = [getStorage(scope), publicKeySecret.name(scope)];
-      const spec = { controlPlaneRef, storage, publicKeySecretName, startDeadlineMinutes, timeoutMinutes, resources };
+      const spec = { controlPlaneRef, storage, publicKeySecretName, startDeadline, timeout, resources };
       const object = buildManagedObject(scope, { id: 'undo', type, retain: false, name }, 'undo');
       return { verb: 'create', type, object: { ...object, spec } };
     }

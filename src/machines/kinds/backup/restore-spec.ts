@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { objectNameField } from '../../resources/field-validation.ts';
+import { objectNameField, secretNameField } from '../../resources/field-validation.ts';
 import { parseReleases } from '../../openstack/backup/archive.ts';
 import { commonFields } from '../../openstack/backup/spec.ts';
 
@@ -17,7 +17,7 @@ export const restoreSpec = z.strictObject({
   backupRef: objectNameField('an OpenStackBackup')
     .optional()
     .describe('Name of the OpenStackBackup to restore. Specify either this field, or backupID and storage.'),
-  privateKeySecretName: objectNameField('a Secret').describe(
+  privateKeySecretName: secretNameField().describe(
     'Name of a Secret whose key private.pem holds the RSA private key that decrypts the backup. Delete the Secret after the restore.',
   ),
   backupCurrentState: z

@@ -262,7 +262,7 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
     },
     {
       version: 2,
-      startDeadlineMinutes: ({ startDeadlineMinutes }) => startDeadlineMinutes,
+      startDeadline: ({ startDeadline }) => startDeadline,
       refusesRepetition: true,
       migrate: (scope) => migrateOutcome(scope) ?? migrateProgress(scope),
       checks: defineRestoreChecks(kinds, backup),

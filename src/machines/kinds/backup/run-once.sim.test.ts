@@ -48,7 +48,7 @@ describe('a restore runs once', () => {
     const listChanges = watchChanges(cloud);
     for (let round = 0; round < 2; round++) {
       await deleteRestore(cloud);
-      await cloud.restore('r', round === 0 ? { timeoutMinutes: 5 } : {});
+      await cloud.restore('r', round === 0 ? { timeout: '5m' } : {});
       await reach(cloud, 'Failed');
       expect(statusOf(cloud)?.cause?.reason).toBe('Duplicate');
     }
@@ -106,7 +106,7 @@ describe('a restore runs once', () => {
   });
 
   it('fails at its start deadline, and does not start when its key appears later', async () => {
-    const cloud = await startRestore(undefined, { privateKeySecretName: 'late', startDeadlineMinutes: 5 });
+    const cloud = await startRestore(undefined, { privateKeySecretName: 'late', startDeadline: '5m' });
     await cloud.clock.advance(4 * minute);
     expect(statusOf(cloud)?.state).toBe('Pending');
     await reach(cloud, 'Failed');
@@ -122,7 +122,7 @@ describe('a restore runs once', () => {
   });
 
   it('ignores the deadline after its start, fails after ten imports, and lets another restore take over', async () => {
-    const cloud = await startRestore(undefined, { startDeadlineMinutes: 2, backupCurrentState: false });
+    const cloud = await startRestore(undefined, { startDeadline: '2m', backupCurrentState: false });
     const repair = cloud.override('import', { exitCode: 1 });
     await cloud.clock.advance(35 * minute);
     await reach(cloud, 'Failed');
@@ -185,7 +185,7 @@ describe('an upgrade from the operator version 0.1.0', () => {
   });
 
   it('ends a refused restore', async () => {
-    const cloud = await startRestore('2026.1', { startDeadlineMinutes: 1000 });
+    const cloud = await startRestore('2026.1', { startDeadline: '1000m' });
     await reach(cloud, 'Failed');
     await upgradeOperator(cloud, 'Checked', {});
     await reach(cloud, 'Failed');

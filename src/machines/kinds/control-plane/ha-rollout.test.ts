@@ -26,7 +26,7 @@ it('switches the components of a running control plane to HA in order, and stops
     availability: 'HA',
     mariadb: { extraConfig: [{ key: 'gcache.size', value: '1G' }] },
     rabbitmq: { replicas: 3 },
-    ovnNetwork: { electionTimerSeconds: 8 },
+    ovnNetwork: { electionTimer: '8s' },
   });
   await cluster.clock.advance(600_000);
   expect(restartedComponents()).toEqual(['mariadb']);

@@ -109,7 +109,7 @@ export const haRolloutOrder = (services: readonly OpenStackServiceKind[]): HaRol
       southboundDBReplicas: configured.southboundDBReplicas ?? 3,
       northdReplicas: configured.northdReplicas ?? 2,
     }),
-    pendingOverrides: () => ({ northboundDBReplicas: 1, southboundDBReplicas: 1, electionTimerSeconds: undefined }),
+    pendingOverrides: () => ({ northboundDBReplicas: 1, southboundDBReplicas: 1, electionTimer: undefined }),
   },
   ...Object.fromEntries(services.map((service) => [service.type.kind, apiStep(service)])),
   // Memcached switches to HA last, because a service in non-HA mode would ignore the replacement Memcached Pod for five

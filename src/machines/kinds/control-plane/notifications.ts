@@ -7,11 +7,11 @@ import { celValidations } from '../../resources/field-validation.ts';
 import { maxQueueSizeField } from '../rabbitmq/notifications.ts';
 
 export const cloudNotificationsField = z
-  .strictObject({ external: externalNotificationsField, maxQueueSizeMiB: maxQueueSizeField })
+  .strictObject({ external: externalNotificationsField, maxQueueSize: maxQueueSizeField })
   .meta(
     celValidations({
-      rule: '!has(self.external) || !has(self.maxQueueSizeMiB)',
-      message: 'maxQueueSizeMiB must not be set together with external. Limit the queues on the external broker',
+      rule: '!has(self.external) || !has(self.maxQueueSize)',
+      message: 'maxQueueSize must not be set together with external. Limit the queues on the external broker',
     }),
   )
   .optional()

@@ -2,7 +2,12 @@ import * as z from 'zod';
 import type { CelValidationRule, KindDefinition } from '../../engine/kind.ts';
 import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import { annotationsField } from '../../openstack/config/spec-fields.ts';
-import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
+import {
+  celValidations,
+  objectNameField,
+  patternStringField,
+  secretNameField,
+} from '../../resources/field-validation.ts';
 import { noVncProxyPort } from '../nova/consoles.ts';
 import { nova } from '../nova/index.ts';
 
@@ -45,7 +50,7 @@ const ingress = z
     annotations: annotationsField.describe(
       'Annotations for each Ingress, such as one that removes the upload size limit.',
     ),
-    secretName: objectNameField('a Secret', 253)
+    secretName: secretNameField(253)
       .optional()
       .describe(
         'Name of a TLS Secret whose certificate covers the hostnames of all APIs. If omitted, each Ingress refers to its own Secret, named CONTROL_PLANE-API-tls (such as cloud-keystone-tls), which you or cert-manager must create.',

@@ -9,7 +9,7 @@ import type { MessagingSpec } from '../../openstack/service/messaging.ts';
 import { defaultRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import { deletionPolicyField, releaseField } from '../../openstack/config/spec-fields.ts';
-import { celValidations, objectNameField } from '../../resources/field-validation.ts';
+import { celValidations, objectNameField, durationField } from '../../resources/field-validation.ts';
 import { networkPolicyField } from '../../resources/network/network-policy.ts';
 import { keystone } from '../keystone/index.ts';
 import { haReplicasOf } from './ha-rollout.ts';
@@ -74,12 +74,10 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
   imagePins: imagePinsField,
   backupBeforeUpgrade: z
     .strictObject({
-      maxAgeMinutes: z
-        .int()
-        .min(1)
-        .max(10_080)
-        .default(60)
-        .describe('Maximum age of the latest backup when the upgrade starts, in minutes. Defaults to 60.'),
+      maxAge: durationField(
+        { min: '1m', max: '168h' },
+        'Maximum age of the latest backup when the upgrade starts. Defaults to 1h.',
+      ).default('1h'),
       scheduleRef: objectNameField('an OpenStackBackupSchedule')
         .optional()
         .describe(

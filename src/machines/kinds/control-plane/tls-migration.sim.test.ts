@@ -310,7 +310,7 @@ describe('a cert-manager issuer', () => {
     await issue(ca);
     await waitForCARollover(ca);
     await cloud.clock.advance(600_000);
-    await enableTls({ issuerRef, certificate: { durationHours: 1000 } });
+    await enableTls({ issuerRef, certificate: { duration: '1000h' } });
     await cloud.clock.advance(540_000);
     expect(api('Keystone')?.['status']).toMatchObject({ state: 'Progressing' });
     await cloud.clock.advance(120_000);

@@ -25,6 +25,7 @@ import {
 import { mariadb } from '../mariadb/index.ts';
 import { findUpgradingServer } from './infrastructure-versions.ts';
 import type { ControlPlaneSpec } from './spec.ts';
+import { durationToSeconds } from '../../../kube/time.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
 
@@ -192,8 +193,8 @@ function findInfrastructureHold(
 }
 
 function describeBackupWait(scope: Scope, target: string): Omit<UpgradeHold, 'currentRelease'> {
-  const { maxAgeMinutes, scheduleRef: name } = scope.cr.spec.backupBeforeUpgrade ?? {};
-  const wait = `The upgrade to release ${target} is waiting for a backup that is at most ${maxAgeMinutes} minutes old (spec.backupBeforeUpgrade)`;
+  const { maxAge, scheduleRef: name } = scope.cr.spec.backupBeforeUpgrade ?? {};
+  const wait = `The upgrade to release ${target} is waiting for a backup that is at most ${maxAge} old (spec.backupBeforeUpgrade)`;
   const required = { reason: 'BackupRequired', involvedObject: { kind: scope.kind, name: scope.name } };
   const advice = describeExternalBackup(scope.getCustomResource('MariaDB', managedResourceName(scope, 'mariadb')));
   if (name === undefined) return { ...required, message: `${wait}. ${advice ?? 'Create an OpenStackBackup'}` };
@@ -206,11 +207,11 @@ function describeBackupWait(scope: Scope, target: string): Omit<UpgradeHold, 'cu
 
 /** Returns true if `spec.backupBeforeUpgrade` is set and no recent backup exists. */
 function isBackupMissing(scope: Scope): boolean {
-  const { maxAgeMinutes } = scope.cr.spec.backupBeforeUpgrade ?? {};
-  if (maxAgeMinutes === undefined) return false;
+  const { maxAge } = scope.cr.spec.backupBeforeUpgrade ?? {};
+  if (maxAge === undefined) return false;
   const { type } = mariadb;
   const live = scope.lookup.get(type, { namespace: scope.namespace, name: managedResourceName(scope, 'mariadb') });
-  return !(live !== undefined && scope.now - lastBackupTime(live, scope.now) <= maxAgeMinutes * 60_000);
+  return !(live !== undefined && scope.now - lastBackupTime(live, scope.now) <= durationToSeconds(maxAge) * 1000);
 }
 
 function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: UpgradeInputs): ServiceProgress | undefined {

@@ -44,9 +44,8 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
       'backupBeforeUpgrade.scheduleRef must be omitted if mariadb.external is set, because the operator does not back up an external server. Record your own backups in the annotation openstack.k8s.io/backed-up-at of the MariaDB',
   },
   {
-    rule: `!has(self.ovnNetwork) || !has(self.ovnNetwork.electionTimerSeconds) || self.ovnNetwork.enableRaftClustering || ${isHighlyAvailable('self')}`,
-    message:
-      'availability must be HA to set ovnNetwork.electionTimerSeconds, because only clustered databases elect a leader',
+    rule: `!has(self.ovnNetwork) || !has(self.ovnNetwork.electionTimer) || self.ovnNetwork.enableRaftClustering || ${isHighlyAvailable('self')}`,
+    message: 'availability must be HA to set ovnNetwork.electionTimer, because only clustered databases elect a leader',
   },
   {
     rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'",

@@ -112,7 +112,7 @@ describe('Horizon', () => {
     const oidc = {
       issuer: 'https://sso.example.org',
       clientID: 'keystone',
-      clientSecretRef: { name: 'sso' },
+      secretName: 'sso',
       displayName: 'Example "SSO"',
       mapping: [{ value: 'developers', project: 'development' }],
     };

@@ -8,6 +8,7 @@ import { renderBranding } from './branding.ts';
 import { listEnabledPlugins } from './plugins.ts';
 import type { HorizonSpec } from './spec.ts';
 import { isHardened } from '../../resources/security-profile.ts';
+import { durationToSeconds } from '../../../kube/time.ts';
 
 type Scope = RenderContext<HorizonSpec>;
 
@@ -26,7 +27,7 @@ export function renderSettings(scope: Scope): string {
   const cinder: ResolvedDependency<{ readonly backup?: object }> | undefined =
     spec.cinderRef === undefined ? undefined : scope.dependency('volumes');
   const branding = renderBranding(spec.branding);
-  const sessionIdleSeconds = (spec.sessionTimeoutMinutes ?? 60) * 60;
+  const sessionIdleSeconds = durationToSeconds(spec.sessionTimeout ?? '1h');
   const settings = {
     OPENSTACK_KEYSTONE_URL: `${keystoneDependencyUrl(scope)}/v3`,
     OPENSTACK_ENDPOINT_TYPE: 'internalURL',

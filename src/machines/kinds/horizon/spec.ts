@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { commonServiceFields, dependencyRefField, patternStringField } from '../../openstack/config/spec-fields.ts';
 import { disabledPatchesField } from '../../openstack/patches/load.ts';
-import { celValidations } from '../../resources/field-validation.ts';
+import { celValidations, durationField } from '../../resources/field-validation.ts';
 import { brandingField } from './branding.ts';
 import { horizonPlugins, pluginRef, type PluginRef } from './plugins.ts';
 
@@ -36,14 +36,10 @@ export const horizonSpec = z.strictObject({
       'URL at which browsers open the dashboard. You must provide a proxy or load balancer that serves this URL. With an https URL, browsers send the session cookie only over HTTPS.',
     ),
   branding: brandingField,
-  sessionTimeoutMinutes: z
-    .int()
-    .min(1)
-    .max(1440)
-    .optional()
-    .describe(
-      'Time without a request after which a session ends, in minutes. A session also ends when its Keystone token expires. Defaults to 60.',
-    ),
+  sessionTimeout: durationField(
+    { min: '1m', max: '24h' },
+    'Time without a request after which a session ends. A session also ends when its Keystone token expires. Defaults to 1h.',
+  ).optional(),
   signInDomains: z
     .array(patternStringField(64, /^[^\x00-\x1f]+$/, 'a domain name must be one line of text'))
     .max(32)

@@ -5,6 +5,8 @@ import { omitUndefined } from '../../../kube/object.ts';
 import type { ExtraConfigEntry } from '../../openstack/config/oslo-config.ts';
 import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 import { patchScript } from '../../openstack/patches/load.ts';
+import { durationField } from '../../resources/field-validation.ts';
+import { durationToSeconds } from '../../../kube/time.ts';
 
 const integerField = (max: number) => z.int().min(1).max(max);
 
@@ -16,9 +18,10 @@ export const accountSecurityFields = {
         .boolean()
         .optional()
         .describe('Whether a new password needs a lowercase letter, an uppercase letter, a digit and a symbol.'),
-      maxAgeDays: integerField(3650)
-        .optional()
-        .describe('Days after which a new password expires. If omitted, passwords do not expire.'),
+      maxAge: durationField(
+        { min: '24h', max: '87600h', step: '24h' },
+        'Time after which a new password expires. If omitted, passwords do not expire.',
+      ).optional(),
       history: integerField(24).optional().describe('Number of recent passwords that a user cannot reuse.'),
       changeOnFirstUse: z
         .boolean()
@@ -32,10 +35,11 @@ export const accountSecurityFields = {
       failedAttempts: integerField(100)
         .default(5)
         .describe('Number of consecutive wrong passwords that lock an account. Defaults to 5.'),
-      durationMinutes: integerField(525_600).default(30).describe('Duration of the lock. Defaults to 30.'),
-      inactiveDays: integerField(3650)
-        .optional()
-        .describe('Days without a login after which an account is disabled. If omitted, accounts stay enabled.'),
+      duration: durationField({ min: '1m', max: '8760h' }, 'Duration of the lock. Defaults to 30m.').default('30m'),
+      maxInactivity: durationField(
+        { min: '24h', max: '87600h', step: '24h' },
+        'Time without a login after which an account is disabled. If omitted, accounts stay enabled.',
+      ).optional(),
     })
     .optional()
     .describe('Rules that lock the accounts of local users. The admin user and the service users are exempt.'),
@@ -79,12 +83,12 @@ export function accountSecuritySections({
 }: AccountSecuritySpec): IniSections {
   const policy = omitUndefined({
     ...(passwordPolicy && passwordRule(passwordPolicy)),
-    password_expires_days: passwordPolicy?.maxAgeDays,
+    password_expires_days: toDays(passwordPolicy?.maxAge),
     unique_last_password_count: passwordPolicy?.history,
     change_password_upon_first_use: passwordPolicy?.changeOnFirstUse,
     lockout_failure_attempts: lockoutPolicy?.failedAttempts,
-    lockout_duration: lockoutPolicy && lockoutPolicy.durationMinutes * 60,
-    disable_user_account_days_inactive: lockoutPolicy?.inactiveDays,
+    lockout_duration: lockoutPolicy && durationToSeconds(lockoutPolicy.duration),
+    disable_user_account_days_inactive: toDays(lockoutPolicy?.maxInactivity),
   });
   return {
     ...(Object.keys(policy).length > 0 && { security_compliance: policy }),
@@ -104,4 +108,8 @@ function passwordRule({
     password_regex: `^${lookaheads}.{${minLength}}`,
     password_regex_description: `Use at least ${minLength} characters${characters}`,
   };
+}
+
+function toDays(duration: string | undefined): number | undefined {
+  return duration === undefined ? undefined : durationToSeconds(duration) / 86_400;
 }

@@ -1,16 +1,7 @@
 /** The fields that `spec.ldap` and `spec.oidc` share. */
 
 import * as z from 'zod';
-import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
-
-/**
- * The schema of a reference to a user-provided Secret. A spec can choose the Secret but not the data key, such as
- * `bindPassword`. The operator's own Secrets use other data keys, so a spec cannot send one of their passwords to an
- * external server.
- */
-export const secretRefField = z.strictObject({
-  name: objectNameField('a Secret in this namespace').describe('Name of the Secret.'),
-});
+import { celValidations, patternStringField } from '../../resources/field-validation.ts';
 
 /** Returns the schema of a name or a value that has no line breaks and no surrounding whitespace. */
 export function singleLineField(name: string, maxLength: number) {

@@ -116,7 +116,7 @@ describe('LDAP and OpenID Connect', () => {
       '\r\n',
     );
     await setSecret({ 'ca.crt': bundle });
-    const ca = { caSecretRef: { name: 'identity' } };
+    const ca = { caSecretName: 'identity' };
     await deploy({ ldap: [{ ...testDirectory, ...ca }], oidc: { ...testProvider, ...ca } });
     await setSecret({ 'ca.crt': bundle.slice(0, -20) });
     await waitForReason('Ready', 'SecretInvalid');
@@ -125,7 +125,7 @@ describe('LDAP and OpenID Connect', () => {
 
   it('check the options of an anonymous domain before they reach its file', async () => {
     const { apply, overridePods, waitForReason, readFile } = await startFixture();
-    const { bindDN: _, bindPasswordSecretRef: __, ...anonymous } = testDirectory;
+    const { bindDN: _, secretName: __, ...anonymous } = testDirectory;
     const repair = overridePods('config-check', { exitCode: 1 });
     await apply({ ldap: [{ ...anonymous, options: [{ key: 'page_size', value: '7' }] }] });
     await waitForReason('Ready', 'JobFailed');
@@ -177,9 +177,9 @@ describe('LDAP and OpenID Connect', () => {
   it('name the field of a missing Secret, and leave the API unchanged', async () => {
     const { apply, waitForReason, condition, deployment } = await startFixture();
     const generation = deployment('api')?.metadata.generation;
-    await apply({ ldap: [testDirectory, { ...lab, caSecretRef: { name: 'missing' } }] });
+    await apply({ ldap: [testDirectory, { ...lab, caSecretName: 'missing' }] });
     await waitForReason('Ready', 'SecretNotFound');
-    expect(condition('Ready')?.message).toContain('spec.ldap[1].caSecretRef');
+    expect(condition('Ready')?.message).toContain('spec.ldap[1].caSecretName');
     expect(deployment('api')?.metadata.generation).toBe(generation);
   });
 

@@ -24,7 +24,7 @@ import {
 import { withKeystoneClient } from '../../openstack/service/keystone-client-script.ts';
 import { cacheConfigSection } from '../../openstack/config/oslo-config.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../openstack/service/service-container.ts';
-import { objectNameField, patternStringField } from '../../resources/field-validation.ts';
+import { patternStringField, secretNameField } from '../../resources/field-validation.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerMount, ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { generatedSecret, passwordGenerator, secretDigest, userSecret } from '../../resources/data/secret.ts';
@@ -86,7 +86,7 @@ const fields = {
   )
     .default('RegionOne')
     .describe('OpenStack region in which the service endpoints are registered. Immutable. Defaults to RegionOne.'),
-  adminPasswordSecretName: objectNameField('a Secret in this namespace')
+  adminPasswordSecretName: secretNameField()
     .optional()
     .describe(
       'Name of a Secret that contains the password of the OpenStack admin user in the key `password`. If omitted, the operator generates a password.',

@@ -1,8 +1,8 @@
 /** The field `spec.ldap` of Keystone. */
 
 import * as z from 'zod';
-import { celValidations, patternStringField } from '../../resources/field-validation.ts';
-import { domainNameField, grantFields, secretRefField, singleLineField } from './external-identity-spec.ts';
+import { celValidations, patternStringField, secretNameField } from '../../resources/field-validation.ts';
+import { domainNameField, grantFields, singleLineField } from './external-identity-spec.ts';
 
 const distinguishedNameField = (name: string) =>
   patternStringField(
@@ -68,17 +68,17 @@ const ldapDomain = z
       .min(1)
       .max(4)
       .describe('URLs of the directory servers, in order of preference.'),
-    caSecretRef: secretRefField
+    caSecretName: secretNameField()
       .optional()
       .describe(
-        "Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.",
+        "Name of a Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.",
       ),
     bindDN: singleLineField('bindDN', 255)
       .optional()
       .describe('Account with which Keystone searches the directory. If omitted, Keystone binds anonymously.'),
-    bindPasswordSecretRef: secretRefField
+    secretName: secretNameField()
       .optional()
-      .describe('Secret that contains the password of the bindDN account in the key `bindPassword`.'),
+      .describe('Name of a Secret that contains the password of the bindDN account in the key `bindPassword`.'),
     users: z
       .strictObject({
         ...searchFields('inetOrgPerson', 'uid'),
@@ -131,16 +131,16 @@ const ldapDomain = z
   .meta(
     celValidations(
       {
-        rule: 'has(self.bindDN) == has(self.bindPasswordSecretRef)',
-        message: 'bindDN and bindPasswordSecretRef must be set together. Omit both for an anonymous bind',
+        rule: 'has(self.bindDN) == has(self.secretName)',
+        message: 'bindDN and secretName must be set together. Omit both for an anonymous bind',
       },
       {
         rule: "self.urls.all(u, u.matches('^ldaps:')) || self.urls.all(u, u.matches('^ldap:'))",
         message: 'urls must all use the same scheme, either ldaps or ldap',
       },
       {
-        rule: "has(self.caSecretRef) || self.urls.all(u, u.matches('^ldap:'))",
-        message: 'caSecretRef must be set for ldaps URLs, because Keystone has no default CA for LDAP',
+        rule: "has(self.caSecretName) || self.urls.all(u, u.matches('^ldap:'))",
+        message: 'caSecretName must be set for ldaps URLs, because Keystone has no default CA for LDAP',
       },
     ),
   );

@@ -25,35 +25,33 @@ const failoverScript = patchScript(['keystone-ldap-failover']);
 
 const listDomains = ({ ldap = [] }: LdapSpec) => ldap;
 const configFileName = ({ domain }: LdapDomain): string => `keystone.${domain}.conf`;
-const listCASecrets = (spec: LdapSpec) => [
-  ...new Set(listDomains(spec).flatMap((each) => each.caSecretRef?.name ?? [])),
-];
-const usesStartTls = ({ urls, caSecretRef }: LdapDomain): boolean =>
-  caSecretRef !== undefined && urls.every((url) => url.startsWith('ldap:'));
+const listCASecrets = (spec: LdapSpec) => [...new Set(listDomains(spec).flatMap((each) => each.caSecretName ?? []))];
+const usesStartTls = ({ urls, caSecretName }: LdapDomain): boolean =>
+  caSecretName !== undefined && urls.every((url) => url.startsWith('ldap:'));
 
 /** Returns undefined for an anonymous bind. */
-function bindPasswordRef({ bindPasswordSecretRef: ref }: LdapDomain, encoding: SecretValueRef['encoding']) {
-  return ref && ({ secret: ref.name, key: 'bindPassword', providedBy: 'user', encoding } as const);
+function bindPasswordRef({ secretName: secret }: LdapDomain, encoding: SecretValueRef['encoding']) {
+  return secret === undefined ? undefined : ({ secret, key: 'bindPassword', providedBy: 'user', encoding } as const);
 }
 
 /** Declares one user-provided Secret for each LDAP domain. `field` is the field of the domain that names the Secret. */
 function secretPerDomain(
   id: string,
-  field: 'bindPasswordSecretRef' | 'caSecretRef',
+  field: 'secretName' | 'caSecretName',
   key: 'bindPassword' | 'ca.crt',
 ): ManagedResource<LdapSpec> {
   return {
     ...userSecret<LdapSpec>({ id, name: () => undefined, key, field: 'ldap' }),
     instances: ({ cr }) =>
       listDomains(cr.spec).map((domain, index) =>
-        userSecret({ id: `${id}-${index}`, name: () => domain[field]?.name, key, field: `ldap[${index}].${field}` }),
+        userSecret({ id: `${id}-${index}`, name: () => domain[field], key, field: `ldap[${index}].${field}` }),
       ),
   };
 }
 
 export const ldapSecrets = [
-  secretPerDomain('ldap-password', 'bindPasswordSecretRef', 'bindPassword'),
-  secretPerDomain('ldap-ca', 'caSecretRef', 'ca.crt'),
+  secretPerDomain('ldap-password', 'secretName', 'bindPassword'),
+  secretPerDomain('ldap-ca', 'caSecretName', 'ca.crt'),
 ];
 
 /** Returns the sections of `keystone.conf` that make Keystone load one configuration file per LDAP domain. */
@@ -85,7 +83,7 @@ export function ldapMountedFiles(spec: LdapSpec): Record<string, string> {
 }
 
 function renderDomainConfig(domain: LdapDomain) {
-  const { urls, bindDN = '', caSecretRef, users, groups, options = [] } = domain;
+  const { urls, bindDN = '', caSecretName, users, groups, options = [] } = domain;
   const password = bindPasswordRef(domain, 'ini');
   const searchOptions = (prefix: string, search: typeof users | typeof groups) => ({
     [`${prefix}_tree_dn`]: search.baseDN,
@@ -99,7 +97,7 @@ function renderDomainConfig(domain: LdapDomain) {
     ldap: {
       url: urls.join(','),
       use_tls: usesStartTls(domain),
-      ...(caSecretRef && { tls_cacertfile: caFile.path }),
+      ...(caSecretName && { tls_cacertfile: caFile.path }),
       ...(password && { user: bindDN, password: [password] }),
       query_scope: 'sub',
       // Enable paging, because Active Directory otherwise returns at most 1,000 entries. Do not follow its referrals,
@@ -151,21 +149,19 @@ export const ldapCheck: IdentityCheck<LdapSpec> = {
   availableMessage: 'The LDAP directories respond, and their mappings are applied',
   sources: (spec) =>
     listDomains(spec).map((domain) => {
-      const { caSecretRef, bindPasswordSecretRef: _, ...settings } = domain;
-      const tls = { caFile: caSecretRef && caFile.path, startTLS: usesStartTls(domain) };
+      const { caSecretName, secretName: _, ...settings } = domain;
+      const tls = { caFile: caSecretName && caFile.path, startTLS: usesStartTls(domain) };
       return jsonWithSecret({ ...settings, ...tls }, bindPasswordRef(domain, 'json'));
     }),
   caFile: { ...caFile, render: caFiles },
   describeProblem: (spec, cause, index) => {
-    const { domain, urls = [], bindDN = 'an anonymous client', bindPasswordSecretRef } = listDomains(spec)[index] ?? {};
+    const { domain, urls = [], bindDN = 'an anonymous client', secretName } = listDomains(spec)[index] ?? {};
     const field = `spec.ldap[${index}]`;
-    const passwordSource = bindPasswordSecretRef
-      ? `Secret/${bindPasswordSecretRef.name}`
-      : `${field}.bindPasswordSecretRef`;
+    const passwordSource = secretName ? `Secret/${secretName}` : `${field}.secretName`;
     return {
       unreachable: {
         reason: 'LDAPUnreachable',
-        message: `Users of the domain ${domain} cannot sign in, because Keystone cannot connect to ${urls.join(' or ')}. Check the directory, ${field}.urls and ${field}.caSecretRef`,
+        message: `Users of the domain ${domain} cannot sign in, because Keystone cannot connect to ${urls.join(' or ')}. Check the directory, ${field}.urls and ${field}.caSecretName`,
       },
       rejected: {
         reason: 'LDAPBindRejected',

@@ -92,7 +92,7 @@ describe('the object store', () => {
     const repairJob = overridePods('object-store', { exitCode: 1 });
     const repairCheck = overridePods('object-store-check', { crash: true, neverReady: true, exitCode: 20 });
     await apply({ objectStore });
-    await expectProblem('SecretNotFound', 'spec.objectStore.passwordSecretName');
+    await expectProblem('SecretNotFound', 'spec.objectStore.secretName');
     await createSecret();
     await expectProblem('ObjectStoreRegistrationFailed', 'keystone-object-store');
     repairJob();

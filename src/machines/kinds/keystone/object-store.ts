@@ -32,7 +32,7 @@ function endpointsOf({ publicURL, internalURL = publicURL, accountInURL }: Objec
   return { url: internalURL + path, public: publicURL + path };
 }
 
-const passwordRef = ({ passwordSecretName }: ObjectStoreSpec) => ({ secret: passwordSecretName, key: 'password' });
+const passwordRef = ({ secretName }: ObjectStoreSpec) => ({ secret: secretName, key: 'password' });
 
 /** Returns true if the Job must register RGW, or must remove an earlier registration. */
 const isJobNeeded = ({ cr, checkpoint }: Scope): boolean =>
@@ -57,9 +57,9 @@ export function objectStoreFiles(scope: Scope): FileTemplates {
 
 const passwordSecret = userSecret<Spec>({
   id: `${id}-password`,
-  name: ({ objectStore }) => objectStore?.passwordSecretName,
+  name: ({ objectStore }) => objectStore?.secretName,
   key: 'password',
-  field: 'objectStore.passwordSecretName',
+  field: 'objectStore.secretName',
 });
 
 const job = jobResource<Spec>({
@@ -159,7 +159,7 @@ export const objectStoreCheck: IdentityCheck<Spec> = {
     if (cause === 'rejected')
       return {
         reason: 'ObjectStoreTokenRejected',
-        message: `${server} rejects a valid Keystone token. Configure RGW with the output of 'kubectl openstack rgw-config', including the password in Secret/${objectStore?.passwordSecretName} (spec.objectStore.passwordSecretName)`,
+        message: `${server} rejects a valid Keystone token. Configure RGW with the output of 'kubectl openstack rgw-config', including the password in Secret/${objectStore?.secretName} (spec.objectStore.secretName)`,
       };
     if (cause !== 'misconfigured') return undefined;
     return {

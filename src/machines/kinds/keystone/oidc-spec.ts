@@ -1,8 +1,8 @@
 /** The field `spec.oidc` of Keystone, and the identifiers that clients such as Horizon need. */
 
 import * as z from 'zod';
-import { patternStringField } from '../../resources/field-validation.ts';
-import { domainNameField, grantFields, secretRefField, singleLineField } from './external-identity-spec.ts';
+import { patternStringField, secretNameField } from '../../resources/field-validation.ts';
+import { domainNameField, grantFields, singleLineField } from './external-identity-spec.ts';
 
 /** The ID of the identity provider in Keystone. */
 export const oidcIdentityProviderId = 'oidc';
@@ -37,10 +37,14 @@ export const oidcField = z
       /^[A-Za-z0-9][A-Za-z0-9._:@/-]*$/,
       'clientID must start with a letter or digit and contain only letters, digits and the characters . _ : @ / -',
     ).describe('ID of the client that is registered for Keystone at the provider.'),
-    clientSecretRef: secretRefField.describe('Secret that contains the client secret in the key `clientSecret`.'),
-    caSecretRef: secretRefField
+    secretName: secretNameField().describe(
+      'Name of a Secret that contains the client secret in the key `clientSecret`.',
+    ),
+    caSecretName: secretNameField()
       .optional()
-      .describe("Secret that contains the provider's CA in the key `ca.crt`. Defaults to the CAs of the image."),
+      .describe(
+        "Name of a Secret that contains the provider's CA in the key `ca.crt`. Defaults to the CAs of the image.",
+      ),
     displayName: singleLineField('displayName', 64)
       .optional()
       .describe('Name of the provider on the sign-in page of Horizon.'),

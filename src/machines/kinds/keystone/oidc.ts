@@ -74,15 +74,15 @@ export const oidcRules: readonly CelValidationRule[] = [
 export const oidcSecrets = [
   userSecret<Spec>({
     id: 'oidc-client-secret',
-    name: ({ oidc }) => oidc?.clientSecretRef.name,
+    name: ({ oidc }) => oidc?.secretName,
     key: 'clientSecret',
-    field: 'oidc.clientSecretRef',
+    field: 'oidc.secretName',
   }),
   userSecret<Spec>({
     id: 'oidc-ca',
-    name: ({ oidc }) => oidc?.caSecretRef?.name,
+    name: ({ oidc }) => oidc?.caSecretName,
     key: 'ca.crt',
-    field: 'oidc.caSecretRef',
+    field: 'oidc.caSecretName',
   }),
   // This key encrypts the cookies of a sign-in in progress, so that any replica can complete it.
   generatedSecret<Spec>({
@@ -93,7 +93,7 @@ export const oidcSecrets = [
 ];
 
 function clientSecretRef(oidc: OidcSpec, encoding: SecretValueRef['encoding']): SecretValueRef {
-  return { secret: oidc.clientSecretRef.name, key: 'clientSecret', providedBy: 'user', encoding };
+  return { secret: oidc.secretName, key: 'clientSecret', providedBy: 'user', encoding };
 }
 
 const discoveryUrl = ({ issuer }: OidcSpec): string => `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
@@ -128,7 +128,7 @@ export function oidcFiles(scope: RenderContext<Spec>): FileTemplates {
 }
 
 function caFiles({ oidc }: Spec): FileTemplates {
-  const secret = oidc?.caSecretRef?.name;
+  const secret = oidc?.caSecretName;
   return secret === undefined
     ? {}
     : { [caFile.key]: [{ secret, key: 'ca.crt', providedBy: 'user', encoding: 'certificates' }] };
@@ -137,12 +137,12 @@ function caFiles({ oidc }: Spec): FileTemplates {
 /** Maps the mount path of each file from `oidcFiles` to its key in the `-config` Secret. */
 export function oidcMountedFiles({ oidc }: Spec): Record<string, string> {
   const files =
-    oidc === undefined ? [] : [proxyConfigFile, callbackPageFile, relayFile, ...(oidc.caSecretRef ? [caFile] : [])];
+    oidc === undefined ? [] : [proxyConfigFile, callbackPageFile, relayFile, ...(oidc.caSecretName ? [caFile] : [])];
   return Object.fromEntries(files.map(({ path, key }) => [path, key]));
 }
 
 function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTemplate {
-  const { clientID, scopes, caSecretRef } = oidc;
+  const { clientID, scopes, caSecretName } = oidc;
   const modules = 'mpm_event unixd authn_core authz_core authz_user env headers proxy proxy_uwsgi auth_openidc';
   const secret = clientSecretRef(oidc, 'apache');
   const cookieKey = {
@@ -175,7 +175,7 @@ function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTe
     'OIDCCacheType file',
     'OIDCCacheDir /tmp',
     'OIDCHTTPTimeoutLong 10',
-    ...(caSecretRef ? [`OIDCCABundlePath ${caFile.path}`] : []),
+    ...(caSecretName ? [`OIDCCABundlePath ${caFile.path}`] : []),
     // Pass the claims as environment variables, because a client could forge headers. Separate the values of a claim
     // with semicolons, as Keystone expects.
     'OIDCPassClaimsAs environment',
@@ -256,9 +256,9 @@ export const oidcCheck: IdentityCheck<Spec> = {
   availableMessage: 'The OpenID Connect provider responds, and the mapping is applied',
   sources: ({ oidc }) => {
     if (oidc === undefined) return [];
-    const { issuer, clientID, domain, usernameClaim, mapping, caSecretRef } = oidc;
+    const { issuer, clientID, domain, usernameClaim, mapping, caSecretName } = oidc;
     const ids = { identityProvider: oidcIdentityProviderId, protocol: oidcProtocol };
-    const connection = { issuer, discoveryURL: discoveryUrl(oidc), clientID, caFile: caSecretRef && caFile.path };
+    const connection = { issuer, discoveryURL: discoveryUrl(oidc), clientID, caFile: caSecretName && caFile.path };
     return [jsonWithSecret({ ...ids, ...connection, domain, usernameClaim, mapping }, clientSecretRef(oidc, 'json'))];
   },
   caFile: { ...caFile, render: caFiles },
@@ -266,11 +266,11 @@ export const oidcCheck: IdentityCheck<Spec> = {
     ({
       unreachable: {
         reason: 'OIDCUnreachable',
-        message: `Federated users cannot sign in, because Keystone cannot connect to ${oidc?.issuer}. Check the provider, spec.oidc.issuer and spec.oidc.caSecretRef`,
+        message: `Federated users cannot sign in, because Keystone cannot connect to ${oidc?.issuer}. Check the provider, spec.oidc.issuer and spec.oidc.caSecretName`,
       },
       rejected: {
         reason: 'OIDCClientRejected',
-        message: `Federated users cannot sign in, because the provider rejects the client ${oidc?.clientID}. Check spec.oidc.clientID and Secret/${oidc?.clientSecretRef.name}`,
+        message: `Federated users cannot sign in, because the provider rejects the client ${oidc?.clientID}. Check spec.oidc.clientID and Secret/${oidc?.secretName}`,
       },
       misconfigured: {
         reason: 'OIDCIssuerInvalid',

@@ -1,20 +1,15 @@
-import * as z from 'zod';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { describeExternalBackup, lastBackupTime } from '../../openstack/database/backup-time.ts';
 import { Annotation } from '../../openstack/operator.ts';
+import { durationField } from '../../resources/field-validation.ts';
+import { durationToSeconds } from '../../../kube/time.ts';
 
-/**
- * The spec field for the maximum age of the last backup, in hours. After that time, the `BackedUp` condition expires.
- */
-export const backupMaxAgeHoursField = z
-  .int()
-  .min(1)
-  .max(8760)
-  .default(48)
-  .describe(
-    'Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which each OpenStackBackup sets. The operator does not create a backup in response. Defaults to 48.',
-  );
+/** The spec field for the maximum age of the last backup. After that time, the `BackedUp` condition expires. */
+export const backupMaxAgeField = durationField(
+  { min: '1h', max: '8760h' },
+  'Maximum age of the latest backup. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which each OpenStackBackup sets. The operator does not create a backup in response. Defaults to 48h.',
+).default('48h');
 
 const hourMs = 3_600_000;
 
@@ -23,7 +18,7 @@ export function backedUpCondition({
   cr,
   now,
   namespace,
-}: RenderContext<{ readonly backupMaxAgeHours: number }>): ConditionInput {
+}: RenderContext<{ readonly backupMaxAge: string }>): ConditionInput {
   const type = 'BackedUp';
   const advice =
     describeExternalBackup(cr) ??
@@ -38,9 +33,9 @@ export function backedUpCondition({
     const message = `The latest recorded backup is dated ${backupTime}, which is in the future. Correct the clock of the machine that ran the backup command. ${advice}`;
     return { type, status: 'Unknown', reason: 'BackupTimeInvalid', message };
   }
-  const expiresAt = time + cr.spec.backupMaxAgeHours * hourMs;
+  const expiresAt = time + durationToSeconds(cr.spec.backupMaxAge) * 1000;
   if (now >= expiresAt) {
-    const message = `${latest}, more than ${cr.spec.backupMaxAgeHours} hours ago. ${advice}`;
+    const message = `${latest}, more than ${cr.spec.backupMaxAge} ago. ${advice}`;
     return { type, status: 'False', reason: 'BackupExpired', message };
   }
   const requeueAt = Math.min(expiresAt, now + 24 * hourMs);

@@ -15,7 +15,7 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { Annotation } from '../../openstack/operator.ts';
 
-const external = { host: 'db.example.org', port: 3316, user: 'admin', passwordSecretName: 'db', caSecretName: 'db' };
+const external = { host: 'db.example.org', port: 3316, user: 'admin', secretName: 'db', caSecretName: 'db' };
 const [firstCA, secondCA] = [(await createTestCa()).certificate, (await createTestCa()).certificate];
 const stringData = { password: 'admin-password', 'ca.crt': firstCA };
 const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'db' }, stringData };
@@ -101,7 +101,7 @@ describe('A MariaDB with an external server', () => {
   it.each([
     { exitCode: 10, reason: 'DatabaseUnreachable', mentions: 'spec.external.host' },
     { exitCode: 11, reason: 'DatabaseTLSFailed', mentions: 'spec.external.caSecretName' },
-    { exitCode: 12, reason: 'DatabaseLoginRejected', mentions: 'spec.external.passwordSecretName' },
+    { exitCode: 12, reason: 'DatabaseLoginRejected', mentions: 'spec.external.secretName' },
     { exitCode: 14, reason: 'DatabasePermissionDenied', mentions: 'spec.external.user' },
     { exitCode: 21, reason: 'DatabaseUnsuitable', mentions: 'sql_require_primary_key' },
   ])('reports the exit code $exitCode as $reason, and starts no Job', async ({ exitCode, reason, mentions }) => {

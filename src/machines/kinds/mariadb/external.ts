@@ -67,9 +67,9 @@ export function unlessExternal<Spec extends ExternalSpec>(resource: ManagedResou
 export const externalServerSecrets: readonly ManagedResource<ExternalSpec>[] = [
   userSecret({
     id: 'external-password',
-    name: ({ external }) => external?.passwordSecretName,
+    name: ({ external }) => external?.secretName,
     key: 'password',
-    field: 'external.passwordSecretName',
+    field: 'external.secretName',
   }),
   userSecret({
     id: 'external-ca',
@@ -84,7 +84,7 @@ export function externalServerFiles({ host, port, user, ...secrets }: ExternalSe
   return {
     'admin.cnf': [
       `[client]\nprotocol = tcp\nhost = ${host}\nport = ${port}\nuser = ${user}\npassword = "`,
-      { secret: secrets.passwordSecretName, key: 'password', providedBy: 'user', encoding: 'option' },
+      { secret: secrets.secretName, key: 'password', providedBy: 'user', encoding: 'option' },
       '"\n',
     ],
     'ca.crt': [{ secret: secrets.caSecretName, key: 'ca.crt', providedBy: 'user', encoding: 'certificates' }],
@@ -109,7 +109,7 @@ export function checkCommand(name: string, owner: string): string[] {
 }
 
 /** Maps the exit codes of `external_server.sh check` to status reasons and messages. */
-export function checkFailures({ host, port, user, passwordSecretName, caSecretName }: ExternalServer) {
+export function checkFailures({ host, port, user, secretName, caSecretName }: ExternalServer) {
   const server = `database server at ${host}:${port}`;
   const failures: Record<number, CheckFailure> = {
     10: {
@@ -123,7 +123,7 @@ export function checkFailures({ host, port, user, passwordSecretName, caSecretNa
     },
     12: {
       reason: 'DatabaseLoginRejected',
-      message: `The ${server} rejects the login of ${user}. Check spec.external.user and the password in Secret/${passwordSecretName} (spec.external.passwordSecretName), and that the account may connect from the Pods`,
+      message: `The ${server} rejects the login of ${user}. Check spec.external.user and the password in Secret/${secretName} (spec.external.secretName), and that the account may connect from the Pods`,
     },
     13: {
       reason: 'DatabaseUnsuitable',

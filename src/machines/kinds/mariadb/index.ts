@@ -9,7 +9,7 @@ import { mariadbAccountFiles } from './accounts.ts';
 import { preventDowngrade } from '../../openstack/upgrade/downgrade-guard.ts';
 import { diskSpaceProbeScript } from '../../resources/pods/disk-space-probe.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
-import { backedUpCondition, backupMaxAgeHoursField } from './backup.ts';
+import { backedUpCondition, backupMaxAgeField } from './backup.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
 import { replicatedVolumes, getReplicatedDataID } from '../../resources/clustering/replicated-volumes.ts';
 import {
@@ -67,9 +67,9 @@ const spec = z.strictObject({
   external: externalServerField,
   spread: spreadField,
   extraConfig: serverOptionsField('my.cnf', mariadbOptionGroups),
-  backupMaxAgeHours: backupMaxAgeHoursField,
+  backupMaxAge: backupMaxAgeField,
   securityProfile: securityProfileField,
-  scratchSizeGiB: scratchSizeField,
+  scratchSize: scratchSizeField,
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
 });
@@ -157,7 +157,7 @@ export const mariadb = defineKind(
               target: 'root-password',
               noEffectReason: ({ external }) =>
                 external &&
-                `the password of the external server comes from your own Secret/${external.passwordSecretName} (spec.external.passwordSecretName). Change it on the server, and then edit that Secret`,
+                `the password of the external server comes from your own Secret/${external.secretName} (spec.external.secretName). Change it on the server, and then edit that Secret`,
             },
             findDependentData: (scope) => {
               // Count only PVCs that this MariaDB owns, because other PVCs do not contain its data. Those are reported

@@ -86,8 +86,8 @@ export const ovnNetworkValidationRules: readonly CelValidationRule[] = [
       'enableRaftClustering must remain true, because clustered databases cannot be converted to standalone databases. To run one member, set northboundDBReplicas and southboundDBReplicas to 1',
   },
   {
-    rule: '!has(self.electionTimerSeconds) || self.enableRaftClustering',
-    message: 'electionTimerSeconds must not be set unless enableRaftClustering is true',
+    rule: '!has(self.electionTimer) || self.enableRaftClustering',
+    message: 'electionTimer must not be set unless enableRaftClustering is true',
   },
   ...imageTagRequiredRules('ovn-nb-db-server'),
   ...storageRulesFor('dbStorage'),

@@ -7,20 +7,18 @@ import { managedResourceName, type RenderContext } from '../../engine/render-con
 import { mountBrokerSecretKey, rabbitmqAdminContainer } from '../../openstack/credentials/rabbitmq-user.ts';
 import { notificationsVhost, publisherLogin } from '../../openstack/service/notifications.ts';
 import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/data/secret.ts';
-import { patternStringField } from '../../resources/field-validation.ts';
+import { patternStringField, sizeField } from '../../resources/field-validation.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { minimalResourceRequests, type PodScheduling } from '../../resources/pods/pod-spec.ts';
+import { parseQuantity } from '../../../kube/quantity.ts';
 
-const defaultQueueSizeMiB = 64;
+const defaultQueueSize = '64Mi';
 
-export const maxQueueSizeField = z
-  .int()
-  .min(1)
-  .max(10_240)
+export const maxQueueSizeField = sizeField({ min: '1Mi', max: '10Gi' })
   .optional()
   .describe(
-    `Maximum size of the messages in each notification queue, in MiB. A full queue drops its oldest messages. Defaults to ${defaultQueueSizeMiB}.`,
+    `Maximum size of the messages in each notification queue, from 1Mi to 10Gi. A full queue drops its oldest messages. Defaults to ${defaultQueueSize}.`,
   );
 
 export const brokerNotificationsField = z
@@ -32,7 +30,7 @@ export const brokerNotificationsField = z
       .describe(
         'Exchanges to which services publish. Each one gets its own user. An exchange has the name of its service, except that Cinder uses openstack.',
       ),
-    maxQueueSizeMiB: maxQueueSizeField,
+    maxQueueSize: maxQueueSizeField,
   })
   .optional()
   .describe('If set, the broker has the virtual host `notifications`, with users for the services and for a consumer.');
@@ -95,7 +93,7 @@ function listUsers(scope: Scope) {
 }
 
 const maxQueueBytes = (spec: Spec): string =>
-  String((spec.notifications?.maxQueueSizeMiB ?? defaultQueueSizeMiB) * 2 ** 20);
+  String(Math.ceil(parseQuantity(spec.notifications?.maxQueueSize ?? defaultQueueSize) ?? 0));
 
 /** Declares the Job that configures the virtual host once `broker` runs. It runs again if a volume is replaced. */
 export function notificationsJob<S extends Spec>(

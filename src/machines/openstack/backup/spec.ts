@@ -2,7 +2,13 @@
 
 import * as z from 'zod';
 import { schedulingFields } from '../config/spec-fields.ts';
-import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
+import {
+  celValidations,
+  objectNameField,
+  patternStringField,
+  durationField,
+  secretNameField,
+} from '../../resources/field-validation.ts';
 
 /** The fields that identify an S3 bucket and its credentials. */
 export const s3Field = z.strictObject({
@@ -30,7 +36,7 @@ export const s3Field = z.strictObject({
   )
     .default('us-east-1')
     .describe('Region of the bucket. Defaults to us-east-1.'),
-  secretName: objectNameField('a Secret').describe(
+  secretName: secretNameField().describe(
     'Name of a Secret with the keys accessKeyID and secretAccessKey. If the Secret also has the key ca.crt, only that CA is trusted.',
   ),
 });
@@ -55,20 +61,14 @@ export const commonFields = {
     'Name of the OpenStackControlPlane in this namespace.',
   ),
   storage: storageField,
-  startDeadlineMinutes: z
-    .int()
-    .min(1)
-    .max(10_080)
-    .default(60)
-    .describe(
-      'Time after the creation of a backup or restore within which it must pass its checks and start, in minutes. Otherwise it fails and changes nothing. Defaults to 60.',
-    ),
-  timeoutMinutes: z
-    .int()
-    .min(1)
-    .max(2880)
-    .default(240)
-    .describe('Time after which a Job is stopped and retried, in minutes. Defaults to 240.'),
+  startDeadline: durationField(
+    { min: '1m', max: '168h' },
+    'Time after the creation of a backup or restore within which it must pass its checks and start. Otherwise it fails and changes nothing. Defaults to 1h.',
+  ).default('1h'),
+  timeout: durationField(
+    { min: '1m', max: '48h' },
+    'Time after which a Job is stopped and retried. Defaults to 4h.',
+  ).default('4h'),
   resources: schedulingFields.resources,
 };
 
@@ -84,7 +84,7 @@ export const keepField = z.int().min(1).max(200);
 /** The fields that a schedule passes to its backups. */
 export const backupFields = {
   ...commonFields,
-  publicKeySecretName: objectNameField('a Secret').describe(
+  publicKeySecretName: secretNameField().describe(
     'Name of a Secret whose key public.pem holds the RSA public key that encrypts the backup. Keep the private key outside the cluster.',
   ),
   testRestore: z

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
-import { objectNameField, patternStringField } from '../../resources/field-validation.ts';
+import { patternStringField, secretNameField } from '../../resources/field-validation.ts';
 
 /** The field `spec.ceph`, which identifies the Ceph cluster. */
 export const cephClusterField = z
@@ -50,7 +50,7 @@ export function cephUserFields(defaultUser: string) {
     )
       .default(defaultUser)
       .describe(`Name of the Ceph user, without the prefix "client.". Defaults to ${defaultUser}.`),
-    secretName: objectNameField('a Secret in this namespace')
+    secretName: secretNameField()
       .default(`ceph-${defaultUser}`)
       .describe(
         `Name of a Secret that contains the key of the Ceph user in the key \`userKey\`. Defaults to ceph-${defaultUser}.`,

@@ -3,11 +3,17 @@ import { imagePinsField } from '../pods/image-tags.ts';
 import { leastPrivilegeField } from '../credentials/least-privilege.ts';
 import { apiWorkersField } from '../service/api-workers.ts';
 import { availabilityField } from '../service/availability.ts';
-import { parseQuantity } from '../../../kube/quantity.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { supportedReleases, defaultRelease } from '../upgrade/releases.ts';
 import { apiTlsField } from '../../tls/tls-spec.ts';
-import { objectNameField, celValidations, patternStringField } from '../../resources/field-validation.ts';
+import {
+  objectNameField,
+  celValidations,
+  patternStringField,
+  quantitySchema,
+  sizeField,
+  secretNameField,
+} from '../../resources/field-validation.ts';
 import { networkPolicyField } from '../../resources/network/network-policy.ts';
 import { scratchSizeField, securityProfileField } from '../../resources/security-profile.ts';
 import { httpProxyField } from '../../resources/network/http-proxy.ts';
@@ -16,26 +22,6 @@ import { httpProxyField } from '../../resources/network/http-proxy.ts';
 
 export type { TlsSpec } from '../../tls/tls-spec.ts';
 export { objectNameField, celValidations, patternStringField, apiTlsField };
-
-/**
- * Returns the schema of a Kubernetes quantity with bounds. `boundsExpression` is a CEL expression over the parsed
- * quantity `q`.
- *
- * A CEL rule checks the format, because the error for a `pattern` would only quote the regular expression. The rule
- * parses the string only once, because Kubernetes before 1.34 overestimates the cost of parsing and can reject the CRD.
- */
-function quantitySchema(boundsExpression: string, errorMessage: string) {
-  const rule = `[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, ${boundsExpression}))`;
-  return z
-    .union([z.int().min(0), z.string().max(32).refine(isQuantity, errorMessage)])
-    .meta(celValidations({ rule, message: errorMessage }));
-}
-
-function isQuantity(text: string): boolean {
-  return (parseQuantity(text) ?? -1) >= 0;
-}
-
-const atLeastOneMebibyte = "q.compareTo(quantity('1Mi')) >= 0";
 
 const resourceAmounts = z
   .strictObject({
@@ -46,7 +32,7 @@ const resourceAmounts = z
       .optional()
       .describe('Amount of CPU in cores, such as "500m" or 2.'),
     memory: quantitySchema(
-      `${atLeastOneMebibyte} || q.compareTo(quantity('0')) == 0`,
+      "q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0",
       'memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes',
     )
       .optional()
@@ -259,10 +245,7 @@ export const deletionPolicyField = z
 
 export const storageField = z
   .strictObject({
-    size: quantitySchema(
-      atLeastOneMebibyte,
-      'size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes',
-    )
+    size: sizeField({ min: '1Mi' })
       .default('10Gi')
       .describe('Size of the volume. Can be increased but not decreased. Defaults to 10Gi.'),
     storageClassName: objectNameField('a StorageClass', 253)
@@ -326,7 +309,7 @@ export function dependencyRefField(kind: string, defaultName: string) {
 
 export const databaseCredentialsField = z
   .strictObject({
-    secretName: objectNameField('a Secret in this namespace')
+    secretName: secretNameField()
       .optional()
       .describe(
         'Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.',
@@ -360,7 +343,7 @@ export const commonServiceFields = {
   publicEndpoint: publicEndpointField,
   tls: apiTlsField,
   securityProfile: securityProfileField,
-  scratchSizeGiB: scratchSizeField,
+  scratchSize: scratchSizeField,
   networkPolicy: networkPolicyField,
   httpProxy: httpProxyField,
   leastPrivilege: leastPrivilegeField,

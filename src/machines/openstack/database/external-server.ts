@@ -6,7 +6,7 @@ import { asset } from '../../engine/asset.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
-import { objectNameField, patternStringField } from '../../resources/field-validation.ts';
+import { patternStringField, secretNameField } from '../../resources/field-validation.ts';
 
 export const mysqlPort = 3306;
 
@@ -26,10 +26,10 @@ export const externalServerField = z
       /^[A-Za-z0-9_][-A-Za-z0-9_.@]*$/,
       'user must contain only letters, digits and the characters _ - . @',
     ).describe('Name of the administrative account, which creates the databases and the users of the services.'),
-    passwordSecretName: objectNameField('a Secret in this namespace').describe(
+    secretName: secretNameField().describe(
       'Name of a Secret that contains the password of the administrative account in the key `password`.',
     ),
-    caSecretName: objectNameField('a Secret in this namespace').describe(
+    caSecretName: secretNameField().describe(
       "Name of a Secret that contains the CA certificates of the server's certificate in the key `ca.crt`. All connections use TLS.",
     ),
   })

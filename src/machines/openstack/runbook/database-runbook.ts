@@ -26,7 +26,7 @@ export const databaseRunbook: Readonly<Record<string, RunbookEntry>> = {
   DatabaseLoginRejected: {
     requiresUserAction: true,
     description:
-      'The external database server rejects the administrative account. The password is wrong or expired, or the account is locked or may not connect from the Pods. Store the current password in the Secret `external.passwordSecretName`. Running services use their own accounts and keep working.',
+      'The external database server rejects the administrative account. The password is wrong or expired, or the account is locked or may not connect from the Pods. Store the current password in the Secret `external.secretName`. Running services use their own accounts and keep working.',
     commands,
     docsPage,
   },

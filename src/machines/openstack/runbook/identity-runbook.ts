@@ -9,7 +9,7 @@ export const identityRunbook: Readonly<Record<string, RunbookEntry>> = {
   LDAPUnreachable: {
     ...ldap,
     description:
-      'Keystone cannot connect to any server of an LDAP domain. Check that the directory is running, that its certificate matches the hostname in the URL, and that `caSecretRef` holds its CA. Users of other domains can still sign in.',
+      'Keystone cannot connect to any server of an LDAP domain. Check that the directory is running, that its certificate matches the hostname in the URL, and that `caSecretName` holds its CA. Users of other domains can still sign in.',
   },
   LDAPServerUnreachable: {
     ...ldap,
@@ -31,7 +31,7 @@ export const identityRunbook: Readonly<Record<string, RunbookEntry>> = {
   OIDCUnreachable: {
     ...oidc,
     description:
-      'Keystone cannot connect to the OpenID Connect provider. Check that the provider is running, and that `oidc.caSecretRef` holds its CA if that CA is private. Local users can still sign in.',
+      'Keystone cannot connect to the OpenID Connect provider. Check that the provider is running, and that `oidc.caSecretName` holds its CA if that CA is private. Local users can still sign in.',
   },
   OIDCClientRejected: {
     ...oidc,

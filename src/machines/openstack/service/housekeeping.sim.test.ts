@@ -173,9 +173,9 @@ describe('housekeeping', () => {
     cluster.world.overridePodBehavior(isNovaPod, { exitCode: 1 });
     await patch({
       spec: {
-        housekeeping: { schedule, retentionDays: 90 },
+        housekeeping: { schedule, retention: '2160h' },
         glance: { housekeeping: { enabled: false } },
-        nova: { housekeeping: { retentionDays: 365 } },
+        nova: { housekeeping: { retention: '8760h' } },
       },
     });
     await advanceTo(firstRun + 5 * minute);

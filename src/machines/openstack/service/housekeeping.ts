@@ -4,7 +4,7 @@
  */
 
 import * as z from 'zod';
-import { toKubernetesTime } from '../../../kube/time.ts';
+import { toKubernetesTime, durationToSeconds } from '../../../kube/time.ts';
 import { asset } from '../../engine/asset.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
@@ -17,12 +17,13 @@ import { databaseJobMutex } from '../database/database.ts';
 import { holdUntilSafe } from './background-job.ts';
 import { kollaVenvBinary } from './service-container.ts';
 import { upgradeWorkflowName } from '../upgrade/upgrade-workflow.ts';
+import { durationField } from '../../resources/field-validation.ts';
 
 const id = 'housekeeping';
 export const housekeepingConditionType = 'HousekeepingSucceeded';
 
 const defaultSchedule = '0 3 * * *';
-const defaultRetentionDays = 30;
+const defaultRetention = '720h';
 const dayMs = 86_400_000;
 
 /**
@@ -35,12 +36,10 @@ export const housekeepingField = z
     schedule: cronScheduleField
       .optional()
       .describe(`Start times, as a cron expression in UTC. Defaults to ${defaultSchedule}.`),
-    retentionDays: z
-      .int()
-      .min(1)
-      .max(3650)
-      .optional()
-      .describe(`Number of days to keep the rows of deleted objects. Defaults to ${defaultRetentionDays}.`),
+    retention: durationField(
+      { min: '24h', max: '87600h', step: '24h' },
+      `Time for which the rows of deleted objects are kept. Defaults to ${defaultRetention}.`,
+    ).optional(),
   })
   .optional()
   .describe(
@@ -84,7 +83,8 @@ type Scope = RenderContext<HousekeepingSpec>;
 
 const runTasksScript = asset(import.meta.url, 'scripts/run_housekeeping.py');
 
-const retentionDays = ({ cr }: Scope): number => cr.spec.housekeeping?.retentionDays ?? defaultRetentionDays;
+const retentionDays = ({ cr }: Scope): number =>
+  durationToSeconds(cr.spec.housekeeping?.retention ?? defaultRetention) / 86_400;
 const storedRunTime = ({ checkpoint }: Scope): string => checkpoint.handledRequests[id] ?? '';
 
 /**

@@ -3,7 +3,7 @@ import type { Dependency } from '../../engine/kind.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretTemplate } from '../../engine/secret-template.ts';
-import { objectNameField } from '../../resources/field-validation.ts';
+import { secretNameField } from '../../resources/field-validation.ts';
 import { userSecret } from '../../resources/data/secret.ts';
 import { caFilePath } from '../../tls/server-tls.ts';
 import { credentialTimestamp } from '../credentials/credential.ts';
@@ -17,7 +17,7 @@ export const messagingSpecFields = {
   rabbitmqRef: dependencyRefField('RabbitMQ', 'rabbitmq'),
   messageQueue: z
     .strictObject({
-      secretName: objectNameField('a Secret in this namespace')
+      secretName: secretNameField()
         .optional()
         .describe(
           'Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.',

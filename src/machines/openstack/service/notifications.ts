@@ -6,7 +6,7 @@ import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { userSecret } from '../../resources/data/secret.ts';
-import { celValidations, objectNameField } from '../../resources/field-validation.ts';
+import { celValidations, secretNameField } from '../../resources/field-validation.ts';
 import { caFilePath } from '../../tls/server-tls.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { dependencyRefField } from '../config/spec-fields.ts';
@@ -23,7 +23,7 @@ export function publisherLogin(exchange: string): { readonly name: string; reado
 
 export const externalNotificationsField = z
   .strictObject({
-    secretName: objectNameField('a Secret in this namespace').describe(
+    secretName: secretNameField().describe(
       'Name of a Secret with the URL of the broker in the key `transport_url` (`rabbit://<user>:<password>@<host>:5671/<vhost>`, without a query). With TLS, the Secret also needs the CA of the broker in the key `ca.crt`.',
     ),
     tls: z.boolean().default(true).describe('Whether the services connect with TLS. Defaults to true.'),

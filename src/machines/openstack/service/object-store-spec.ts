@@ -1,7 +1,7 @@
 /** The field `spec.objectStore` of Keystone, and the names that the RGW configuration must match. */
 
 import * as z from 'zod';
-import { objectNameField, patternStringField } from '../../resources/field-validation.ts';
+import { patternStringField, secretNameField } from '../../resources/field-validation.ts';
 import { pemBundleField } from '../../tls/tls-spec.ts';
 
 /** The name of the catalog service, and of the Keystone user with which RGW validates tokens. */
@@ -26,7 +26,7 @@ export const objectStoreField = z
       .describe(
         'Whether the endpoints end in /AUTH_ and the project ID. It must equal the RGW option rgw_swift_account_in_url. Defaults to true.',
       ),
-    passwordSecretName: objectNameField('a Secret in this namespace')
+    secretName: secretNameField()
       .default(objectStoreUser)
       .describe(
         `Name of a Secret that contains the password of the Keystone user ${objectStoreUser} in the key \`password\`. The operator never changes this Secret. Defaults to ${objectStoreUser}.`,

@@ -6,7 +6,7 @@ import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { userSecret } from '../data/secret.ts';
-import { objectNameField, patternStringField } from '../field-validation.ts';
+import { patternStringField, secretNameField } from '../field-validation.ts';
 
 export const httpProxyField = z
   .strictObject({
@@ -28,7 +28,7 @@ export const httpProxyField = z
       .describe(
         'Hostnames, domains and IPv4 addresses that are reached directly. Services in the cluster and localhost never use the proxy.',
       ),
-    secretName: objectNameField('a Secret in this namespace')
+    secretName: secretNameField()
       .optional()
       .describe('Name of a Secret with the keys `username` and `password`, for basic authentication to the proxy.'),
   })
