@@ -13,7 +13,7 @@ spec:
       - { name: datacenter, vlanRanges: [{ start: 100, end: 199 }] }
   nodeGroups:
     - name: gateways
-      selector: { key: example.com/role, values: [gateway] }
+      selector: { matchLabels: { example.com/role: gateway } }
       roles: [gateway]
       tunnelInterface: eth2
       networkMappings:

@@ -34,7 +34,10 @@ const INITIAL_VALUES: Readonly<Record<string, (schema: OpenApiSchema) => unknown
   nodeGroups: ({ items }) => [
     {
       name: 'rack',
-      selector: { key: 'rack', values: ['1'] },
+      selector: {
+        matchLabels: { role: 'compute' },
+        matchExpressions: [{ key: 'rack', operator: 'In', values: ['1'] }],
+      },
       ...(items?.properties?.['networkMappings'] !== undefined && {
         networkMappings: [{ providerNetwork: 'physnet1', bridge: 'br-ex', interface: 'eth1' }],
       }),

@@ -117,12 +117,14 @@ function hasOnlyLabelTerms(required: unknown): boolean {
   );
 }
 
-/** Returns true if every node affinity term selects nodes either by label values or by name. */
+/** Returns true if every node affinity term selects nodes either by labels or by name. */
 function hasOnlySupportedNodeTerms(required: unknown): boolean {
   return recordsAt(required, 'nodeSelectorTerms').every((term) => {
     const fields = recordsAt(term, 'matchFields');
     if (fields.length === 0)
-      return recordsAt(term, 'matchExpressions').every(({ operator }) => operator === 'In' || operator === 'NotIn');
+      return recordsAt(term, 'matchExpressions').every(({ operator }) =>
+        ['In', 'NotIn', 'Exists', 'DoesNotExist'].includes(String(operator)),
+      );
     const [field] = fields;
     const hasSingleField = Object.keys(term).length === 1 && fields.length === 1;
     return hasSingleField && field?.['key'] === 'metadata.name' && field['operator'] === 'In';

@@ -9,6 +9,7 @@ import {
   unknownFieldCase,
   type FieldValidationCases,
   type InvalidSpecCase,
+  stringFormatRule,
 } from './field-cases.ts';
 import { resourceRequirementsCases } from './scheduling.ts';
 
@@ -58,7 +59,11 @@ export const rejectedByRule = (spec: object, rule: string): InvalidSpecCase => (
   expectedError: celRuleMatching(rule),
 });
 
-const selector = { key: 'example.com/rack', values: ['a', 'b'] };
+const requirement = { key: 'example.com/rack', operator: 'In', values: ['a', 'b'] };
+const selector = {
+  matchLabels: { role: 'compute' },
+  matchExpressions: [requirement, { key: 'gpu', operator: 'Exists' }],
+};
 const group = (index: number) => ({ name: `group-${index}`, selector });
 const mapping = (index: number) => ({
   providerNetwork: `physnet${index + 1}`,
@@ -74,11 +79,27 @@ const commonGroupCases: Cases = [
   invalidValueCase('selector', [], 'must be of type object: "array"'),
   unknownFieldCase('selector'),
   ...nest('selector', (fields) => ({ selector: { ...selector, ...fields } }), [
-    ...required('key', 'values'),
-    ...strings('key', 253, ['', 'a b']),
-    ...listCases('values', 128, String),
-    invalidValueCase('values', [], 'at least 1 items'),
-    ...stringFieldCases(itemOf('values'), 63, ['a b'], {}).invalid,
+    rejectedByRule({ matchLabels: {}, matchExpressions: [] }, 'self.matchLabels'),
+    rejectedByRule({ matchLabels: null, matchExpressions: null }, 'self.matchLabels'),
+    invalidValueCase('matchLabels', [], 'must be of type object: "array"'),
+    invalidValueCase('matchLabels', { 'a b': 'c' }, celRuleMatching('key.matches')),
+    invalidValueCase(
+      'matchLabels',
+      Object.fromEntries([...Array(9).keys()].map((key) => [key, 'a'])),
+      'at most 8 items',
+    ),
+    invalidValueCase('matchLabels.role', 'a b', stringFormatRule, { field: 'spec.matchLabels[role]' }),
+    ...strings('matchLabels.role', 63, []),
+    ...objectListCases('matchExpressions', 4, () => requirement, [
+      ...required('key', 'operator'),
+      ...strings('key', 253, ['', 'a b']),
+      ...enumFieldCases('operator', ['In', 'NotIn', 'Exists', 'DoesNotExist']).invalid,
+      ...listCases('values', 128, String),
+      ...stringFieldCases(itemOf('values'), 63, ['a b'], {}).invalid,
+      ...[{ values: [] }, { values: null }, { operator: 'Exists' }].map((fields) =>
+        rejectedByRule(fields, 'self.values'),
+      ),
+    ]),
   ]),
   rejectedByRule({ selector: null }, 'has(self.selector)'),
   rejectedByRule({ name: 'default' }, 'has(self.selector)'),

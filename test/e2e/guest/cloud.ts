@@ -38,7 +38,7 @@ export const nodeGroups = [
   },
   {
     name: 'edge',
-    selector: { key: 'kubernetes.io/hostname', values: computeNodes },
+    selector: { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: computeNodes }] },
     roles: ['compute', 'gateway'],
     availabilityZone: 'zone-a',
     migrationCIDR: '10.92.0.0/24',

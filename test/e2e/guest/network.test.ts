@@ -273,7 +273,11 @@ describe('node groups', () => {
   });
 
   it('report a node that two groups select', async () => {
-    const other = { name: 'other', roles: [], selector: { key: 'kubernetes.io/hostname', values: [computeNodes[0]] } };
+    const other = {
+      name: 'other',
+      roles: [],
+      selector: { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [computeNodes[0]] }] },
+    };
     await setNodeGroups([...nodeGroups, other]);
     const { message } = await waitForReason('ChassisAvailable', 'NodeGroupOverlap');
     expect(message).toContain(`Node/${computeNodes[0]} matches the node groups 'edge' and 'other'`);

@@ -7,6 +7,7 @@ import { isPodReady } from '../../../machines/resources/pods/pods.ts';
 import { CommandError } from '../../command.ts';
 import type { NodeRequirements } from './node-checks.ts';
 import { matchesLabelSelector, type Node } from './objects.ts';
+import { toTerm } from '../../../kube/node-selector-terms.ts';
 
 /** The fields of OVNNetwork, Neutron and Nova that place requirements on a node. */
 interface Resource extends KubeObject {
@@ -74,8 +75,9 @@ export function selectNodeTargets(
 function findNodeGroup({ metadata: { labels } }: Node, resource: Resource | undefined) {
   const { nodeGroups = [] } = resource?.spec ?? {};
   return (
-    nodeGroups.find(({ selector }) => selector?.values.some((value) => labels?.[selector.key] === value)) ??
-    nodeGroups.find(({ name }) => name === defaultGroupName)
+    nodeGroups.find(
+      ({ selector }) => selector && matchesLabelSelector({ matchExpressions: toTerm(selector) }, labels),
+    ) ?? nodeGroups.find(({ name }) => name === defaultGroupName)
   );
 }
 

@@ -91,7 +91,7 @@ describe('Nova with too many compute hosts to list in its checkpoint', () => {
       name: 'edge',
       roles: ['gateway'],
       networkMappings: [{ providerNetwork: 'physnet1', bridge: 'br-ex', interface: 'eth1' }],
-      selector: { key: 'kubernetes.io/hostname', values: [first, second] },
+      selector: { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [first, second] }] },
     };
     await cloud.change({
       nodeGroups: [group],

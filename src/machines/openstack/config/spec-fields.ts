@@ -42,14 +42,14 @@ const resourceAmounts = z
 
 const labelValueMessage =
   'a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit';
-export const labelValue = patternStringField(63, /^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$/, labelValueMessage);
+const labelValue = patternStringField(63, /^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$/, labelValueMessage);
 
 // The format of a label key. Kubernetes allows a 253-character prefix, a slash and a 63-character name. The schema
 // limits the whole key to 253 characters, so this pattern need not limit the prefix.
 const labelKeyPattern =
   /^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
 const labelKeyMessage = 'each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk';
-export const labelKey = patternStringField(253, labelKeyPattern, labelKeyMessage);
+const labelKey = patternStringField(253, labelKeyPattern, labelKeyMessage);
 
 export const imageField = patternStringField(
   255,
@@ -83,6 +83,47 @@ const keyFormatRule: CelValidationRule = {
   rule: `self.all(key, key.size() <= 253 && key.matches(r'${labelKeyPattern.source}'))`,
   message: labelKeyMessage,
 };
+
+const labelRequirement = z
+  .strictObject({
+    key: labelKey.describe('Key of the label.'),
+    operator: z
+      .enum(['In', 'NotIn', 'Exists', 'DoesNotExist'])
+      .describe('Test for the label. NotIn also matches if the label does not exist.'),
+    values: z.array(labelValue).max(128).optional().describe('Label values for the operators In and NotIn.'),
+  })
+  .meta(
+    celValidations({
+      rule: "(self.operator in ['In', 'NotIn']) == (has(self.values) && self.values.size() > 0)",
+      message:
+        'values must list at least one value for the operators In and NotIn, and none for Exists and DoesNotExist',
+    }),
+  );
+
+/**
+ * A Kubernetes label selector. It must not be empty, because the API server can prune misspelled fields, and the result
+ * would match everything. The size limits keep the CEL rules within the API server's cost budget.
+ */
+export const labelSelectorField = z
+  .strictObject({
+    matchLabels: z
+      .record(labelKey, labelValue)
+      .optional()
+      .meta({ maxProperties: 8, ...celValidations(keyFormatRule) })
+      .describe('Labels that must all have the given values.'),
+    matchExpressions: z
+      .array(labelRequirement)
+      .max(4)
+      .optional()
+      .describe('Requirements that must all be met, in addition to matchLabels.'),
+  })
+  .meta({
+    'x-kubernetes-map-type': 'atomic',
+    ...celValidations({
+      rule: '(has(self.matchLabels) && self.matchLabels.size() > 0) || (has(self.matchExpressions) && self.matchExpressions.size() > 0)',
+      message: 'selector must have at least one entry in matchLabels or matchExpressions',
+    }),
+  });
 
 /** A map of user-provided annotations that the operator sets on an object for other controllers. */
 export const annotationsField = z

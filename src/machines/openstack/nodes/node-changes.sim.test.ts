@@ -61,7 +61,7 @@ it('reports the removal, replacement and addition of a compute node as planned, 
 
 it('reports the first gateway node, its conversion to a compute node and its removal as planned', async () => {
   const networkMappings = [{ providerNetwork: 'physnet1', bridge: 'br-ex', interface: 'eth1' }];
-  const selector = { key: 'role', values: ['gw'] };
+  const selector = { matchLabels: { role: 'gw' } };
   await cloud.change({
     ovnNetwork: { openVSwitchUpdateStrategy: 'OnDelete' },
     nodeGroups: [{ name: 'gw', selector, roles: ['gateway'], networkMappings }],

@@ -11,7 +11,9 @@ import { Annotation } from '../operator.ts';
 let cloud: ComputeCluster;
 afterEach(() => cloud.stop());
 
-const onNodes = (...values: string[]) => ({ key: 'kubernetes.io/hostname', values });
+const onNodes = (...values: string[]) => ({
+  matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values }],
+});
 const networkMappings = [{ providerNetwork: 'physnet1', bridge: 'br-ex', interface: 'eth1' }];
 const gateways = { name: 'gw', selector: onNodes('n1', 'n2'), roles: ['gateway'], networkMappings };
 const option = (key: string, value: string) => ({ file: 'nova.conf', section: 'DEFAULT', key, value });
@@ -57,6 +59,32 @@ it('adds and removes a group of gateways without restarting Open vSwitch', async
   expect(podUids('c-ovn-ovs')).toEqual(switches);
 });
 
+it('places each node by all requirements of a selector, and the other nodes in the default group', async () => {
+  cloud = await startComputeCluster();
+  const nodeLabels = { n1: { rack: 'a', gpu: 'x' }, n2: { rack: 'a' }, n3: { rack: 'b', gpu: 'y' } };
+  for (const [name, labels] of Object.entries(nodeLabels))
+    await cloud.admin.mergePatch(Builtin.Node, { name }, { metadata: { labels } });
+  const byGpu = (operator: string) => ({ matchExpressions: [{ key: 'gpu', operator, values: [] }] });
+  await cloud.change({ nodeGroups: [{ name: 'gpu', selector: { matchLabels: { rack: 'a' }, ...byGpu('Exists') } }] });
+  await waitForPlacement({ 'c-nova-compute-gpu': 'n1', 'c-nova-compute': 'n2 n3 n4', 'c-ovn-controller': 'n2 n3 n4' });
+
+  await cloud.change({
+    nodeGroups: [
+      { name: 'gpu', selector: byGpu('Exists') },
+      { name: 'cpu', selector: byGpu('DoesNotExist') },
+    ],
+  });
+  await waitForPlacement({ 'c-nova-compute-gpu': 'n1 n3', 'c-nova-compute-cpu': 'n2 n4' });
+  expect(podUids('c-nova-compute')).toEqual([]);
+
+  const running = podUids('c-nova-compute-gpu');
+  const unrelated = (name: string) => ({ name, selector: { matchLabels: { [`${name}-a`]: 'x', [`${name}-b`]: 'x' } } });
+  await cloud.change({ nodeGroups: Array.from({ length: 8 }, (_, index) => unrelated(`g${index}`)) });
+  await cloud.waitFor(() => condition('Ready')?.reason === 'InvalidSpec');
+  expect(condition('Ready')?.message).toEqual(mentioning('nodeGroups', 'label keys'));
+  expect(podUids('c-nova-compute-gpu')).toEqual(running);
+});
+
 it('warns that failover is unreliable with fewer than three gateways', async () => {
   cloud = await startComputeCluster({ nodeGroups: [gateways] });
   expect(condition('GatewayAvailable')).toMatchObject({ status: 'True', message: mentioning('failover') });
@@ -88,7 +116,7 @@ it('applies options and resources only to the nodes of their group', async () =>
 });
 
 it('moves a relabeled node to another group and zone, with one Pod at a time and without deregistering it', async () => {
-  const rack = { name: 'rack', selector: { key: 'rack', values: ['b'] }, availabilityZone: 'zone-b' };
+  const rack = { name: 'rack', selector: { matchLabels: { rack: 'b' } }, availabilityZone: 'zone-b' };
   cloud = await startComputeCluster({ nodeGroups: [rack] });
   const jobs: KubeObject[] = [];
   const reasons = new Set<string | undefined>();
@@ -129,7 +157,7 @@ it('stays Ready and names a host whose instances block its zone, until a retry s
 
 it('reports overlapping groups, and leaves the node in its first group', async () => {
   const first = { name: 'first', selector: onNodes('n1') };
-  const second = { name: 'second', selector: { key: 'rack', values: ['b'] } };
+  const second = { name: 'second', selector: { matchLabels: { rack: 'b' } } };
   cloud = await startComputeCluster({ nodeGroups: [first, second] });
   const running = podUids('c-nova-compute-first');
   // An overlap in the spec would stop at OVN. A label reaches Nova too.

@@ -11,8 +11,9 @@ import { daemonSetResource, type DaemonSetOptions } from '../../resources/worklo
 import { resourcePerName } from '../../resources/for-each.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
-import { celValidations, labelKey, labelValue, patternStringField } from '../config/spec-fields.ts';
+import { celValidations, patternStringField, labelSelectorField } from '../config/spec-fields.ts';
 import { openStackOperator } from '../operator.ts';
+import { negateSelectors, toTerm } from '../../../kube/node-selector-terms.ts';
 
 /** The node group for all nodes that no other group selects. It exists even if the spec does not list it. */
 export const defaultGroupName = 'default';
@@ -23,14 +24,10 @@ const nodeGroupIdentityFields = {
     /^[a-z]([-a-z0-9]*[a-z0-9])?$/,
     'the name of a node group must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as rack-1',
   ).describe('Name of the node group. The group named default contains the nodes that no other group selects.'),
-  selector: z
-    .strictObject({
-      key: labelKey.describe('Key of a node label, such as topology.kubernetes.io/zone or kubernetes.io/hostname.'),
-      values: z.array(labelValue).min(1).max(128).describe('The label values that select a node.'),
-    })
+  selector: labelSelectorField
     .optional()
     .describe(
-      'Selects the nodes of the group by one label. A node must match at most one group. Required unless the name of the group is default.',
+      'Label selector for the nodes of the group. A node must match at most one group. Required unless the name of the group is default.',
     ),
 };
 
@@ -42,6 +39,14 @@ export const availabilityZoneField = patternStringField(
   'availabilityZone must contain only letters, digits, hyphens, underscores and dots, such as zone-a',
 ).optional();
 
+const maxAffinityTerms = 128;
+
+/** Returns the node affinity terms for the nodes that no group selects, or undefined if there would be too many. */
+function listDefaultGroupTerms(groups: readonly NodeGroup[]) {
+  const selectors = groups.toSorted((a, b) => (a.name < b.name ? -1 : 1)).flatMap(({ selector }) => selector ?? []);
+  return negateSelectors(selectors, maxAffinityTerms);
+}
+
 /** Returns the schema of `spec.nodeGroups`. Each group has a name, a selector and `fields`, and must pass `rules`. */
 export function nodeGroupsField<Fields extends z.ZodRawShape>(fields: Fields, ...rules: readonly CelValidationRule[]) {
   const selectorRule = {
@@ -51,6 +56,10 @@ export function nodeGroupsField<Fields extends z.ZodRawShape>(fields: Fields, ..
   return z
     .array(z.strictObject({ ...nodeGroupIdentityFields, ...fields }).meta(celValidations(selectorRule, ...rules)))
     .max(16)
+    .refine(
+      (groups) => listDefaultGroupTerms(groups as readonly NodeGroup[]) !== undefined,
+      `the selectors must use fewer different label keys, because the group ${defaultGroupName} would need more than ${maxAffinityTerms} node affinity terms. Use the same keys in all groups, or one label for each group`,
+    )
     .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['name'] })
     .optional();
 }
@@ -128,21 +137,24 @@ function distanceFromDone({ completed, health, action, isUnneeded }: Observation
   return [isUnneeded !== true, action !== undefined, health !== 'ready', !completed].lastIndexOf(true);
 }
 
+/** A term that matches no node. A node affinity needs a term even if the selectors leave no node for the default group. */
+const noNodesTerm = ['Exists', 'DoesNotExist'].map((operator) => ({ key: 'kubernetes.io/hostname', operator }));
+
 /**
  * Returns the affinity that confines a group's Pods to its nodes. The anti-affinity allows one Pod of the agent on each
  * node, even if two groups select the node or if the node is moving to another group.
  */
 function groupAffinity(scope: RenderContext<NodeGroupsSpec<unknown>>, component: string, group: string): V1Affinity {
   const { nodeGroups = [] } = scope.cr.spec;
-  const isDefault = group === defaultGroupName;
-  const matchExpressions = nodeGroups
-    .filter(({ name }) => isDefault || name === group)
-    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-    .flatMap(({ selector }) => (selector === undefined ? [] : [{ ...selector, operator: isDefault ? 'NotIn' : 'In' }]));
+  const { selector } = getNodeGroup(scope.cr.spec, group);
+  const terms = selector === undefined ? (listDefaultGroupTerms(nodeGroups) ?? []) : [toTerm(selector)];
+  const nodeSelectorTerms = (terms.length > 0 ? terms : [noNodesTerm]).map((matchExpressions) => ({
+    matchExpressions,
+  }));
   const labelSelector = { matchLabels: selectorLabels(scope, component) };
   return {
-    ...(matchExpressions.length > 0 && {
-      nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchExpressions }] } },
+    ...(nodeGroups.some((each) => each.selector !== undefined) && {
+      nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } },
     }),
     podAntiAffinity: {
       requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'kubernetes.io/hostname', labelSelector }],

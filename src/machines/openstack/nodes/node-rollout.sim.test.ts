@@ -173,7 +173,7 @@ describe('a rollout with maxUnavailable 100%', () => {
     const nodeGroups = Object.entries(groups).map(([name, values]) => ({
       name,
       roles: ['gateway'],
-      selector: { key: 'kubernetes.io/hostname', values },
+      selector: { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values }] },
       networkMappings: [{ providerNetwork: name, bridge: 'br-ex', interface: 'eth1' }],
     }));
     const nodes = [...computeNodeNames, 'n5'];
@@ -303,7 +303,9 @@ describe('a rollout with maxUnavailable 100%', () => {
     });
 
     it('upgrades Open vSwitch on one working gateway at a time while ovn-controller is broken on a third', async () => {
-      const selector = { key: 'kubernetes.io/hostname', values: ['n1', ...groups.east] };
+      const selector = {
+        matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['n1', ...groups.east] }],
+      };
       await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector }] });
       await cloud.waitFor(() => cloud.updatedNodes(eastController).length === 3 && isReady(cloud.controlPlane()));
       cloud.breakAgent(eastController, 'n3');
@@ -331,7 +333,7 @@ describe('a rollout with maxUnavailable 100%', () => {
     });
 
     it('completes an upgrade that waits for a rollout of ovn-controller when a gateway is lost', async () => {
-      const selector = { key: 'kubernetes.io/hostname', values: nodes };
+      const selector = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: nodes }] };
       await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector }] });
       await cloud.waitFor(() => cloud.updatedNodes(eastController).length === 5 && isReady(cloud.controlPlane()));
       await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector, availabilityZone: 'east' }] });
@@ -382,7 +384,9 @@ describe('a rollout with maxUnavailable 100%', () => {
       await waitSafely(() => cloud.updatedNodes(ovs).length === 2);
       expect(generationOf(eastController)).toBe(generation);
 
-      const selector = { key: 'kubernetes.io/hostname', values: ['n1', ...groups.east] };
+      const selector = {
+        matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['n1', ...groups.east] }],
+      };
       await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector }, nodeGroups[1]] });
       await cloud.waitFor(() => cloud.updatedNodes(eastController).includes('n1'));
       expect(cloud.updatedNodes(ovs)).not.toEqual(nodes);

@@ -31,7 +31,7 @@ it.each([
   ['the service', { nova: invalid }],
   [
     'a node group',
-    { nodeGroups: [{ name: 'big', roles: ['compute'], selector: { key: 'size', values: ['big'] }, ...invalid }] },
+    { nodeGroups: [{ name: 'big', roles: ['compute'], selector: { matchLabels: { size: 'big' } }, ...invalid }] },
   ],
 ])('keeps the files and the Pods if an option of %s is invalid, until it is removed', async (_, spec) => {
   const { world, change, waitFor, controlPlane, clock, checks, rollOut, get, cr } = await startCloud();
