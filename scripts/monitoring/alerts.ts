@@ -153,7 +153,7 @@ const alerts: readonly AlertDefinition[] = [
       'No database backup is recorded, or the latest backup is older than `spec.mariadb.backupMaxAge` (`48h` by default).',
     steps: [
       '[Create a backup](../operate/backup.md#create-a-backup).',
-      'Run `kubectl get openstackbackupschedules,openstackbackups -n NAMESPACE` to check the [scheduled backups](../operate/backup.md#schedule-backups). If you use another backup tool, [record the time of each backup](../operate/manual-backup.md#record-backups-of-another-tool).',
+      'Run `kubectl get openstackbackupschedules,openstackbackups -n NAMESPACE` to check the [scheduled backups](../operate/backup.md#schedule-backups). A suspended schedule creates no backups. If you use another backup tool, [record the time of each backup](../operate/manual-backup.md#record-backups-of-another-tool).',
     ],
   },
   {

@@ -19,7 +19,7 @@ import {
 import type { WebPage } from './page.ts';
 
 type Resource = StoredResource<
-  { schedule: string; keep: number },
+  { schedule: string; suspend: boolean; keep: number },
   Record<
     'backupID' | 'lastBackupID' | 'undoBackupID' | 'nextBackupTime' | 'startTime' | 'completionTime' | 'release',
     string
@@ -49,7 +49,7 @@ const sections: Readonly<
       Schedule: ({ spec }) => renderID(spec?.schedule),
       Keeps: ({ spec }) => spec?.keep ?? '',
       'Last backup': ({ status }) => renderID(status?.lastBackupID),
-      'Next backup': ({ status }) => status?.nextBackupTime ?? '',
+      'Next backup': ({ spec, status }) => (spec?.suspend === true ? 'Suspended' : (status?.nextBackupTime ?? '')),
     },
   },
   Backups: {

@@ -101,7 +101,7 @@ export const backupValidationCases = {
   },
   OpenStackBackupSchedule: {
     ...requiring({ publicKeySecretName: 'key', schedule: '0 2 * * *' }),
-    fields: { ...backupFields, schedule: cronScheduleCases('schedule') },
+    fields: { ...backupFields, schedule: cronScheduleCases('schedule'), suspend: booleanCases('suspend') },
   },
   OpenStackRestore: {
     minimal: { ...restore.minimal, backupID: 'b-1' },

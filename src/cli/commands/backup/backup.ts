@@ -68,7 +68,7 @@ export const backupCommand: CommandDefinition<Flags> = {
 };
 
 async function createBackup(context: CommandContext, all: readonly ResourceEntry[], { from, timeout, output }: Flags) {
-  const { schedule: _, keep: __, ...spec } = selectSettings(context, all, from, { needsKey: true });
+  const { schedule: _, suspend: __, keep: ___, ...spec } = selectSettings(context, all, from, { needsKey: true });
   const cli = { ...context.cli, ...(output === 'json' && { print: context.cli.printError }) };
   const created = await createOperation(context, 'OpenStackBackup', 'manual', spec);
   cli.print(`Created OpenStackBackup/${created.metadata.name}.\n`);

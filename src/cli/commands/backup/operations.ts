@@ -23,6 +23,7 @@ interface BackupSettings {
   readonly storage: BackupStorage;
   readonly publicKeySecretName: string;
   readonly schedule?: string;
+  readonly suspend?: boolean;
   readonly keep?: number;
 }
 

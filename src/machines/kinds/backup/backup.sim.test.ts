@@ -142,13 +142,40 @@ describe('OpenStackBackupSchedule', () => {
     expect(schedule()?.status?.['lastBackupID']).toBeDefined();
   });
 
-  it('creates one backup for an upgrade that names it', async () => {
+  it('finishes its running backup but creates none while suspended, and catches up once', async () => {
+    const { apply, clock, controlPlane, cr, names, patch, until } = await startCloud();
+    const schedule = () => cr('OpenStackBackupSchedule', 's');
+    await patch('OpenStackControlPlane', 'c', { spec: { mariadb: { backupMaxAge: '1h30m' } } });
+    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '30 * * * *' });
+    await until(() => names('OpenStackBackup').length === 1);
+    await patch('OpenStackBackupSchedule', 's', { spec: { suspend: true } });
+    await clock.advance(80 * minute);
+    expect(conditionOf(controlPlane(), 'BackedUp')?.status).toBe('True');
+    await clock.advance(hour);
+    expect(names('OpenStackBackup')).toHaveLength(1);
+    expect(conditionOf(controlPlane(), 'BackedUp')?.reason).toBe('BackupExpired');
+    expect([isReady(schedule()), conditionOf(schedule(), 'Suspended')?.status]).toEqual([true, 'True']);
+    expect(schedule()?.status).not.toHaveProperty('nextBackupTime');
+
+    await patch('OpenStackBackupSchedule', 's', { spec: { suspend: false } });
+    await clock.advance(20 * minute);
+    expect(names('OpenStackBackup')).toHaveLength(2);
+    expect(conditionOf(controlPlane(), 'BackedUp')?.status).toBe('True');
+    expect(conditionOf(schedule(), 'Suspended')).toBeUndefined();
+    expect(schedule()?.status).toHaveProperty('nextBackupTime');
+  });
+
+  it('creates one backup for an upgrade that names it, unless it is suspended', async () => {
     const { apply, clock, controlPlane, names, patch, until } = await startCloud();
     await patch('OpenStackControlPlane', 'c', {
       spec: { release: '2026.1', backupBeforeUpgrade: { scheduleRef: 's' } },
     });
     await until(() => reasonOf(controlPlane()) === 'BackupRequired');
-    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '0 0 1 7 *' });
+    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '0 0 1 7 *', suspend: true });
+    await until(() => reasonOf(controlPlane()) === 'ScheduleSuspended');
+    await clock.advance(5 * minute);
+    expect(names('OpenStackBackup')).toEqual([]);
+    await patch('OpenStackBackupSchedule', 's', { spec: { suspend: false } });
     await until(() => controlPlane()?.status?.['release'] === '2026.1' && isReady(controlPlane()));
     await clock.advance(5 * minute);
     expect(names('OpenStackBackup')).toHaveLength(1);

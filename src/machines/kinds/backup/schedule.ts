@@ -16,6 +16,12 @@ import { openStackOperator } from '../../openstack/operator.ts';
 
 const spec = z.strictObject({
   schedule: cronScheduleField.describe('Times of the backups, as a cron expression in UTC, such as 0 2 * * *.'),
+  suspend: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Whether the schedule stops creating backups, including those for an upgrade. A backup that already exists continues. If a scheduled time has passed when you resume the schedule, it creates one backup immediately. Defaults to false.',
+    ),
   keep: keepField
     .default(7)
     .describe(
@@ -38,6 +44,13 @@ const missedKey = 'missed-backup';
 const upgradeKey = 'upgrade-backup';
 /** The schedule polls for an upgrade that needs a backup, because changes of the control plane trigger no reconcile. */
 const pollIntervalMs = 60_000;
+
+const suspendedCondition = {
+  type: 'Suspended',
+  status: 'True',
+  reason: 'ScheduleSuspended',
+  message: 'The schedule creates no backups. To resume it, set spec.suspend to false',
+} as const;
 
 /** Returns the name suffix for a scheduled time, such as `202601020300`. */
 const suffixFor = (time: number): string => new Date(time).toISOString().replaceAll(/\D/g, '').slice(0, 12);
@@ -62,6 +75,7 @@ function findWaitingUpgrade(scope: Scope): string | undefined {
 
 /** Returns the name suffix of the backup that is due, or undefined. `newest` belongs to the last created backup. */
 function findDueBackup(scope: Scope, newest: string): string | undefined {
+  if (scope.cr.spec.suspend) return undefined;
   const time = findWaitingUpgrade(scope) ? scope.now : latestScheduledTime(scope.cr.spec.schedule, scope.now);
   const isDue = time >= Date.parse(scope.cr.metadata.creationTimestamp ?? '') && suffixFor(time) > newest;
   return isDue ? suffixFor(time) : undefined;
@@ -80,7 +94,7 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
    * undefined if there is nothing to do. `newest` is the name suffix of the last backup that was created.
    */
   const planAction = (scope: Scope, backups: readonly StoredResource[], newest: string): Observation['action'] => {
-    const { schedule: _, ...backupSpec } = scope.cr.spec;
+    const { schedule: _, suspend: __, ...backupSpec } = scope.cr.spec;
     const expired = backups.filter(isCompleted)[backupSpec.keep];
     if (expired !== undefined)
       return buildDeleteAction(type, expired, 'Background', 'deleting the resource of a backup beyond spec.keep');
@@ -126,7 +140,7 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
       ...(action && { action }),
     };
     if (!isMissed) {
-      const message = 'The schedule is active, and has not missed a backup';
+      const message = 'The schedule has not missed a backup';
       return { ...common, health: 'ready', reason: 'Ready', message, nonBlocking: true };
     }
     const failed = { ...common, health: 'failed', reason: 'BackupMissed' } as const;
@@ -160,10 +174,15 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
       spec,
       minimalSpec: { ...minimalCommonSpec, schedule: '0 2 * * *', publicKeySecretName: 'backup-public-key' },
       status: z.object({
-        nextBackupTime: z.string().max(32).optional().describe('Time of the next backup, in RFC 3339 format.'),
+        nextBackupTime: z
+          .string()
+          .max(32)
+          .optional()
+          .describe('Time of the next backup, in RFC 3339 format. Omitted while the schedule is suspended.'),
         lastBackupID: z.string().max(64).optional().describe('ID of the newest completed backup of this schedule.'),
       }),
       columns: [
+        { name: 'Suspend', jsonPath: '.spec.suspend' },
         { name: 'Last-Backup', jsonPath: '.status.lastBackupID' },
         { name: 'Next', jsonPath: '.status.nextBackupTime' },
       ],
@@ -182,11 +201,12 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
           resources: [backups],
         },
       },
+      conditions: ({ cr }) => (cr.spec.suspend ? [suspendedCondition] : []),
       status: (scope) => {
         const lastBackupID = listBackups(scope).find(isCompleted)?.status?.['backupID'];
         const next = new Date(nextScheduledTime(scope.cr.spec.schedule, scope.now));
         return {
-          nextBackupTime: next.toISOString().replace('.000', ''),
+          ...(!scope.cr.spec.suspend && { nextBackupTime: next.toISOString().replace('.000', '') }),
           ...(lastBackupID !== undefined && { lastBackupID }),
         };
       },

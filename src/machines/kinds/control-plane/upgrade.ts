@@ -199,10 +199,20 @@ function describeBackupWait(scope: Scope, target: string): Omit<UpgradeHold, 'cu
   const advice = describeExternalBackup(scope.getCustomResource('MariaDB', managedResourceName(scope, 'mariadb')));
   if (name === undefined) return { ...required, message: `${wait}. ${advice ?? 'Create an OpenStackBackup'}` };
   const kind = 'OpenStackBackupSchedule';
-  const schedule: StoredResource<{ controlPlaneRef: string }> | undefined = scope.getCustomResource(kind, name);
-  return schedule?.spec?.controlPlaneRef === scope.name
-    ? { reason: 'Waiting', message: `${wait}. ${kind}/${name} creates it`, involvedObject: { kind, name } }
-    : { ...required, message: `${wait}. This control plane has no ${kind}/${name}. Create it, or correct scheduleRef` };
+  const schedule: StoredResource<{ controlPlaneRef: string; suspend: boolean }> | undefined = scope.getCustomResource(
+    kind,
+    name,
+  );
+  if (schedule?.spec?.controlPlaneRef !== scope.name)
+    return {
+      ...required,
+      message: `${wait}. This control plane has no ${kind}/${name}. Create it, or correct scheduleRef`,
+    };
+  if (schedule.spec.suspend === true) {
+    const message = `${wait}. ${kind}/${name} is suspended. Set its spec.suspend to false, or create an OpenStackBackup`;
+    return { ...required, reason: 'ScheduleSuspended', message };
+  }
+  return { reason: 'Waiting', message: `${wait}. ${kind}/${name} creates it`, involvedObject: { kind, name } };
 }
 
 /** Returns true if `spec.backupBeforeUpgrade` is set and no recent backup exists. */

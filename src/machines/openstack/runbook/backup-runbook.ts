@@ -62,6 +62,13 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: ['kubectl -n $NS get openstackbackups'],
     docsPage: 'operate/backup.md',
   },
+  ScheduleSuspended: {
+    requiresUserAction: true,
+    description:
+      'An OpenStackBackupSchedule has `spec.suspend: true`, so it creates no backups. An upgrade that needs a backup from this schedule waits. Set the field to false, or run `kubectl openstack backup`.',
+    commands: ['kubectl -n $NS get openstackbackupschedules'],
+    docsPage: 'operate/backup.md',
+  },
   DifferencesFound: {
     requiresUserAction: true,
     description:
