@@ -123,7 +123,7 @@ export function stringFieldCases(
 
 /** Returns the cases for a quantity, given as a string or an integer. A CEL rule rejects the `invalidValues`. */
 export function quantityFieldCases(
-  path: string,
+  path: FieldLocator,
   invalidValues: readonly (string | number)[],
   {
     typical,
@@ -141,11 +141,11 @@ export function quantityFieldCases(
     typical,
     boundary,
   };
-  return withValidValues(field, path, ...valid);
+  return withValidValues(field, resolveLocator(path).path, ...valid);
 }
 
 /** Returns the cases for a size with inclusive bounds. */
-export function sizeFieldCases(path: string, min: string, max: string): FieldValidationCases {
+export function sizeFieldCases(path: FieldLocator, min: string, max: string): FieldValidationCases {
   const outOfRange = [Number(parseQuantity(min)) - 1, Number(parseQuantity(max)) + 1].map(String);
   return {
     invalid: quantityFieldCases(path, [...outOfRange, 20, '2GB'], { valid: [] }).invalid,

@@ -90,7 +90,7 @@ export const brokerNotificationCases = objectFieldCases(
   'notifications',
   {
     exchanges: stringListCases(inObject('notifications', 'exchanges', {}), 24, 32, ['', '.*', 'Nova']),
-    maxQueueSize: queueSizeCases,
+    maxQueueSize: sizeFieldCases(inObject('notifications', 'maxQueueSize', { exchanges: ['nova'] }), '1Mi', '10Gi'),
   },
   [missing('notifications', 'exchanges'), invalidValueCase('notifications.exchanges', [], 'at least 1 items')],
 );
