@@ -136,7 +136,7 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                              message: the name of a Secret must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                           description: Name of a Secret with the keys accessKeyID and secretAccessKey. If the Secret also has the key ca.crt, only that CA is trusted.
                       required:
                         - endpoint
@@ -150,18 +150,22 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: the name of a PersistentVolumeClaim must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                startDeadlineMinutes:
-                  default: 60
-                  description: Time after the creation of a backup or restore within which it must pass its checks and start, in minutes. Otherwise it fails and changes nothing. Defaults to 60.
-                  type: integer
-                  minimum: 1
-                  maximum: 10080
-                timeoutMinutes:
-                  default: 240
-                  description: Time after which a Job is stopped and retried, in minutes. Defaults to 240.
-                  type: integer
-                  minimum: 1
-                  maximum: 2880
+                startDeadline:
+                  default: 1h
+                  type: string
+                  maxLength: 16
+                  x-kubernetes-validations:
+                    - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 60 && s <= 604800)
+                      message: the value must be a duration from 1m to 168h. Use whole numbers with the units h, m and s
+                  description: Time after the creation of a backup or restore within which it must pass its checks and start. Otherwise it fails and changes nothing. Defaults to 1h. Must be a duration from 1m to 168h.
+                timeout:
+                  default: 4h
+                  type: string
+                  maxLength: 16
+                  x-kubernetes-validations:
+                    - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 60 && s <= 172800)
+                      message: the value must be a duration from 1m to 48h. Use whole numbers with the units h, m and s
+                  description: Time after which a Job is stopped and retried. Defaults to 4h. Must be a duration from 1m to 48h.
                 resources:
                   x-kubernetes-validations:
                     - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -213,7 +217,7 @@ spec:
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                      message: the name of a Secret must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                      message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                   description: Name of a Secret whose key public.pem holds the RSA public key that encrypts the backup. Keep the private key outside the cluster.
                 testRestore:
                   default: false

@@ -47,6 +47,10 @@ spec:
           jsonPath: .status.waitingFor
           type: string
           priority: 0
+        - name: Suspend
+          jsonPath: .spec.suspend
+          type: string
+          priority: 0
         - name: Last-Backup
           jsonPath: .status.lastBackupID
           type: string
@@ -86,6 +90,10 @@ spec:
                     - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
                       message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
                   description: Times of the backups, as a cron expression in UTC, such as 0 2 * * *.
+                suspend:
+                  default: false
+                  description: Whether the schedule stops creating backups, including those for an upgrade. A backup that already exists continues. If a scheduled time has passed when you resume the schedule, it creates one backup immediately. Defaults to false.
+                  type: boolean
                 keep:
                   default: 7
                   description: Number of verified backups to keep. The operator deletes an older backup only after it has verified a new one. Defaults to 7.
@@ -150,7 +158,7 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                              message: the name of a Secret must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                           description: Name of a Secret with the keys accessKeyID and secretAccessKey. If the Secret also has the key ca.crt, only that CA is trusted.
                       required:
                         - endpoint
@@ -164,18 +172,22 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: the name of a PersistentVolumeClaim must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                startDeadlineMinutes:
-                  default: 60
-                  description: Time after the creation of a backup or restore within which it must pass its checks and start, in minutes. Otherwise it fails and changes nothing. Defaults to 60.
-                  type: integer
-                  minimum: 1
-                  maximum: 10080
-                timeoutMinutes:
-                  default: 240
-                  description: Time after which a Job is stopped and retried, in minutes. Defaults to 240.
-                  type: integer
-                  minimum: 1
-                  maximum: 2880
+                startDeadline:
+                  default: 1h
+                  type: string
+                  maxLength: 16
+                  x-kubernetes-validations:
+                    - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 60 && s <= 604800)
+                      message: the value must be a duration from 1m to 168h. Use whole numbers with the units h, m and s
+                  description: Time after the creation of a backup or restore within which it must pass its checks and start. Otherwise it fails and changes nothing. Defaults to 1h. Must be a duration from 1m to 168h.
+                timeout:
+                  default: 4h
+                  type: string
+                  maxLength: 16
+                  x-kubernetes-validations:
+                    - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 60 && s <= 172800)
+                      message: the value must be a duration from 1m to 48h. Use whole numbers with the units h, m and s
+                  description: Time after which a Job is stopped and retried. Defaults to 4h. Must be a duration from 1m to 48h.
                 resources:
                   x-kubernetes-validations:
                     - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -227,7 +239,7 @@ spec:
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                      message: the name of a Secret must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                      message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                   description: Name of a Secret whose key public.pem holds the RSA public key that encrypts the backup. Keep the private key outside the cluster.
                 testRestore:
                   default: false
@@ -660,7 +672,7 @@ spec:
                           - Held
                         description: Progress of the claim. The work proceeds only in the phase Held.
                 nextBackupTime:
-                  description: Time of the next backup, in RFC 3339 format.
+                  description: Time of the next backup, in RFC 3339 format. Omitted while the schedule is suspended.
                   type: string
                   maxLength: 32
                 lastBackupID:

@@ -346,16 +346,20 @@ spec:
                   enum:
                     - Required
                     - Preferred
-                electionTimerSeconds:
-                  description: Time without a heartbeat after which the members of a clustered OVN database elect a new leader. A higher value tolerates a busy leader, but delays failover. Requires Raft clustering. Defaults to 5.
-                  type: integer
-                  minimum: 1
-                  maximum: 60
-                inactivityProbeSeconds:
-                  description: Idle time after which the OVN databases and ovn-controller probe a connection. They close the connection if the probe is not answered within the same time. Defaults to 10 with Raft clustering, and to 60 otherwise.
-                  type: integer
-                  minimum: 5
-                  maximum: 600
+                electionTimer:
+                  type: string
+                  maxLength: 16
+                  x-kubernetes-validations:
+                    - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 1 && s <= 60)
+                      message: the value must be a duration from 1s to 60s. Use whole numbers with the units h, m and s
+                  description: Time without a heartbeat after which the members of a clustered OVN database elect a new leader. A higher value tolerates a busy leader, but delays failover. Requires Raft clustering. Defaults to 5s. Must be a duration from 1s to 60s.
+                inactivityProbe:
+                  type: string
+                  maxLength: 16
+                  x-kubernetes-validations:
+                    - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 5 && s <= 600)
+                      message: the value must be a duration from 5s to 10m. Use whole numbers with the units h, m and s
+                  description: Idle time after which the OVN databases and ovn-controller probe a connection. They close the connection if the probe is not answered within the same time. Defaults to 10s with Raft clustering, and to 60s otherwise. Must be a duration from 5s to 10m.
                 nodeGroups:
                   description: Settings for groups of network nodes. By default, no node is a gateway or has a provider network.
                   maxItems: 16
@@ -380,32 +384,67 @@ spec:
                             message: the name of a node group must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as rack-1
                         description: Name of the node group. The group named default contains the nodes that no other group selects.
                       selector:
-                        description: Selects the nodes of the group by one label. A node must match at most one group. Required unless the name of the group is default.
+                        description: Label selector for the nodes of the group. A node must match at most one group. Required unless the name of the group is default.
                         type: object
+                        x-kubernetes-map-type: atomic
+                        x-kubernetes-validations:
+                          - rule: (has(self.matchLabels) && self.matchLabels.size() > 0) || (has(self.matchExpressions) && self.matchExpressions.size() > 0)
+                            message: selector must have at least one entry in matchLabels or matchExpressions
                         properties:
-                          key:
-                            type: string
-                            maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                          matchLabels:
+                            maxProperties: 8
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                            description: Key of a node label, such as topology.kubernetes.io/zone or kubernetes.io/hostname.
-                          values:
-                            minItems: 1
-                            maxItems: 128
-                            type: array
-                            description: The label values that select a node.
-                            items:
+                            description: Labels that must all have the given values.
+                            type: object
+                            additionalProperties:
                               type: string
                               maxLength: 63
                               pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                                   message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
-                        required:
-                          - key
-                          - values
+                          matchExpressions:
+                            description: Requirements that must all be met, in addition to matchLabels.
+                            maxItems: 4
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-validations:
+                                - rule: (self.operator in ['In', 'NotIn']) == (has(self.values) && self.values.size() > 0)
+                                  message: values must list at least one value for the operators In and NotIn, and none for Exists and DoesNotExist
+                              properties:
+                                key:
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                                  x-kubernetes-validations:
+                                    - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                                      message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                                  description: Key of the label.
+                                operator:
+                                  type: string
+                                  enum:
+                                    - In
+                                    - NotIn
+                                    - Exists
+                                    - DoesNotExist
+                                  description: Test for the label. NotIn also matches if the label does not exist.
+                                values:
+                                  description: Label values for the operators In and NotIn.
+                                  maxItems: 128
+                                  type: array
+                                  items:
+                                    type: string
+                                    maxLength: 63
+                                    pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                                    x-kubernetes-validations:
+                                      - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                                        message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                              required:
+                                - key
+                                - operator
                       gateway:
                         description: Whether the nodes are gateway chassis, which carry the external traffic of routers and floating IPs. Defaults to false.
                         type: boolean
@@ -587,8 +626,8 @@ spec:
                   message: northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
                 - rule: self.enableRaftClustering || !oldSelf.enableRaftClustering
                   message: enableRaftClustering must remain true, because clustered databases cannot be converted to standalone databases. To run one member, set northboundDBReplicas and southboundDBReplicas to 1
-                - rule: "!has(self.electionTimerSeconds) || self.enableRaftClustering"
-                  message: electionTimerSeconds must not be set unless enableRaftClustering is true
+                - rule: "!has(self.electionTimer) || self.enableRaftClustering"
+                  message: electionTimer must not be set unless enableRaftClustering is true
                 - rule: "!has(self.image) || !self.image.matches('(^|/)ovn-nb-db-server(:[^/@]*)?@')"
                   message: image must use a tag instead of a digest, because the operator reuses the tag of the ovn-nb-db-server image to pull the other images of this service. To use digests, set spec.imagePins instead
                 - rule: "[string(oldSelf.dbStorage.size)].all(a, [string(self.dbStorage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"

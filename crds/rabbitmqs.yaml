@@ -406,11 +406,13 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[a-z]+$')
                             message: each exchange must contain only lowercase letters, such as nova
-                    maxQueueSizeMiB:
-                      description: Maximum size of the messages in each notification queue, in MiB. A full queue drops its oldest messages. Defaults to 64.
-                      type: integer
-                      minimum: 1
-                      maximum: 10240
+                    maxQueueSize:
+                      description: Maximum size of the messages in each notification queue, from 1Mi to 10Gi. A full queue drops its oldest messages. Defaults to 64Mi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 && q.compareTo(quantity('10Gi')) <= 0))"
+                          message: size must be from 1Mi to 10Gi. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                   required:
                     - exchanges
                 deletionPolicy:

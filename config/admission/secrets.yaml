@@ -21,7 +21,7 @@ spec:
       expression: |-
         [dyn(object), dyn(oldObject)].map(it, (it == null || !has(it.spec) ? '' :
         (request.kind.kind != 'MariaDB' ? '' :
-        (has(it.spec.external) ? (has(it.spec.external.passwordSecretName) ? ' spec.external.passwordSecretName=' + it.spec.external.passwordSecretName : '') +
+        (has(it.spec.external) ? (has(it.spec.external.secretName) ? ' spec.external.secretName=' + it.spec.external.secretName : '') +
         (has(it.spec.external.caSecretName) ? ' spec.external.caSecretName=' + it.spec.external.caSecretName : '') : '')) +
         (request.kind.kind != 'Keystone' ? '' :
         (has(it.spec.tls) ? (has(it.spec.tls.caSecretName) ? ' spec.tls.caSecretName=' + it.spec.tls.caSecretName : '') : '') +
@@ -29,11 +29,11 @@ spec:
         (has(it.spec.database) ? (has(it.spec.database.secretName) ? ' spec.database.secretName=' + it.spec.database.secretName : '') : '') +
         (has(it.spec.notifications) ? (has(it.spec.notifications.external) ? (has(it.spec.notifications.external.secretName) ? ' spec.notifications.external.secretName=' + it.spec.notifications.external.secretName : '') : '') : '') +
         (has(it.spec.adminPasswordSecretName) ? ' spec.adminPasswordSecretName=' + it.spec.adminPasswordSecretName : '') +
-        (has(it.spec.ldap) ? it.spec.ldap.map(item1, (has(item1.caSecretRef) ? (has(item1.caSecretRef.name) ? ' spec.ldap[].caSecretRef.name=' + item1.caSecretRef.name : '') : '') +
-        (has(item1.bindPasswordSecretRef) ? (has(item1.bindPasswordSecretRef.name) ? ' spec.ldap[].bindPasswordSecretRef.name=' + item1.bindPasswordSecretRef.name : '') : '')).join('') : '') +
-        (has(it.spec.oidc) ? (has(it.spec.oidc.clientSecretRef) ? (has(it.spec.oidc.clientSecretRef.name) ? ' spec.oidc.clientSecretRef.name=' + it.spec.oidc.clientSecretRef.name : '') : '') +
-        (has(it.spec.oidc.caSecretRef) ? (has(it.spec.oidc.caSecretRef.name) ? ' spec.oidc.caSecretRef.name=' + it.spec.oidc.caSecretRef.name : '') : '') : '') +
-        (has(it.spec.objectStore) ? (has(it.spec.objectStore.passwordSecretName) ? ' spec.objectStore.passwordSecretName=' + it.spec.objectStore.passwordSecretName : '') : '')) +
+        (has(it.spec.ldap) ? it.spec.ldap.map(item1, (has(item1.caSecretName) ? ' spec.ldap[].caSecretName=' + item1.caSecretName : '') +
+        (has(item1.secretName) ? ' spec.ldap[].secretName=' + item1.secretName : '')).join('') : '') +
+        (has(it.spec.oidc) ? (has(it.spec.oidc.secretName) ? ' spec.oidc.secretName=' + it.spec.oidc.secretName : '') +
+        (has(it.spec.oidc.caSecretName) ? ' spec.oidc.caSecretName=' + it.spec.oidc.caSecretName : '') : '') +
+        (has(it.spec.objectStore) ? (has(it.spec.objectStore.secretName) ? ' spec.objectStore.secretName=' + it.spec.objectStore.secretName : '') : '')) +
         (request.kind.kind != 'Designate' ? '' :
         (has(it.spec.tls) ? (has(it.spec.tls.caSecretName) ? ' spec.tls.caSecretName=' + it.spec.tls.caSecretName : '') : '') +
         (has(it.spec.httpProxy) ? (has(it.spec.httpProxy.secretName) ? ' spec.httpProxy.secretName=' + it.spec.httpProxy.secretName : '') : '') +
@@ -94,15 +94,15 @@ spec:
         (has(it.spec.httpProxy) ? (has(it.spec.httpProxy.secretName) ? ' spec.httpProxy.secretName=' + it.spec.httpProxy.secretName : '') : '') +
         (has(it.spec.notifications) ? (has(it.spec.notifications.external) ? (has(it.spec.notifications.external.secretName) ? ' spec.notifications.external.secretName=' + it.spec.notifications.external.secretName : '') : '') : '') +
         (has(it.spec.tls) ? (has(it.spec.tls.caSecretName) ? ' spec.tls.caSecretName=' + it.spec.tls.caSecretName : '') : '') +
-        (has(it.spec.mariadb) ? (has(it.spec.mariadb.external) ? (has(it.spec.mariadb.external.passwordSecretName) ? ' spec.mariadb.external.passwordSecretName=' + it.spec.mariadb.external.passwordSecretName : '') +
+        (has(it.spec.mariadb) ? (has(it.spec.mariadb.external) ? (has(it.spec.mariadb.external.secretName) ? ' spec.mariadb.external.secretName=' + it.spec.mariadb.external.secretName : '') +
         (has(it.spec.mariadb.external.caSecretName) ? ' spec.mariadb.external.caSecretName=' + it.spec.mariadb.external.caSecretName : '') : '') : '') +
         (has(it.spec.keystone) ? (has(it.spec.keystone.database) ? (has(it.spec.keystone.database.secretName) ? ' spec.keystone.database.secretName=' + it.spec.keystone.database.secretName : '') : '') +
         (has(it.spec.keystone.adminPasswordSecretName) ? ' spec.keystone.adminPasswordSecretName=' + it.spec.keystone.adminPasswordSecretName : '') +
-        (has(it.spec.keystone.ldap) ? it.spec.keystone.ldap.map(item1, (has(item1.caSecretRef) ? (has(item1.caSecretRef.name) ? ' spec.keystone.ldap[].caSecretRef.name=' + item1.caSecretRef.name : '') : '') +
-        (has(item1.bindPasswordSecretRef) ? (has(item1.bindPasswordSecretRef.name) ? ' spec.keystone.ldap[].bindPasswordSecretRef.name=' + item1.bindPasswordSecretRef.name : '') : '')).join('') : '') +
-        (has(it.spec.keystone.oidc) ? (has(it.spec.keystone.oidc.clientSecretRef) ? (has(it.spec.keystone.oidc.clientSecretRef.name) ? ' spec.keystone.oidc.clientSecretRef.name=' + it.spec.keystone.oidc.clientSecretRef.name : '') : '') +
-        (has(it.spec.keystone.oidc.caSecretRef) ? (has(it.spec.keystone.oidc.caSecretRef.name) ? ' spec.keystone.oidc.caSecretRef.name=' + it.spec.keystone.oidc.caSecretRef.name : '') : '') : '') +
-        (has(it.spec.keystone.objectStore) ? (has(it.spec.keystone.objectStore.passwordSecretName) ? ' spec.keystone.objectStore.passwordSecretName=' + it.spec.keystone.objectStore.passwordSecretName : '') : '') : '') +
+        (has(it.spec.keystone.ldap) ? it.spec.keystone.ldap.map(item1, (has(item1.caSecretName) ? ' spec.keystone.ldap[].caSecretName=' + item1.caSecretName : '') +
+        (has(item1.secretName) ? ' spec.keystone.ldap[].secretName=' + item1.secretName : '')).join('') : '') +
+        (has(it.spec.keystone.oidc) ? (has(it.spec.keystone.oidc.secretName) ? ' spec.keystone.oidc.secretName=' + it.spec.keystone.oidc.secretName : '') +
+        (has(it.spec.keystone.oidc.caSecretName) ? ' spec.keystone.oidc.caSecretName=' + it.spec.keystone.oidc.caSecretName : '') : '') +
+        (has(it.spec.keystone.objectStore) ? (has(it.spec.keystone.objectStore.secretName) ? ' spec.keystone.objectStore.secretName=' + it.spec.keystone.objectStore.secretName : '') : '') : '') +
         (has(it.spec.designate) ? (has(it.spec.designate.database) ? (has(it.spec.designate.database.secretName) ? ' spec.designate.database.secretName=' + it.spec.designate.database.secretName : '') : '') +
         (has(it.spec.designate.messageQueue) ? (has(it.spec.designate.messageQueue.secretName) ? ' spec.designate.messageQueue.secretName=' + it.spec.designate.messageQueue.secretName : '') : '') : '') +
         (has(it.spec.glance) ? (has(it.spec.glance.database) ? (has(it.spec.glance.database.secretName) ? ' spec.glance.database.secretName=' + it.spec.glance.database.secretName : '') : '') +
