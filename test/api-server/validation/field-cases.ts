@@ -1,3 +1,6 @@
+import { parseQuantity } from '../../../src/kube/quantity.ts';
+import { durationToSeconds } from '../../../src/kube/time.ts';
+
 /**
  * The validation error that a test case expects. A string is part of a built-in Kubernetes message. `rule` selects one
  * of the field's CEL rules by part of its expression.
@@ -120,7 +123,7 @@ export function stringFieldCases(
 
 /** Returns the cases for a quantity, given as a string or an integer. A CEL rule rejects the `invalidValues`. */
 export function quantityFieldCases(
-  path: string,
+  path: FieldLocator,
   invalidValues: readonly (string | number)[],
   {
     typical,
@@ -138,7 +141,38 @@ export function quantityFieldCases(
     typical,
     boundary,
   };
-  return withValidValues(field, path, ...valid);
+  return withValidValues(field, resolveLocator(path).path, ...valid);
+}
+
+/** Returns the cases for a size with inclusive bounds. */
+export function sizeFieldCases(path: FieldLocator, min: string, max: string): FieldValidationCases {
+  const outOfRange = [Number(parseQuantity(min)) - 1, Number(parseQuantity(max)) + 1].map(String);
+  return {
+    invalid: quantityFieldCases(path, [...outOfRange, 20, '2GB'], { valid: [] }).invalid,
+    typical: min,
+    boundary: max,
+  };
+}
+
+/** Returns the cases for a duration with inclusive bounds. A valid value is a multiple of `step`. */
+export function durationFieldCases(locator: FieldLocator, min: string, max: string, step = '1s'): FieldValidationCases {
+  const invalidValues = [
+    step === '1s' ? `${min}500ms` : `${min}1s`,
+    `${durationToSeconds(min) - durationToSeconds(step)}s`,
+    `${max}${step}`,
+    '',
+    '30',
+    '30d',
+    `-${min}`,
+  ];
+  return {
+    invalid: [
+      ...invalidValues.map((value) => invalidValueCase(locator, value, celRuleMatching('duration(self)'))),
+      ...stringFieldCases(locator, 16, [], {}).invalid,
+    ],
+    typical: min,
+    boundary: max,
+  };
 }
 
 export function enumFieldCases(
