@@ -95,6 +95,11 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: 'OpenStackBackup and OpenStackRestore',
     description: 'ID of the backup. Only the operator version 0.1.0 sets it. It prevents a second run.',
   },
+  stateVersion: {
+    on: 'Generated Secrets and PVCs',
+    description:
+      'Version of the stored state. Retained data of another version blocks new custom resources in its namespace. Set it yourself only as described in [Upgrade the operator](../installation/upgrade-operator.md#move-from-version-020).',
+  },
   originalUID: {
     on: 'OpenStackBackup and OpenStackRestore',
     description: 'UID of the custom resource. An exported copy has another UID, and fails instead of running again.',

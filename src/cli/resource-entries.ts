@@ -7,6 +7,7 @@ import { sortSummaries, summarizeResource, type ResourceSummary } from '../diagn
 import { isControlledBy } from '../diagnosis/owned.ts';
 import type { CommandContext } from './command.ts';
 import { listPaginated } from './retained.ts';
+import { maskIncompatibleStatus } from '../machines/engine/state-version.ts';
 
 /** A custom resource that was read from the cluster, with its kind definition and a summary of its status. */
 export interface ResourceEntry {
@@ -42,7 +43,9 @@ async function listResourcesOfKind(
 ): Promise<ResourceEntry[]> {
   try {
     const listOptions = { limit: 500, ...(namespace === undefined ? {} : { namespace }) };
-    const crs = await Array.fromAsync(listPaginated(client, kind.type, listOptions));
+    const crs = await Array.fromAsync(listPaginated(client, kind.type, listOptions), (cr) =>
+      maskIncompatibleStatus(kind.operator, cr),
+    );
     return crs.map((cr) => ({ kind, cr, summary: summarizeResource(kind, cr, now) }));
   } catch (error) {
     if (!isApiError(error, 'NotFound')) throw error;

@@ -2,9 +2,10 @@
 import { Argument } from 'commander';
 import { refOf } from '../kube/object.ts';
 import { selectResourceByArgs, type ResourceEntry } from './resource-entries.ts';
-import { ExitCode, toJson, type CommandContext } from './command.ts';
+import { CommandError, ExitCode, toJson, type CommandContext } from './command.ts';
 import { explainEmptyResult } from './empty-result.ts';
 import { listWithStaleness } from './staleness.ts';
+import { describeIncompatibleState, hasIncompatibleState } from '../machines/engine/state-version.ts';
 
 const resourceHelp =
   'Kind and name of a custom resource, such as keystone/cloud-keystone. A space can replace the slash. You can omit the kind if the name is unique.';
@@ -57,12 +58,22 @@ export function selectResources(
   return args.length === 0 || all.length === 0 ? all : [selectResourceByArgs(cli.kinds, all, args)];
 }
 
+/**
+ * Call this before a write. A write to a resource of another operator version drops the fields that the CRD lacks.
+ *
+ * @throws CommandError if the resource belongs to an incompatible operator version.
+ */
+export function requireCompatibleState({ kind: { operator }, cr }: Pick<ResourceEntry, 'kind' | 'cr'>): void {
+  if (hasIncompatibleState(operator, cr)) throw new CommandError(describeIncompatibleState(operator, cr));
+}
+
 /** Sets annotations on a resource. A null value removes the annotation. */
 export async function annotateResource(
   { client }: CommandContext,
   { kind, cr }: ResourceEntry,
   annotations: Readonly<Record<string, string | null>>,
 ): Promise<void> {
+  requireCompatibleState({ kind, cr });
   await client.mergePatch(kind.type, refOf(cr), { metadata: { annotations } });
 }
 

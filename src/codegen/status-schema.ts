@@ -166,6 +166,7 @@ const regionState = {
 
 const machine = (application: string) =>
   object({
+    stateVersion: integer('Internal. Version of the stored state. The operator does not reconcile other versions.'),
     version: integer(
       'Internal. Version of the reconciliation logic (the state machine) with which the operator wrote this status.',
     ),

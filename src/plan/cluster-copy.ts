@@ -5,6 +5,7 @@ import { apiVersionOf, Builtin, ofType, type KubeObject, type ResourceType } fro
 import { Label } from '../machines/engine/annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf, type OperatorConfig } from '../machines/engine/operator-definition.ts';
+import { describeIncompatibleState, hasIncompatibleState } from '../machines/engine/state-version.ts';
 import { PlanError } from './schema.ts';
 
 /** The observed state of one namespace, as plain JSON. It contains Secret values, so it must stay in memory. */
@@ -38,7 +39,8 @@ export function listManagedTypes(kinds: readonly KindDefinition[]): ResourceType
  * Copies a namespace, the operator's digest key, the Nodes and the StorageClasses.
  *
  * @param maxBytes The size limit of the copy as JSON.
- * @throws PlanError if the copy is too large, or if it has custom resources but no digest key.
+ * @throws PlanError if the copy is too large, has custom resources but no digest key, or has a custom resource of an
+ * incompatible operator version.
  * @throws ApiError if the client may not list a type in the namespace.
  */
 export async function readClusterCopy(
@@ -74,6 +76,11 @@ export async function readClusterCopy(
   for (const type of [...listManagedTypes(kinds), Builtin.ReplicaSet, Builtin.Pod]) await copy(type, { namespace });
   await copy(Builtin.Pod, { fieldSelector: `metadata.namespace!=${namespace},status.phase=Running` });
 
+  // The simulation would start from the stale status of such a resource.
+  const incompatible = objects.find(
+    (each) => each.apiVersion.startsWith(`${operator.group}/`) && hasIncompatibleState(operator, each),
+  );
+  if (incompatible !== undefined) throw new PlanError(describeIncompatibleState(operator, incompatible));
   if (objects.some(({ metadata }) => metadata.labels?.[Label.managedBy] === operator.name)) {
     const ref = { namespace: operatorNamespace, name: operator.digestKeySecret };
     try {

@@ -14,6 +14,7 @@ const labelsOf = (kind: string, component: string) => ({
 function forgedSecret(kind: string, id: string, keys: readonly string[]): KubeObject {
   const annotations = {
     'openstack.k8s.io/owner': `${kind}/${kind.toLowerCase()}`,
+    'openstack.k8s.io/state-version': '1',
     'openstack.k8s.io/signature': '00000000:00000000000000000000000000000000',
     'openstack.k8s.io/checkpoint': JSON.stringify({ dataID: 'x', jobs: { 'db-sync': { image: 'x' } } }),
   };

@@ -179,6 +179,7 @@ function forgedMetadata(
   const annotations = {
     [Annotation.owner]: `${kind}/${owner}`,
     [Annotation.signature]: forgedSignature,
+    [Annotation.stateVersion]: '1',
     [Annotation.record]: JSON.stringify({ ...checkpoint, signature: forgedSignature }),
   };
   return { namespace, name, labels, annotations };

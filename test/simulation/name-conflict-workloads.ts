@@ -39,6 +39,7 @@ function forgedSecret(
     },
     annotations: {
       'openstack.k8s.io/owner': owner,
+      'openstack.k8s.io/state-version': '1',
       'openstack.k8s.io/signature': `01234567:${'0123456789abcdef'.repeat(2)}`,
       ...(checkpoint === undefined ? {} : { 'openstack.k8s.io/checkpoint': JSON.stringify(checkpoint) }),
     },

@@ -138,7 +138,12 @@ export function ownershipAnnotationsFor(
 ): Record<string, string> {
   const [kind = '', name = ''] = owner.split('/');
   const signature = ownershipSignature({ sign: digest, namespace: 'ns', kind, name }, type.kind, objectName);
-  return { ...pruneProtectionAnnotations, [Annotation.owner]: owner, [Annotation.signature]: signature };
+  return {
+    ...pruneProtectionAnnotations,
+    [Annotation.owner]: owner,
+    [Annotation.signature]: signature,
+    [Annotation.stateVersion]: '1',
+  };
 }
 
 /** Builds an object in the namespace `ns` as the API server would return it. */

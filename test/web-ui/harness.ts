@@ -283,6 +283,7 @@ export function fakeViewWithMemcacheds(count: number): OperatorView {
           },
         ],
         machine: {
+          stateVersion: 1,
           version: 1,
           value: toMachineValue(state),
           since: '2026-01-01T00:00:00.000Z',

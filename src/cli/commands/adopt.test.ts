@@ -63,6 +63,7 @@ async function reportNameConflict(message: string): Promise<void> {
   const [kind = '', name = ''] = message.split(' ')[0]?.split('/') ?? [];
   const cause = { kind, name, reason: 'NameConflict', since: '2026-01-01T00:00:00Z', needs: 'UserAction' };
   const machine = {
+    stateVersion: 1,
     version: 1,
     value: { Provisioning: 'Pending' },
     since: '2026-01-01T00:00:00Z',

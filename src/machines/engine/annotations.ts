@@ -31,6 +31,8 @@ export const annotationKeys = <Additional>(group: string, additional: Additional
     owner: `${group}/owner`,
     /** On a managed resource: the ownership signature. It cannot be forged without the operator's digest key. */
     signature: `${group}/signature`,
+    /** On a retained Secret or PVC: the `stateVersion` of the operator that manages it. */
+    stateVersion: `${group}/state-version`,
     /**
      * On an object that the operator applies: a digest of the last applied state. When the desired state changes, the
      * operator applies the object again, which removes obsolete fields.

@@ -34,6 +34,13 @@ export interface OperatorDeclaration<Annotations> {
   /** The API group of all kinds. It is also the prefix of the operator's annotations, labels and finalizer. */
   readonly group: string;
   readonly version: string;
+  /**
+   * The version of the state in statuses and retained data, as a positive integer. The operator leaves the objects of
+   * any other version unchanged. Increase it only for a change that rules out an upgrade in place. Defaults to 1.
+   */
+  readonly stateVersion?: number;
+  /** How to proceed with the state of an older version. Messages end with this text. */
+  readonly olderStateAdvice?: string;
   /** The default settings. */
   readonly settings: Pick<OperatorConfig, 'imagePrefix'> & Partial<OperatorConfig>;
   /** The keys of the annotations that the kinds read. The cache drops all annotations that it does not know. */
@@ -106,6 +113,7 @@ export interface CertificateSecret {
 
 /** The names and conventions that all kinds of one operator share. */
 export interface OperatorDefinition<Annotations = object> extends OperatorDeclaration<object> {
+  readonly stateVersion: number;
   readonly settings: OperatorConfig;
   readonly annotations: ReturnType<typeof annotationKeys<Annotations>>;
   readonly labels: {
@@ -128,6 +136,7 @@ export function defineOperator<Annotations extends object & Record<keyof Annotat
 ): OperatorDefinition<Annotations> {
   const { name, group, settings, annotations = {} as Annotations, runbook, secretEncodings } = declaration;
   return {
+    stateVersion: 1,
     ...declaration,
     settings: {
       allowedImages: [],

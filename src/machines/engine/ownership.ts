@@ -34,7 +34,10 @@ export function buildManagedMetadata<Spec>(
       [scope.operator.annotations.signature]: signature,
     },
   };
-  if (managed.retain) return { ...common, annotations: { ...pruneProtectionAnnotations, ...common.annotations } };
+  if (managed.retain) {
+    const version = { [scope.operator.annotations.stateVersion]: String(scope.operator.stateVersion) };
+    return { ...common, annotations: { ...pruneProtectionAnnotations, ...common.annotations, ...version } };
+  }
   return {
     ...common,
     labels: { ...labels, [Label.notBackedUp]: 'true' },

@@ -55,6 +55,8 @@ export const openStackOperator = defineOperator({
   application: 'OpenStack',
   group: API_GROUP,
   version: API_VERSION,
+  olderStateAdvice:
+    'Back up the cloud with version 0.2.0, and restore the backup into a new control plane. With an external database, keep the encryption keys and hand over the databases instead. For the steps, see docs/installation/upgrade-operator.md',
   settings: { imagePrefix: 'quay.io/openstack.kolla', distro: 'ubuntu' },
   annotations,
   annotationFormats: [

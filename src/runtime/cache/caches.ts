@@ -17,6 +17,7 @@ import { Reflector } from './reflector.ts';
 import type { VersionRegression } from './etcd-restore.ts';
 import { Store, type StoreChange } from './store.ts';
 import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
+import { hasIncompatibleState } from '../../machines/engine/state-version.ts';
 
 /**
  * Limits how many unsigned objects are cached per type and namespace. An unsigned object lacks a valid ownership
@@ -48,7 +49,10 @@ export class Caches {
     this.#options = options;
     this.#operatorName = operator.name;
     this.#external = new ExternalObjectCache(options);
-    for (const kind of options.kinds) this.#add(kind.type, undefined, { ...indexByNamespace, ...indexByOwner });
+    const incompatible = (object: KubeObject): readonly string[] =>
+      hasIncompatibleState(operator, object) ? [object.metadata.namespace ?? ''] : [];
+    for (const kind of options.kinds)
+      this.#add(kind.type, undefined, { ...indexByNamespace, ...indexByOwner, incompatible });
     const managedTypes = new Map(
       options.kinds
         .flatMap((kind) => kind.managedResources)
@@ -59,7 +63,7 @@ export class Caches {
       this.#add(
         type,
         `${Label.managedBy}=${operator.name}`,
-        type === Builtin.Pod ? { ...indexByNamespace, ...indexByOwner } : indexByOwner,
+        type === Builtin.Pod ? { ...indexByNamespace, ...indexByOwner } : { ...indexByOwner, incompatible },
       );
     }
   }
@@ -150,6 +154,11 @@ export class Caches {
   /** Returns all cached objects of a type in a namespace. Only custom resources and Pods have this index. */
   inNamespace<T extends KubeObject>(type: ResourceType<T>, namespace: string): Cached<T>[] {
     return (this.#store(type)?.byIndex('namespace', namespace) ?? []) as Cached<T>[];
+  }
+
+  /** Returns the objects in a namespace that hold the state of an incompatible operator version. */
+  listIncompatible(type: ResourceType, namespace: string): KubeObject[] {
+    return this.#store(type)?.byIndex('incompatible', namespace) ?? [];
   }
 
   all<T extends KubeObject>(type: ResourceType<T>): Cached<T>[] {

@@ -27,6 +27,7 @@ import { certificateIDsByKey, parseTlsSecretData } from './certificates.ts';
 import { listFieldWriters } from '../history/changes.ts';
 import { truncateName, trimMetadata } from './trim-metadata.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
+import { maskIncompatibleStatus } from '../../machines/engine/state-version.ts';
 
 /**
  * Returns the pure function that trims objects of a type before they are cached. It replaces Secret data with digests,
@@ -139,7 +140,7 @@ const maxSecretKeysLength = 4_096;
  * recorded.
  */
 function trimCustomResource(operator: OperatorDefinition, resource: KubeObject): KubeObject {
-  const { spec, status, ...rest } = trimMetadata(operator, resource);
+  const { spec, status, ...rest } = maskIncompatibleStatus(operator, trimMetadata(operator, resource));
   const fields = Object.entries(spec ?? {});
   const unreadBytes = jsonSize(spec);
   const fieldWriters = listFieldWriters(operator, resource);

@@ -40,7 +40,7 @@ export interface ReconcileContext {
   readonly onTransitions: (kind: KindDefinition, cr: KubeObject, transitions: readonly TransitionRecord[]) => void;
   /** Called for each Warning Event that a status change produces. */
   readonly onWarning: (cr: KubeObject, event: EventSpec) => void;
-  /** Called for a custom resource that another operator manages. */
+  /** Called for a custom resource that belongs to another operator, or to an incompatible version. */
   readonly onOwnershipConflict: (cr: KubeObject, message: string) => void;
   /** Enqueues a custom resource key. Watches of external objects call this. */
   readonly enqueue: (key: string, trigger: ReconcileTrigger) => void;

@@ -9,7 +9,7 @@ import type { CustomResource } from '../../machines/engine/custom-resource.ts';
 import { failureToStepStatus, buildTransitionRecords } from '../../machines/engine/status/status.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { ClusterSnapshot } from '../../machines/engine/cluster-snapshot.ts';
-import { reportInvalidSpec } from './invalid-spec.ts';
+import { reportRefusal } from './refusal.ts';
 import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
 import { triggerFor } from './trigger.ts';
 import { parseCustomResource, buildClusterSnapshot, type ReconcileSnapshot } from './snapshot.ts';
@@ -53,7 +53,8 @@ export async function evaluateResource(
   if (typeof parsed === 'string') {
     // Report an invalid spec, unless the resource is being deleted. In that case remove the finalizer, so that the
     // deletion is not blocked forever. The data is retained, because the deletion policy is unknown.
-    if (cr.metadata.deletionTimestamp === undefined) return await reportInvalidSpec(context, kind, cr, parsed, signal);
+    if (cr.metadata.deletionTimestamp === undefined)
+      return await reportRefusal(context, kind, cr, { reason: 'InvalidSpec', message: parsed }, signal);
     await removeFinalizer(kind.type, cr, { ...context.effectContext, signal });
     return { result: 'done' };
   }

@@ -4,6 +4,7 @@ import type { ReconcileTrigger } from '../../machines/engine/status/stored-statu
 import { executeActions } from './execute.ts';
 import { updateStatus } from './update-status.ts';
 import type { ReconcileContext } from './context.ts';
+import { findIncompatibleObject, reportIncompatibleState } from './incompatible-state.ts';
 import { parseReconcileKey } from './keys.ts';
 import { getTerminationState } from './live-reads.ts';
 import { evaluateResource } from './evaluate.ts';
@@ -38,6 +39,8 @@ export async function reconcile(
     return { result: 'done' };
   }
   if (skipIfManagedByOtherOperator(context, resource)) return { result: 'done' };
+  const blocker = findIncompatibleObject(context, resource);
+  if (blocker !== undefined) return await reportIncompatibleState(context, kind, resource, blocker, signal);
   const state = new ReconcileState(
     context,
     kind,

@@ -13,7 +13,8 @@ import type { ReconcileEvaluation } from './evaluate.ts';
 import { eventsForStatusChange } from './status-events.ts';
 import { isMessageOnlyChange } from './status-rate-limiter.ts';
 import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
-import type { KubeObject } from '../../kube/object.ts';
+import { qualifiedResourceName, type KubeObject } from '../../kube/object.ts';
+import { hasIncompatibleState } from '../../machines/engine/state-version.ts';
 
 /**
  * Returns how often an error is retried before the status reports it. Conflicts get 4 retries, which cover about 0.2 s
@@ -62,8 +63,11 @@ export async function updateStatus(
       );
       effectContext.updateCache(kind.type, written);
       statusRateLimiter.recordWrite(key);
-      if (hasLostLocks(status, written)) {
-        const message = `The ${kind.type.kind} CRD has no field status.locks, so the operator cannot take a lock. In the source directory of this operator version, run: ${installCrdsCommand}`;
+      if (hasIncompatibleState(kind.operator, written)) {
+        const { namespace, name } = cr.metadata;
+        const message =
+          `The ${kind.type.kind} CRD has no field status.machine.stateVersion. In the source directory of this operator version, run: ${installCrdsCommand} && ` +
+          `kubectl patch -n ${namespace} ${qualifiedResourceName(kind.type)}/${name} --subresource=status --type=merge -p '{"status":{"machine":{"stateVersion":${kind.operator.stateVersion}}}}'`;
         recorder.record(cr, { type: 'Warning', reason: 'OutdatedCRD', message }, 'Reconcile');
         return { result: 'failed', error: new Error(message), terminal: true };
       }
@@ -103,11 +107,6 @@ function findChildRun(
   const child = cause?.needs === 'Dependency' ? snapshot.getCustomResource(cause.kind, cause.name) : undefined;
   const run = child && getControllerRef(child)?.uid === metadata.uid ? readStoredStatus(child)?.run : undefined;
   return run?.endTime === undefined ? run : undefined;
-}
-
-/** Returns true if the API server pruned `status.locks`, which happens with the CRD of an older version. */
-function hasLostLocks(status: CustomResourceStatus, written: KubeObject): boolean {
-  return status.locks !== undefined && readStoredStatus(written)?.locks === undefined;
 }
 
 /** Logs the transitions and records the Events that a new status implies. */

@@ -16,6 +16,7 @@ import {
   formatTeardownPlan,
   formatUninstallInstructions,
 } from './format.ts';
+import { requireCompatibleState } from '../../resources.ts';
 
 interface Flags {
   readonly yes: boolean;
@@ -41,6 +42,7 @@ export const teardownCommand: CommandDefinition<Flags> = {
 async function tearDown(context: CommandContext, { yes, timeout }: Flags): Promise<number> {
   const { cli, client, namespace } = context;
   const entries = await listCustomResources(client, cli.kinds, namespace);
+  entries.forEach(requireCompatibleState);
   if (entries.length > 0) {
     const ownerless = await listOwnerlessManagedObjects(client, namespace);
     cli.print(formatTeardownPlan(groupByRootResource(entries), ownerless, namespace));

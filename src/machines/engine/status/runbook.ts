@@ -163,6 +163,13 @@ export const commonRunbook = (group: string): Runbook => ({
       'The spec is invalid. Correct the field that the condition message names. The operator does not reconcile the custom resource until the spec is valid.',
     commands: [editSpecCommand],
   },
+  IncompatibleState: {
+    requiresUserAction: true,
+    description:
+      'The namespace contains a custom resource or retained data of an incompatible operator version. The operator leaves these objects unchanged, and their Pods keep running. Do not edit or delete such a custom resource until you have installed its operator version and CRDs again.',
+    commands: ['kubectl get events -n $NS --field-selector reason=IncompatibleState'],
+    docsPage: 'installation/upgrade-operator.md',
+  },
   ImageNotAllowed: {
     requiresUserAction: true,
     description:

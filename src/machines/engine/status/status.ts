@@ -101,6 +101,7 @@ export function buildStatus(
     }),
     ...observed.kindStatus,
     machine: {
+      stateVersion: kind.operator.stateVersion,
       version: kind.plan.version,
       value: decision.value,
       since,

@@ -9,6 +9,8 @@ import type { BlockerCategory } from './blocker-category.ts';
 
 /** The field `status.machine`: the state that the machine resumes from. */
 export interface MachineStatus extends PersistedState {
+  /** The `stateVersion` of the operator that wrote the status. See `readStateVersion`. */
+  readonly stateVersion?: number;
   readonly since: string;
   readonly attempts?: FailedJobAttempts;
   readonly retryAt?: string;

@@ -69,19 +69,6 @@ describe('The database lock', () => {
     expect(await cloud.clock.advanceUntil(() => readPodUid() !== uid, 30_000)).toBe(true);
   });
 
-  it('reports a CRD that cannot store it', async () => {
-    const cloud = await startCloud();
-    const ref = { name: 'openstackcontrolplanes.openstack.k8s.io' };
-    const crd = await cloud.admin.get(Builtin.CustomResourceDefinition, ref);
-    await cloud.admin.replace(
-      Builtin.CustomResourceDefinition,
-      JSON.parse(JSON.stringify(crd).replace('"locks":', '"other":')),
-    );
-    await patchSpec(cloud, { release: '2026.1' });
-    await cloud.until(() => cloud.world.api.store.list(Builtin.Event).some(({ reason }) => reason === 'OutdatedCRD'));
-    expect(specRelease(cloud.cr('Keystone', 'c-keystone'))).toBe('2025.2');
-  });
-
   it('allows a backup and a restore while a failed upgrade holds it', async () => {
     const cloud = await startCloud();
     await patchSpec(cloud, { release: '2026.1' });

@@ -100,7 +100,7 @@ create() {
     case $marker in
       "created by $owner" | "adopted by $owner") ;;
       missing) missing+=("$database") ;;
-      *) fail 1 "The database $database already exists on the server of spec.external and was not created for this cloud, so it is left unchanged. Use another server, or another name for the control plane. If the database holds the data of this cloud, run: DROP TABLE IF EXISTS \`$database\`.openstack_operator; $(mark "$database" adopted);" ;;
+      *) fail 1 "The database $database already exists on the server of spec.external and was not created for this cloud, so it is left unchanged. Use another server, or another name for the control plane. If operator version 0.2.0 used it, follow docs/installation/upgrade-operator.md first. If the database holds the data of this cloud, run: DROP TABLE IF EXISTS \`$database\`.openstack_operator; $(mark "$database" adopted);" ;;
     esac
   done
   [[ $action == create || ${#missing[@]} == 0 ]] ||

@@ -18,14 +18,14 @@ import type { ReconcileContext } from './context.ts';
 import type { ReconcileResult } from './reconcile-state.ts';
 
 /**
- * Sets the InvalidSpec conditions on a custom resource. This is for a spec that passed the API server's validation but
- * fails the operator's. The resource's managed objects stay unchanged.
+ * Sets the conditions of a custom resource that the operator refuses to reconcile. An example is a spec that passed the
+ * API server's validation but fails the operator's. The resource's managed objects stay unchanged.
  */
-export async function reportInvalidSpec(
+export async function reportRefusal(
   context: ReconcileContext,
   kind: KindDefinition,
   cr: StoredResource,
-  message: string,
+  { reason, message }: { readonly reason: string; readonly message: string },
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
   const previousStatus = cr.status ?? {};
@@ -35,7 +35,7 @@ export async function reportInvalidSpec(
   const condition = (type: string, status: string) => ({
     type,
     status,
-    reason: 'InvalidSpec',
+    reason,
     message,
     observedGeneration: generation,
     lastTransitionTime,
@@ -44,7 +44,7 @@ export async function reportInvalidSpec(
   if (
     previousStatus.observedGeneration === generation &&
     previousStatus.waitingFor === message &&
-    previousConditions.some(({ reason }) => reason === 'InvalidSpec')
+    previousConditions.some((previous) => previous.reason === reason)
   )
     return { result: 'done' };
   const replacedTypes = ['Ready', 'Stalled', 'Reconciling', 'Progressing', 'Degraded'];
@@ -62,7 +62,7 @@ export async function reportInvalidSpec(
     cause: {
       kind: cr.kind,
       name: cr.metadata.name,
-      reason: 'InvalidSpec',
+      reason,
       since: lastTransitionTime,
       needs: 'UserAction',
     } satisfies NotReadyCause,

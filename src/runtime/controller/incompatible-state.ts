@@ -1,0 +1,54 @@
+import { Builtin, type KubeObject } from '../../kube/object.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import {
+  describeIncompatibleState,
+  hasIncompatibleState,
+  incompatibleStateReason as reason,
+  readStateVersion,
+} from '../../machines/engine/state-version.ts';
+import type { ReconcileContext } from './context.ts';
+import { reportRefusal } from './refusal.ts';
+import type { ReconcileResult } from './reconcile-state.ts';
+
+/** The removal of an unrelated object triggers no reconcile, so a blocked resource checks again at this interval. */
+const pollIntervalMs = 15_000;
+
+/**
+ * Returns the object of an incompatible operator version that prevents the reconcile of `cr`, if there is one. Custom
+ * resources refer only to objects in their namespace, so this covers parents, children, dependencies and operations.
+ * Retained data blocks only a resource without stored state. An edited annotation thus cannot stop a running resource.
+ */
+export function findIncompatibleObject(
+  { caches, kinds, effectContext: { operator } }: ReconcileContext,
+  cr: KubeObject,
+): KubeObject | undefined {
+  if (hasIncompatibleState(operator, cr)) return cr;
+  const dataTypes = readStateVersion(operator, cr) === undefined ? [Builtin.Secret, Builtin.PersistentVolumeClaim] : [];
+  const types = [...kinds.map(({ type }) => type), ...dataTypes];
+  return types.flatMap((type) => caches.listIncompatible(type, cr.metadata.namespace ?? ''))[0];
+}
+
+/**
+ * Reports that `blocker` prevents the reconcile of `cr`. Only a resource that no operator has managed gets a status.
+ * Any write to another one would permanently drop the fields that the installed CRD lacks.
+ */
+export async function reportIncompatibleState(
+  context: ReconcileContext,
+  kind: KindDefinition,
+  cr: KubeObject,
+  blocker: KubeObject,
+  signal: AbortSignal,
+): Promise<ReconcileResult> {
+  const { operator } = kind;
+  const message = describeIncompatibleState(operator, blocker);
+  context.recorder.record(cr, { type: 'Warning', reason, message }, 'Observe');
+  if (blocker === cr) {
+    context.onOwnershipConflict(cr, message);
+    return { result: 'done' };
+  }
+  if (readStateVersion(operator, cr) === undefined && !cr.metadata.finalizers?.includes(operator.finalizer)) {
+    const result = await reportRefusal(context, kind, cr, { reason, message }, signal);
+    if (result.result !== 'done') return result;
+  }
+  return { result: 'done', requeueAfterMs: pollIntervalMs };
+}
