@@ -2,7 +2,7 @@
  * `node bench/cloud-cost.ts` deploys the reference cloud on a real node. It prints the Pods and the CPU time of the
  * deployment, and the exec probes and the CPU usage of the idle cloud. It requires root and exclusive use of the node.
  *
- * `--checkout DIR` measures another version. All versions get the same manifest and the same network policies.
+ * `--checkout DIR` measures another version, with the sample of that version.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -10,7 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { kubectl, listObjects } from '../test/e2e/support/kubectl.ts';
 import { controlPlaneNamespace as namespace } from '../test/e2e/support/minimal-control-plane.ts';
 import { buildOperatorImage, startNode, stopNode } from '../test/e2e/support/node.ts';
-import { deployReferenceCloud, openServerPolicies } from '../test/e2e/support/reference-cloud.ts';
+import { deployReferenceCloud } from '../test/e2e/support/reference-cloud.ts';
 import { parseScriptArgs } from '../test/support/script-args.ts';
 import { readCpuSeconds } from './cpu.ts';
 
@@ -58,7 +58,7 @@ buildOperatorImage(checkout);
 startNode(['2026.1']);
 try {
   const cpuBefore = readPodCpuSeconds();
-  await deployReferenceCloud({ checkout, objects: openServerPolicies });
+  await deployReferenceCloud({ checkout });
   // Some Jobs, such as the first audits, start after the cloud is Ready.
   await pause(30_000);
   const cpu = readPodCpuSeconds() - cpuBefore;

@@ -1,26 +1,18 @@
 /**
- * `node bench/restore.ts --baseline DIRECTORY` restores the reference cloud with two operator versions, and prints the
- * API downtime and the number of Jobs. It requires root and exclusive use of the node, and it asserts nothing.
- *
- * `--baseline` is a checkout of version 0.1.0. `--measure` is a comma-separated list of phases that use the same cloud:
- * `baseline` deploys and restores it, `upgrade` installs this checkout and restores the backup of the baseline, and
- * `current` creates and restores a new backup. Before each restore, a key and two credentials are rotated.
+ * `node bench/restore.ts` backs up and restores the reference cloud, and prints the API downtime and the number of Jobs.
+ * Before the restore, a key and two credentials are rotated. It requires root and exclusive use of the node, and it
+ * asserts nothing.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Annotation } from '../src/machines/openstack/operator.ts';
-import { listStartedJobNames, operatorNamespace, waitForCondition } from '../test/e2e/support/cluster.ts';
+import { listStartedJobNames, waitForCondition } from '../test/e2e/support/cluster.ts';
 import { rotateSecretAndWait, waitForStableReady } from '../test/e2e/support/disruption.ts';
 import type { PublicClient } from '../test/e2e/support/gateway.ts';
 import { applyObject, getObject, kubectl } from '../test/e2e/support/kubectl.ts';
 import { controlPlaneName, controlPlaneNamespace as namespace } from '../test/e2e/support/minimal-control-plane.ts';
 import { buildOperatorImage, startNode, stopNode } from '../test/e2e/support/node.ts';
-import {
-  deployReferenceCloud,
-  installChart,
-  logInAsAdmin,
-  openServerPolicies,
-} from '../test/e2e/support/reference-cloud.ts';
-import { exitWithHelp, parseScriptArgs } from '../test/support/script-args.ts';
+import { deployReferenceCloud, logInAsAdmin } from '../test/e2e/support/reference-cloud.ts';
+import { parseScriptArgs } from '../test/support/script-args.ts';
 
 /** One authenticated request for each API. The cloud is down while any of them fails. */
 const probes = [
@@ -34,33 +26,12 @@ const probes = [
   'orchestration/stacks',
 ];
 
-const { values } = parseScriptArgs({
-  options: { baseline: { type: 'string' }, measure: { type: 'string', default: 'baseline,upgrade,current' } },
-});
-const phases: Readonly<Record<string, () => Promise<void>>> = {
-  baseline: async () => {
-    const checkout = values.baseline ?? exitWithHelp('--baseline is required');
-    buildOperatorImage(checkout);
-    startNode(['2026.1']);
-    await deployReferenceCloud({ checkout, objects: openServerPolicies });
-    await measureRestore('baseline', await backUp('baseline'));
-  },
-  upgrade: async () => {
-    buildOperatorImage('.');
-    // The upgrade replaces all Pods, and one node has too little allocatable CPU for two copies of each.
-    await kubectl(['delete', '-n', operatorNamespace, 'deployment/openstack-operator', '--cascade=foreground']);
-    await kubectl(['delete', '-n', namespace, 'deployments', '--all']);
-    installChart('.');
-    await waitForStableReady(300);
-    await measureRestore('upgrade', { ...(await backUp('baseline')), allowLegacyFormat: true });
-  },
-  current: async () => measureRestore('current', await backUp('current')),
-};
-const requested = values.measure.split(',');
-if (!requested.every((name) => name in phases)) exitWithHelp('--measure lists an unknown phase');
-
+parseScriptArgs({ options: {} });
+buildOperatorImage('.');
+startNode(['2026.1']);
 try {
-  for (const name of requested) await phases[name]?.();
+  await deployReferenceCloud();
+  await measureRestore('restore', await backUp('backup'));
 } finally {
   stopNode();
 }
@@ -75,7 +46,7 @@ function apply(kind: string, name: string, spec: object): Promise<string> {
   });
 }
 
-/** Creates the backup `name` unless it exists, and returns the fields of a restore that select it. */
+/** Creates the backup `name`, and returns the fields of a restore that select it. */
 async function backUp(name: string): Promise<object> {
   const { storage } = (await getObject(namespace, 'osbackupschedule', 'nightly'))!['spec'] as { storage: object };
   await apply('OpenStackBackup', name, { storage, publicKeySecretName: 'backup-public-key' });

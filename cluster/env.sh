@@ -22,7 +22,7 @@ node_home=$oso_home/node                                      # the node's conta
 node_daemons=$clusters/$node_cluster                          # PID files and logs of the node's daemons
 [ "$node_number" = 1 ] || { node_home+=-$node_number; node_daemons=$node_home/daemons; }
 # The host directories in which node agents store their state. Each node has its own copy in $node_home/host.
-node_state_paths=(/var/lib/nova /var/lib/libvirt /var/log/libvirt /etc/libvirt/qemu /var/lib/openvswitch)
+node_state_paths=(/var/lib/nova /var/lib/libvirt /var/lib/openvswitch)
 containerd_run=/run/openstack-operator
 containerd_sock=$containerd_run/containerd.sock
 image_home=$oso_home/images

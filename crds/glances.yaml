@@ -1376,6 +1376,10 @@ spec:
                 machine:
                   type: object
                   properties:
+                    stateVersion:
+                      type: integer
+                      format: int32
+                      description: Internal. Version of the stored state. The operator does not reconcile other versions.
                     version:
                       type: integer
                       format: int32

@@ -231,10 +231,6 @@ spec:
                   default: true
                   description: Whether to back up the current data first, so that you can undo the restore. That backup uses the same storage and key. Defaults to true.
                   type: boolean
-                allowLegacyFormat:
-                  default: false
-                  description: Whether to accept a backup that version 0.1.0 of the operator wrote. That format does not prove that the files of a backup belong together. Defaults to false.
-                  type: boolean
               required:
                 - controlPlaneRef
                 - privateKeySecretName
@@ -694,6 +690,10 @@ spec:
                 machine:
                   type: object
                   properties:
+                    stateVersion:
+                      type: integer
+                      format: int32
+                      description: Internal. Version of the stored state. The operator does not reconcile other versions.
                     version:
                       type: integer
                       format: int32

@@ -87,14 +87,6 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: 'MariaDB and services',
     description: 'Name of the OpenStackRestore that has locked the MariaDB or paused the service.',
   },
-  importedAt: {
-    on: 'OpenStackRestore',
-    description: 'Start time of the import. Only the operator version 0.1.0 sets it. It prevents a second import.',
-  },
-  completed: {
-    on: 'OpenStackBackup and OpenStackRestore',
-    description: 'ID of the backup. Only the operator version 0.1.0 sets it. It prevents a second run.',
-  },
   stateVersion: {
     on: 'Generated Secrets and PVCs',
     description:

@@ -426,18 +426,11 @@ spec:
       expression: >-
         !(request.resource.resource == 'secrets' && request.?name.orValue('') == 'openstack-operator-digest-key'
         && request.userInfo.username.startsWith('system:serviceaccount:' + request.namespace + ':'))
-  variables:
-    # Comma-separated namespaces that are enabled unless their label has another value. The Helm chart inserts the
-    # namespaces that had custom resources before this policy existed.
-    - name: existing
-      expression: "''"
   validations:
     - expression: "!request.namespace.startsWith('kube-')"
       reason: Forbidden
       message: the operator must not modify objects in kube-* namespaces. Use a different namespace for the control plane
-    - expression: >-
-        namespaceObject.metadata.?labels['openstack.k8s.io/enabled']
-        .orValue(string(request.namespace in variables.existing.split(','))) == 'true'
+    - expression: namespaceObject.metadata.?labels['openstack.k8s.io/enabled'].orValue('') == 'true'
       reason: Forbidden
       messageExpression: >-
         'the namespace is not enabled for the operator. As a cluster administrator, run: kubectl label --overwrite namespace '

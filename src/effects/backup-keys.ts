@@ -42,11 +42,12 @@ function decryptKeyFile(file: Buffer, privateKeyPem: string): z.output<typeof se
   try {
     const key = createPrivateKey(privateKeyPem);
     const header = ageHeader.exec(file.toString('latin1'));
-    const { decipher, start } = header === null ? openLegacyFile(file, key) : openAgeFile(file, key, header);
+    if (header === null) return undefined;
+    const { decipher, start } = openAgeFile(file, key, header);
     decipher.setAuthTag(file.subarray(-tagBytes));
     const text = Buffer.concat([decipher.update(file.subarray(start, -tagBytes)), decipher.final()]).toString();
     const content = JSON.parse(text) as { secrets?: unknown };
-    return secretsSchema.parse(header === null ? content : content.secrets);
+    return secretsSchema.parse(content.secrets);
   } catch {
     return undefined;
   }
@@ -59,12 +60,6 @@ function openAgeFile(file: Buffer, key: KeyObject, [header, wrappedKey = '']: Re
   const start = header.length + 16;
   const payloadKey = Buffer.from(hkdfSync('sha256', fileKey, file.subarray(header.length, start), 'payload', 32));
   return { decipher: createDecipheriv('chacha20-poly1305', payloadKey, nonce, { authTagLength: tagBytes }), start };
-}
-
-function openLegacyFile(file: Buffer, key: KeyObject) {
-  const start = Math.ceil((key.asymmetricKeyDetails?.modulusLength ?? 0) / 8);
-  const fileKey = privateDecrypt({ key, oaepHash: 'sha256' }, file.subarray(0, start));
-  return { decipher: createDecipheriv('aes-256-gcm', fileKey, nonce, { authTagLength: tagBytes }), start };
 }
 
 /**

@@ -18,7 +18,7 @@ export function leaderInfoAnnotation(
   return { [keyOf(operator)]: JSON.stringify({ identity, version, settings }) };
 }
 
-/** Returns undefined if the holder of the Lease has published nothing, as in version 0.1.0. */
+/** Returns undefined if the holder of the Lease has published nothing. */
 export function readLeaderInfo(operator: OperatorDefinition, lease: Lease | undefined): LeaderInfo | undefined {
   const text = lease?.metadata.annotations?.[keyOf(operator)];
   const info = text === undefined ? undefined : (JSON.parse(text) as LeaderInfo);

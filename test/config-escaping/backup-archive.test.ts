@@ -1,6 +1,6 @@
 /** Runs the backup and restore programs with a real MariaDB and a directory as the storage. */
 
-import { createHash, createPublicKey } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -9,7 +9,7 @@ import { decryptBackupKeys } from '../../src/effects/backup-keys.ts';
 import { asset } from '../../src/machines/engine/asset.ts';
 import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
 import { commandsUnderHeadings } from '../e2e/support/docs-shell.ts';
-import { encryptLegacyFile, generateBackupKeyPair } from '../support/backup-keys.ts';
+import { generateBackupKeyPair } from '../support/backup-keys.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { runSubprocess } from './subprocess.ts';
 
@@ -111,18 +111,6 @@ async function restore(id: string): Promise<string[]> {
   return fields;
 }
 
-/** Stores a backup of version 0.1.0 whose dump contains `sql`. */
-function storeLegacyBackup(id: string, sql: string): void {
-  const publicKey = keyPair['public.pem'];
-  const publicKeySHA256 = sha256(createPublicKey(publicKey).export({ type: 'spki', format: 'der' }));
-  const fields = { controlPlane: 'c', series: 's', cloudID: 'cloud-1', releases: { keystone: '2026.1' } };
-  const manifest = { format: 1, id, ...fields, createdAt: '2020-01-01T00:00:00.000+00:00', publicKeySHA256 };
-  writeFiles(`storage/${id}`, { 'manifest.json': JSON.stringify(manifest) });
-  writeFileSync(path('storage', id, 'databases.sql.gz.enc'), encryptLegacyFile(gzipSync(sql), publicKey));
-  writeFileSync(path('storage', id, 'keys.json.enc'), encryptLegacyFile('{"barbican-kek": {"kek": "old"}}', publicKey));
-  editManifest(id);
-}
-
 beforeAll(async () => {
   server = await MariaDBTestServer.start('root');
   await server.query(schema);
@@ -198,19 +186,18 @@ it('opens a backup with the documented commands', async () => {
   });
 });
 
-it('restores a backup of version 0.1.0, reports its format, and locks its instances once', async () => {
+it('restores a backup of version 0.2.0 with its keys, and locks its instances once', async () => {
   const reason = 'Locked by a restore until the compute node confirms the instance';
-  storeLegacyBackup(
-    'old',
-    `CREATE DATABASE cell; USE cell;
-     CREATE TABLE instances (uuid TEXT, host TEXT, locked BOOL, locked_by TEXT, vm_state TEXT, deleted INT DEFAULT 0, id SERIAL);
-     CREATE TABLE instance_system_metadata (created_at DATETIME, instance_uuid TEXT, \`key\` TEXT, value TEXT, deleted INT);
-     INSERT INTO instances (uuid, host, locked, locked_by, vm_state) VALUES ('a', 'n', 0, NULL, 'active'),
-       ('b', 'n', 1, 'owner', 'active'), ('c', 'n', 1, 'admin', 'active'), ('d', NULL, 0, NULL, 'shelved_offloaded'), ('e', NULL, 0, NULL, 'error');
-     INSERT INTO instance_system_metadata VALUES (NULL, 'b', 'locked_reason', 'mine', 0), (NULL, 'c', 'locked_reason', '${reason}', 0);`,
-  );
-  const [, , keys = '', , writer] = await restore('old');
-  expect([writer, decryptBackupKeys(keys, keyPair['private.pem'], 'barbican-kek')]).toEqual(['legacy', { kek: 'old' }]);
+  const fixture = join(import.meta.dirname, 'backup-0.2.0');
+  const privateKey = readFileSync(join(fixture, 'private.pem'), 'utf8');
+  cpSync(join(fixture, 'old'), path('storage/old'), { recursive: true });
+  writeFiles('secrets/encryption', { 'private.pem': privateKey });
+  const [, releases, keys = ''] = await restore('old');
+  expect([releases, decryptBackupKeys(keys, privateKey, 'barbican-kek')]).toEqual([
+    'keystone=2026.1,nova=2026.1',
+    { kek: 'old' },
+  ]);
+  expect(await server.query('SELECT id FROM old_keystone.role; DROP DATABASE old_keystone')).toEqual(['cloud-0']);
   await server.query("INSERT INTO cell.instances (uuid) VALUES ('new')");
   expect(await server.query('DELETE FROM cell.instances WHERE id > 100000 RETURNING uuid')).toHaveLength(1);
   const locks = await server.query(`SELECT CONCAT_WS(' ', uuid, locked, locked_by, value) FROM cell.instances
@@ -266,15 +253,7 @@ it.each<{ problem: string; damage: () => unknown; error: RegExp }>([
     },
     error: /do not belong together/,
   },
-  {
-    problem: 'the file names and the format number of version 0.1.0',
-    damage: () => {
-      for (const file of [dumpFile, keyFile])
-        cpSync(path('storage/b', file), path('storage/b', file.replace('.age', '.enc')));
-      editManifest('b', { format: 1 });
-    },
-    error: /cannot be decrypted/,
-  },
+  { problem: 'another format', damage: () => editManifest('b', { format: 1 }), error: /unknown format/ },
 ])('rejects a backup with $problem', async ({ damage, error }) => {
   await createBackup('b');
   await damage();
@@ -297,8 +276,7 @@ it('prunes only after a verified backup, and only the backups of the same series
   expect(readdirSync(path('storage')).toSorted()).toEqual(['manual', 'other-cloud', 'second', 'third']);
 });
 
-it('keeps the backups of another installation, those of version 0.1.0, and the newest one of each key', async () => {
-  storeLegacyBackup('legacy', '');
+it('keeps the backups of another installation, and the newest one of each key', async () => {
   await createBackup('production', { writer: 'uid-2' });
   await createBackup('old-key-1');
   await createBackup('old-key-2');
@@ -306,7 +284,7 @@ it('keeps the backups of another installation, those of version 0.1.0, and the n
   await createBackup('new-key-1');
   await createBackup('new-key-2');
   expect(await runArchive('prune', { id: 'new-key-2', keep: 1 })).toMatchObject(succeeded);
-  expect(readdirSync(path('storage')).toSorted()).toEqual(['legacy', 'new-key-2', 'old-key-2', 'production']);
+  expect(readdirSync(path('storage')).toSorted()).toEqual(['new-key-2', 'old-key-2', 'production']);
 });
 
 it.each([

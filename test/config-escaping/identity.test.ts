@@ -235,7 +235,7 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
     expect(await logIn('heat-node-1', 'weak')).toBe(401);
   });
 
-  it('exempts the accounts of version 0.1.0 from a policy in extraConfig, even if it has already locked them', async () => {
+  it('exempts the accounts of the operator from a policy in extraConfig, even if it has already locked them', async () => {
     await createPerson('inactive');
     await server.query(`DELETE o FROM user_option o JOIN local_user USING (user_id) WHERE option_id != '1001' OR name = 'admin';
       UPDATE user SET last_active_at = '2020-01-01';

@@ -95,7 +95,7 @@ export async function createLocalCloud(
         OS_DATABASE__CONNECTION: `sqlite:///${folder}/keystone.db`,
         OS_PLACEMENT_DATABASE__CONNECTION: `sqlite:///${folder}/placement.db`,
       };
-      // The launcher would wait for MariaDB. Version 0.1.0 has no launcher.
+      // The launcher would wait for MariaDB.
       const hasLauncher = container.command?.some((word) => ['interruptible', 'direct'].includes(word));
       const command = (hasLauncher ? launchedCommand(container) : (container.command ?? [])).map(rewrite);
       if (command[0] === 'memcached') command.push('--user=root');

@@ -1,15 +1,15 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { findPreviousRelease } from '../operator-upgrade/version.ts';
+import { checkOutBaselineVersion } from '../operator-upgrade/version.ts';
 import { startBareCluster, type BareCluster } from '../support/real-cluster.ts';
 import { createChartWithServices } from './larger-chart.ts';
 import { chartPath, helmReleaseName, runHelm } from './helm.ts';
 
 const repository = 'registry.example.org/openstack-operator';
-const digests = { '0.1.0': `sha256:${'1'.repeat(64)}`, '0.2.0': `sha256:${'2'.repeat(64)}` };
+const digests = { '1.0.0': `sha256:${'1'.repeat(64)}`, '1.1.0': `sha256:${'2'.repeat(64)}` };
 const inNamespace = ['--namespace', 'openstack-operator'];
 
 let cluster: BareCluster;
@@ -30,34 +30,26 @@ function packageChart(source: string, version: keyof typeof digests): void {
   });
 }
 
-/** Extracts the chart of the previous release, with the targets of its symbolic links. Returns its directory. */
-function releasedChart(): string {
-  const file = join(directory, 'released.tar');
-  execFileSync('git', ['archive', '-o', file, findPreviousRelease().commit, 'charts', 'config', 'crds']);
-  execFileSync('tar', ['-xf', file, '-C', directory]);
-  return join(directory, chartPath);
-}
-
 /** Lists the UID and any deletion timestamp of each CRD and control plane. */
 function listIdentities(): string[] {
   const format = '-o=jsonpath={range .items[*]}{.metadata.uid}{.metadata.deletionTimestamp} {end}';
   return cluster.runKubectl('get', 'crds,openstackcontrolplanes', format).trim().split(' ');
 }
 
-/** Returns the arguments of the documented `helm upgrade` command, adapted to the local 0.2.0 archive. */
+/** Returns the arguments of the documented `helm upgrade` command, adapted to the local 1.1.0 archive. */
 function documentedUpgrade(): string[] {
   const command =
     /^ *helm (upgrade .*)$/m.exec(readFileSync('docs/installation/upgrade-operator.md', 'utf8'))?.[1] ?? '';
-  return command.replace(/oci:\S+ --version \S+/, archive('0.2.0')).split(' ');
+  return command.replace(/oci:\S+ --version \S+/, archive('1.1.0')).split(' ');
 }
 
 beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'charts-'));
-  packageChart(releasedChart(), '0.1.0');
-  packageChart(chartPath, '0.2.0');
+  packageChart(join(checkOutBaselineVersion().folder, chartPath), '1.0.0');
+  packageChart(chartPath, '1.1.0');
   cluster = startBareCluster('test-helm-upgrade', { nodes: 0 });
   const values = 'replicas=0,networkPolicy=false,memory.limit=512';
-  helm('install', helmReleaseName, archive('0.1.0'), ...inNamespace, '--create-namespace', '--set', values);
+  helm('install', helmReleaseName, archive('1.0.0'), ...inNamespace, '--create-namespace', '--set', values);
   cluster.runKubectl('wait', '--for=condition=Established', 'crd', '--all', '--timeout=5m');
   cluster.runKubectl('apply', '-f', 'samples/controlplane-minimal.yaml');
   originalIdentities = listIdentities();
@@ -71,14 +63,14 @@ it.each([
   { command: 'the documented command', args: documentedUpgrade },
   {
     command: '--reuse-values',
-    args: () => ['upgrade', helmReleaseName, archive('0.2.0'), ...inNamespace, '--reuse-values'],
+    args: () => ['upgrade', helmReleaseName, archive('1.1.0'), ...inNamespace, '--reuse-values'],
   },
 ])('$command upgrades the operator image, keeps user values and defaults new values', ({ args }) => {
-  expect(containerField('image')).toBe(`${repository}@${digests['0.1.0']}`);
+  expect(containerField('image')).toBe(`${repository}@${digests['1.0.0']}`);
 
   helm(...args());
 
-  expect(containerField('image')).toBe(`${repository}@${digests['0.2.0']}`);
+  expect(containerField('image')).toBe(`${repository}@${digests['1.1.0']}`);
   expect(containerField('resources.limits.memory')).toBe('512Mi');
   expect(containerField('imagePullPolicy')).toBe('IfNotPresent');
   expect(hasCrdsInRelease()).toBe(true);
@@ -87,35 +79,25 @@ it.each([
   expect(cluster.runKubectl('get', 'networkpolicies', ...inNamespace, '-o', 'name').trim()).toBe('');
 
   helm('rollback', helmReleaseName, '1', ...inNamespace);
-  expect(containerField('image')).toBe(`${repository}@${digests['0.1.0']}`);
+  expect(containerField('image')).toBe(`${repository}@${digests['1.0.0']}`);
 });
 
-it('keeps the namespace of an existing cloud enabled until its label disables it', async () => {
-  const writeAsOperator = (namespace: string): string => {
-    const metadata = { name: 'a', namespace, labels: { 'app.kubernetes.io/managed-by': 'openstack-operator' } };
-    const user = '--as=system:serviceaccount:openstack-operator:openstack-operator';
-    const args = ['--kubeconfig', cluster.kubeconfig, user, 'create', '--dry-run=server', '--validate=false', '-f-'];
-    const input = JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata });
-    return spawnSync(cluster.kubectl, args, { input, encoding: 'utf8' }).stderr;
-  };
-  const expectDenied = (namespace: string) =>
-    expect.poll(() => writeAsOperator(namespace), { timeout: 120_000 }).toContain('openstack.k8s.io/enabled=true');
-  const notice = 'kubectl label namespace default openstack.k8s.io/enabled=true';
-
-  cluster.runKubectl('create', 'namespace', 'other');
-  expect(helm(...documentedUpgrade(), '--set=crds.enabled=false')).toContain(notice);
-  await expectDenied('other');
-  expect(writeAsOperator('default')).toBe('');
-
-  // A later upgrade keeps the list, and does not add a namespace whose label was removed.
-  cluster.runKubectl('label', 'namespace', 'other', 'openstack.k8s.io/enabled=true');
-  await expect.poll(() => writeAsOperator('other'), { timeout: 120_000 }).toBe('');
-  cluster.runKubectl('create', '-n', 'other', '-f', 'samples/memcached.yaml');
-  cluster.runKubectl('label', 'namespace', 'other', 'openstack.k8s.io/enabled-');
-  expect(helm(...documentedUpgrade())).toContain(notice);
-
-  cluster.runKubectl('label', 'namespace', 'default', 'openstack.k8s.io/enabled=false');
-  await expectDenied('default');
+it('refuses the upgrade while a custom resource of version 0.2.0 exists', () => {
+  const setMachine = (machine: object) =>
+    cluster.runKubectl(
+      'patch',
+      '-f',
+      'samples/controlplane-minimal.yaml',
+      '--subresource=status',
+      '--type=merge',
+      '-p',
+      JSON.stringify({ status: { machine } }),
+    );
+  setMachine({ version: 1 });
+  expect(() => helm(...documentedUpgrade())).toThrow('OpenStackControlPlane/cloud');
+  expect(containerField('image')).toBe(`${repository}@${digests['1.0.0']}`);
+  setMachine({ stateVersion: 1 });
+  helm(...documentedUpgrade());
 });
 
 it('keeps the CRDs and the control plane when upgrades skip the CRDs and include them again', () => {
@@ -142,9 +124,9 @@ it('fits 20 services into the release Secret and the CEL cost budget', () => {
 });
 
 it.each([
-  { set: 'image.repository=mirror.example.org/operator', image: `mirror.example.org/operator@${digests['0.2.0']}` },
+  { set: 'image.repository=mirror.example.org/operator', image: `mirror.example.org/operator@${digests['1.1.0']}` },
   { set: 'image.tag=patched', image: `${repository}:patched` },
-  { set: `image.tag=patched,image.digest=${digests['0.1.0']}`, image: `${repository}@${digests['0.1.0']}` },
+  { set: `image.tag=patched,image.digest=${digests['1.0.0']}`, image: `${repository}@${digests['1.0.0']}` },
 ])('a released chart with $set runs $image', ({ set, image }) => {
-  expect(runHelm('template', helmReleaseName, archive('0.2.0'), '--set', set)).toContain(`image: ${image}\n`);
+  expect(runHelm('template', helmReleaseName, archive('1.1.0'), '--set', set)).toContain(`image: ${image}\n`);
 });

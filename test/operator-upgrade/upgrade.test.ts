@@ -15,12 +15,11 @@ import {
   findUpgradeDisruptions,
 } from './steps.ts';
 import { checkOutBaselineVersion, currentOperatorVersion, type OperatorVersion } from './version.ts';
-import { isHardened } from '../../src/machines/resources/security-profile.ts';
 
 const baseline = checkOutBaselineVersion();
 
 /** The versions that the current one replaces. When the current version replaces itself, no Pod may restart. */
-const oldVersions = [baseline, currentOperatorVersion];
+const oldVersions = [...new Set([baseline, currentOperatorVersion])];
 
 const disruptionsExceptReadiness = (events: readonly StoreEvent[], old: OperatorVersion): string[] =>
   findUpgradeDisruptions(events, old, currentOperatorVersion).filter(
@@ -65,33 +64,18 @@ it.each(oldVersions)('an upgrade from $name and a rollback rerun no Job and keep
   }),
 );
 
-it('an upgrade registers the catalog entries that the old version lacked, and reruns no unrelated Job', () =>
+it('an upgrade of a control plane with all services reruns no Job', () =>
   withUpgradeTestCluster(async (cluster) => {
     await cluster.installCrds(baseline);
     const operator = cluster.startOperator(baseline);
     await cluster.createNamespace('cloud');
     await createCephKeySecrets(cluster.admin, 'cloud');
-    const sample = loadSampleManifest('controlplane-all-services', { leastPrivilege: true });
-    // The old version does not have these services.
-    const { designate: _, octavia: __, ...spec } = sample['spec'] as Record<string, unknown>;
-    await cluster.apply('cloud', { ...sample, spec });
+    await cluster.apply('cloud', loadSampleManifest('controlplane-all-services', {}, baseline));
     await cluster.waitForSettled(operator);
-    const hasVolumeV3 = (): boolean => {
-      const secret = cluster.contents('cloud').find(({ metadata }) => metadata.name === 'cloud-cinder-config')!;
-      return atob((secret['data'] as Record<string, string>)['catalog.json'] ?? '').includes('volumev3');
-    };
-    // After each registration, two Jobs check the application credential. They keep a valid one.
-    const jobIds = ['endpoint-create', 'app-credential-grant', 'app-credential-revoke'];
-    const expectedJobs = hasVolumeV3() ? [] : jobIds.map((id) => `Job/cloud/cloud-cinder-${id}`);
-
-    const listProfiles = () => new Set(cluster.contents('cloud').map((object) => isHardened(object['spec'])));
-    const profiles = listProfiles();
 
     const { eventCount } = cluster;
     await replaceOperator(cluster, operator, currentOperatorVersion);
-    expect(hasVolumeV3()).toBe(true);
-    expect(listProfiles()).toEqual(profiles);
-    expect(listCreatedObjects('Job', cluster.eventsSince(eventCount))).toEqual(expectedJobs);
+    expect(listCreatedObjects('Job', cluster.eventsSince(eventCount))).toEqual([]);
   }));
 
 /** The watch events at which the operator is killed, in the order in which they occur. */

@@ -24,14 +24,18 @@ const repositoryRoot = join(import.meta.dirname, '..', '..');
 /** The version under test, which is the working tree. */
 export const currentOperatorVersion: OperatorVersion = { name: 'this version', folder: repositoryRoot };
 
+/** The first release that can be upgraded in place. */
+const firstUpgradableRelease = '0.3.0';
+
 /**
- * Returns the operator version before the upgrade. Defaults to the previous release. `UPGRADE_FROM` selects another Git
- * revision. Throws if the clone does not contain the version.
+ * Returns the operator version before the upgrade. Defaults to the previous release, or to this version if that release
+ * cannot be upgraded in place. `UPGRADE_FROM` selects another Git revision. Throws if the clone lacks the version.
  */
 export function checkOutBaselineVersion(): OperatorVersion {
   const revision = process.env['UPGRADE_FROM'];
   if (revision !== undefined) return checkOutOperatorVersion(git('rev-parse', `${revision}^{commit}`), revision);
   const { version, commit } = findPreviousRelease();
+  if (version.localeCompare(firstUpgradableRelease, 'en', { numeric: true }) < 0) return currentOperatorVersion;
   return checkOutOperatorVersion(commit, `version ${version}`);
 }
 
@@ -39,7 +43,7 @@ export function checkOutBaselineVersion(): OperatorVersion {
  * Returns the release before this version, and the commit that added its heading to the changelog. The first heading
  * describes this version, whether it is released or not.
  */
-export function findPreviousRelease(): { version: string; commit: string } {
+function findPreviousRelease(): { version: string; commit: string } {
   // In a shallow clone, the oldest available commit appears to add every heading.
   if (git('rev-parse', '--is-shallow-repository') === 'true') {
     throw new Error('The operator upgrade tests need the full Git history. Run: git fetch --unshallow');

@@ -5,7 +5,7 @@ import { Label } from '../../src/machines/engine/annotations.ts';
 import { Annotation } from '../../src/machines/openstack/operator.ts';
 import { encryptKeyFile } from '../../src/sandbox/nodes/backup-behavior.ts';
 import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
-import { encryptLegacyFile, generateBackupKeyPair } from './backup-keys.ts';
+import { generateBackupKeyPair } from './backup-keys.ts';
 import { conditionOf, createReadyCluster, namespace } from './test-cluster.ts';
 
 const keyPair = generateBackupKeyPair();
@@ -88,11 +88,7 @@ export const keys = {
 };
 /** Returns the behavior of a `check` Pod that finds a backup of these services. */
 export const checkOutput = (release = '2025.2', names = services, writer = 'other') => {
-  const publicKey = keyPair['public.pem'];
-  const file =
-    writer === 'legacy'
-      ? encryptLegacyFile(JSON.stringify(keys), publicKey).toString('base64')
-      : encryptKeyFile(keys, publicKey);
+  const file = encryptKeyFile(keys, keyPair['public.pem']);
   const releases = names.map((name) => `${name}=${release}`).join();
   return { terminationMessage: `backup b-1 ${releases} ${file} 2025-12-31T02:00:00.000Z ${writer}` };
 };

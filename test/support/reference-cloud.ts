@@ -7,8 +7,11 @@ import { generateBackupKeyPair } from './backup-keys.ts';
 type Manifest = KubeObject & { spec: Record<string, unknown> };
 
 /** Returns the objects of `samples/controlplane-production.yaml`. They have no namespace. */
-export function readReferenceCloud(): { controlPlane: Manifest; schedule: Manifest } {
-  const text = readFileSync(join(import.meta.dirname, '../../samples/controlplane-production.yaml'), 'utf8');
+export function readReferenceCloud(checkout = join(import.meta.dirname, '../..')): {
+  controlPlane: Manifest;
+  schedule: Manifest;
+} {
+  const text = readFileSync(join(checkout, 'samples/controlplane-production.yaml'), 'utf8');
   const [controlPlane, schedule] = parseAllDocuments(text).map((document) => document.toJS() as Manifest);
   return { controlPlane: controlPlane!, schedule: schedule! };
 }

@@ -147,14 +147,10 @@ describe('libvirt', () => {
     expect(await run('in_libvirt virt-admin server-threadpool-info libvirtd')).toMatch(/maxWorkers *: 64/);
   });
 
-  it('takes over the running and stopped domains of version 0.1.0', async () => {
+  it('takes over the running and stopped domains of the previous Pod', async () => {
     await run('define_domain two');
     const pid = await run('pid_of qemu/one');
-    await replacePod(
-      'nova-libvirt',
-      `echo -997 >/proc/${pid}/oom_score_adj; mkdir -p /etc/libvirt/qemu
-       mv /var/lib/libvirt/definitions/*.xml /etc/libvirt/qemu; rm -r /var/lib/libvirt/definitions`,
-    );
+    await replacePod('nova-libvirt');
     expect(await listDomains()).toEqual(['one', 'two']);
     expect(await run('pid_of qemu/one')).toBe(pid);
     expect(await readProcessFile('qemu/one', 'oom_score_adj')).toBe('0');
@@ -169,10 +165,6 @@ describe('libvirt', () => {
     await replacePod('nova-libvirt');
     await run('virsh schedinfo one --live cpu_shares=2048; wait_for_console_output one');
     expect(await lines('pid_of qemu/one; cat /sys/fs/cgroup/machine/*/cpu.weight')).toEqual([pid, '2048']);
-  });
-
-  it('does not import a deleted domain again', async () => {
-    expect(await listDomains()).toEqual(['one']);
   });
 });
 

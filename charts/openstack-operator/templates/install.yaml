@@ -12,9 +12,6 @@
 {{- range splitList "\n---\n" ($.Files.Get (print "config/" $file)) }}
 ---
 {{- $object := fromYaml . }}
-{{- range dig "spec" "variables" list $object }}
-{{- if eq .name "existing" }}{{ $_ := set . "expression" (include "openstack-operator.existingNamespaces" $ | squote) }}{{ end }}
-{{- end }}
 {{- include "openstack-operator.set" (dict "object" $object "values" $values "chart" $.Chart "namespace" $.Release.Namespace) }}
 {{ toYaml $object }}
 {{- end }}

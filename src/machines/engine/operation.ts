@@ -17,16 +17,6 @@ export interface Operation<Spec> {
   readonly startDeadlineMinutes: (spec: Spec) => number;
   /** If true, a custom resource fails if an earlier one with the same name has completed its first stage. */
   readonly refusesRepetition: boolean;
-  /** Returns the progress that an older operator version recorded in another way, if there is any. */
-  readonly migrate?: ((scope: RenderContext<Spec>) => OperationProgress | undefined) | undefined;
-}
-
-/** The stage that an operation has reached, and its final outcome. */
-export interface OperationProgress {
-  readonly stage?: number;
-  readonly outcome?: OperationOutcome;
-  /** Set if an earlier run with this name has done its work, whatever `outcome` is. */
-  readonly isSpent?: true;
 }
 
 export type OperationOutcome =
@@ -90,15 +80,14 @@ export function openRecord({ plan: { operation } }: OperationKind, scope: Scope)
   const clear = (entries: object) =>
     recordedUid === undefined ? {} : Object.fromEntries(Object.keys(entries).map((key) => [key, undefined]));
   const { [Key.isSpent]: _, ...outputs } = checkpoint.jobOutputs;
-  const { stage, isSpent, outcome = stored ?? findRepetition(scope) } = operation.migrate?.(scope) ?? {};
+  const outcome = stored ?? findRepetition(scope);
   return {
     jobs: clear(checkpoint.jobs),
     jobOutputs: {
       ...clear(outputs),
       [Key.uid]: cr.metadata.uid,
-      ...(stage !== undefined && enterStage(operation, scope, stage, cr.metadata.creationTimestamp).jobOutputs),
       [Key.outcome]: outcome && serializeOutcome(outcome),
-      ...((outcome?.state === 'Succeeded' || isSpent) && markAsSpent(operation)),
+      ...(outcome?.state === 'Succeeded' && markAsSpent(operation)),
     },
   };
 }
@@ -176,8 +165,8 @@ function mapObservation(resource: ManagedResource<unknown>, map: (observation: O
   return { ...resource, observe: (scope: Scope) => map(resource.observe(scope)) };
 }
 
-function enterStage(operation: Operation<unknown>, scope: Scope, stage: number, time = toKubernetesTime(scope.now)) {
-  const startTime = scope.checkpoint.jobOutputs[Key.startTime] ?? time;
+function enterStage(operation: Operation<unknown>, scope: Scope, stage: number) {
+  const startTime = scope.checkpoint.jobOutputs[Key.startTime] ?? toKubernetesTime(scope.now);
   const entries = { [Key.stage]: String(stage), [Key.startTime]: startTime };
   return { jobOutputs: { ...entries, ...(stage > 1 && markAsSpent(operation)) } };
 }

@@ -33,9 +33,6 @@ const annotations = {
   confirmRestore: `${API_GROUP}/confirm-restore`,
   /** On a Glance, Cinder or Nova: a new value requests an audit of its data. */
   audit: `${API_GROUP}/audit`,
-  /** Only the operator version 0.1.0 sets `importedAt` and `completed`. They record the progress of an operation. */
-  importedAt: `${API_GROUP}/imported-at`,
-  completed: `${API_GROUP}/completed`,
   /**
    * On an HTTPRoute, Ingress or public Service: the exposure settings at the time of creation. When those settings
    * change, the operator creates a new object instead of updating this one.

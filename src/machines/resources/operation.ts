@@ -12,7 +12,7 @@ import type { BlockedResult } from './jobs/job.ts';
 type Steps<Spec> = ReconcilePlan<Spec, never>['steps'];
 
 interface OperationPlan<Spec>
-  extends Pick<ReconcilePlan<Spec>, 'version' | 'status'>, Pick<Operation<Spec>, 'startDeadlineMinutes' | 'migrate'> {
+  extends Pick<ReconcilePlan<Spec>, 'version' | 'status'>, Pick<Operation<Spec>, 'startDeadlineMinutes'> {
   /** The steps that change nothing. They are evaluated until the first action of `stages`, which starts the operation. */
   readonly checks: Steps<Spec>;
   /** Groups of steps. A step repeats if its result is lost, but only until the next group has started. */

@@ -126,7 +126,6 @@ export const backupValidationCases = {
       },
       privateKeySecretName: secretNameCases('privateKeySecretName'),
       backupCurrentState: booleanCases('backupCurrentState'),
-      allowLegacyFormat: booleanCases('allowLegacyFormat'),
     },
   },
 };

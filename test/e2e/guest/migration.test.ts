@@ -326,14 +326,13 @@ describe('Instances on two compute nodes', () => {
     });
   });
 
-  it('keep their domains, running or stopped, on a node with the host state of version 0.1.0', async () => {
+  it('keep their domains, running or stopped, and their priority when the libvirt Pods are replaced', async () => {
     const node = await hostOf(second);
     if ((await hostOf(first)) !== node) await liveMigrate(first);
     await runAction(second, { 'os-stop': null }, 'SHUTOFF');
     const onNode = (script: string) => runOnHypervisor(node, script);
     const oomScore = `/proc/$(cat /run/libvirt/qemu/$(virsh domname ${first.id}).pid)/oom_score_adj`;
-    await onNode(`mv /etc/libvirt/qemu/*.xml /proc/1/root/etc/libvirt/qemu/; rm /etc/libvirt/qemu/.imported
-      echo 500 >${oomScore}; echo 2 >/sys/fs/cgroup/cpu/machine/cpu.shares`);
+    await onNode('echo 2 >/sys/fs/cgroup/cpu/machine/cpu.shares');
     const pods = ['pods', '-n', namespace, '-l', 'app.kubernetes.io/component=libvirt'];
     await expectNoReboot([first], () => rollOut('libvirt', () => kubectl(['delete', ...pods])));
     expect(await onNode('virsh list --persistent --uuid')).toContain(first.id);

@@ -1,4 +1,4 @@
-/** Upgrades the operator with Helm, in a reference cloud that the previous release has deployed. */
+/** Upgrades the operator with Helm, in a reference cloud that the baseline version has deployed. */
 import { afterAll, expect, it } from 'vitest';
 import { checkOutBaselineVersion } from '../../operator-upgrade/version.ts';
 import { createImage, createServer } from '../smoke/workloads.ts';
@@ -17,7 +17,6 @@ import { planControlPlaneChange } from '../support/plan.ts';
 import {
   deployReferenceCloud,
   installChart,
-  openServerPolicies,
   referenceVerifyResults,
   type ReferenceCloud,
 } from '../support/reference-cloud.ts';
@@ -27,7 +26,7 @@ useDeploymentFixture([namespace], async () => {
   const checkout = checkOutBaselineVersion().folder;
   buildOperatorImage(checkout);
   await kubectl(['apply', '-f', 'test/e2e/support/small-requests.yaml']);
-  cloud = await deployReferenceCloud({ checkout, objects: openServerPolicies });
+  cloud = await deployReferenceCloud({ checkout });
 });
 // The next files need the current image, even if this one has failed.
 afterAll(() => buildOperatorImage('.'));
@@ -46,14 +45,13 @@ async function readDurableState() {
 }
 
 it('keeps all data and repeats no migration', async () => {
-  const { admin, ceph, member } = cloud;
+  const { ceph, member } = cloud;
   const image = await createImage(cloud);
   const server = await createServer(cloud, image.id);
   const volume = await member.json('POST', 'block-storage/volumes', { volume: { size: 1, imageRef: image.id } });
   await member.waitForStatus(`block-storage/volumes/${volume.id}`, 'available');
-  // With version 0.1.0, a member cannot use Barbican.
   const secret = { payload: server.id, payload_content_type: 'text/plain' };
-  const secretID = (await admin.json<string>('POST', 'key-manager/v1/secrets', secret)).slice(-36);
+  const secretID = (await member.json<string>('POST', 'key-manager/v1/secrets', secret)).slice(-36);
   const before = await readDurableState();
   expect(before.uids).toHaveProperty(`${controlPlaneName}-nova-db-sync`);
   expect(before.keys).not.toContainEqual({});
@@ -63,13 +61,6 @@ it('keeps all data and repeats no migration', async () => {
   // Both versions have the same image tag, so the annotation ensures that the Pods are replaced.
   installChart('.', ['podAnnotations.version=next']);
   await waitForLeaderPod(...oldPods);
-  await kubectl([
-    'delete',
-    '-n',
-    namespace,
-    'networkpolicy',
-    ...openServerPolicies.map(({ metadata }) => metadata.name),
-  ]);
   // The status still comes from the old version. A new generation is Ready only after this version has reconciled it.
   const patch = JSON.stringify({ spec: { housekeeping: { retentionDays: 31 } } });
   await kubectl(['patch', '-n', namespace, 'openstackcontrolplane', controlPlaneName, '--type=merge', '-p', patch]);
@@ -86,6 +77,8 @@ it('keeps all data and repeats no migration', async () => {
   expect(await member.json('GET', `compute/servers/${server.id}`)).toMatchObject({ status: 'ACTIVE' });
   expect(await showOvnNorthbound()).toContain(`(neutron-${server.networkID})`);
   const headers = { Accept: 'text/plain' };
-  expect(String(await admin.request('GET', `key-manager/v1/secrets/${secretID}/payload`, { headers }))).toBe(server.id);
+  expect(String(await member.request('GET', `key-manager/v1/secrets/${secretID}/payload`, { headers }))).toBe(
+    server.id,
+  );
   expect(await runVerifyCommand()).toEqual(referenceVerifyResults);
 });

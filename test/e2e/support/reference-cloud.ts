@@ -42,22 +42,9 @@ export function dailyScheduleAt(time: number): string {
   return `${new Date(time).getUTCMinutes()} ${new Date(time).getUTCHours()} * * *`;
 }
 
-/** Version 0.1.0 needs these policies, because its Jobs do not retry their first connection. */
-export const openServerPolicies = Object.entries({ mariadb: 3306, rabbitmq: 15_671 }).map(([name, port]) => ({
-  apiVersion: 'networking.k8s.io/v1',
-  kind: 'NetworkPolicy',
-  metadata: { name: `${name}-from-pods`, namespace },
-  spec: {
-    podSelector: { matchLabels: { 'app.kubernetes.io/name': name } },
-    ingress: [{ from: [{ ipBlock: { cidr: '10.88.0.0/16' } }], ports: [{ port }] }],
-  },
-}));
-
 interface ReferenceCloudOptions {
   /** The operator version to install. Its image must be loaded. */
   readonly checkout?: string;
-  /** Further objects to apply before the control plane. */
-  readonly objects?: readonly object[];
   /** Helm values, each in the form `KEY=VALUE`. */
   readonly chartValues?: readonly string[];
   /** Runs when the namespace exists, and returns fields that replace those of the control plane's spec. */
@@ -69,22 +56,19 @@ interface ReferenceCloudOptions {
  * the start. By default, only the addresses of Ceph and S3 and the schedules differ from the sample.
  */
 export async function deployReferenceCloud(options: ReferenceCloudOptions = {}): Promise<ReferenceCloud> {
-  const { checkout = '.', objects = [], chartValues = [], prepare } = options;
+  const { checkout = '.', chartValues = [], prepare } = options;
   runClusterScript('policies.sh');
   runClusterScript('gateway.sh', referenceDomain);
   installChart(checkout, chartValues);
   await createRestrictedNamespace(namespace);
   const ceph = await startCeph(namespace);
-  for (const object of [...buildBackupSecrets(namespace), ...objects]) await applyObject(object);
+  for (const object of buildBackupSecrets(namespace)) await applyObject(object);
 
-  const { controlPlane, schedule } = readReferenceCloud();
+  const { controlPlane, schedule } = readReferenceCloud(checkout);
   // No scheduled Job may start by chance during a test.
   const later = dailyScheduleAt(Date.now() + 12 * 3_600_000);
   Object.assign(controlPlane.spec['housekeeping'] as object, { schedule: later });
   Object.assign(controlPlane.spec, { ceph: ceph.spec }, await prepare?.());
-  // Version 0.1.0 does not have the field `scheduleRef`, or the Hardened profile.
-  if (checkout !== '.')
-    Object.assign(controlPlane.spec, { backupBeforeUpgrade: {}, tls: { enabled: true }, leastPrivilege: true });
   Object.assign(schedule.spec, { schedule: later });
   Object.assign((schedule.spec['storage'] as { s3: object }).s3, { endpoint: runClusterScript('s3.sh').trim() });
   for (const object of [controlPlane, schedule])

@@ -40,7 +40,6 @@ interface Flags {
 /** The fields of a stored `manifest.json` that `list` shows. Any client of the storage can have written them. */
 interface Manifest {
   readonly id: string;
-  readonly format: number;
   readonly createdAt: string;
   readonly releases?: Readonly<Record<string, string>>;
   readonly dumpBytes?: number;
@@ -95,12 +94,12 @@ async function listBackups(context: CommandContext, all: readonly ResourceEntry[
   if (output === 'json') return cli.print(toJson({ items }));
   if (items.length === 0) return cli.print(`The storage has no verified backup of ${controlPlaneRef}.\n`);
   const own = find('OpenStackControlPlane', controlPlaneRef)?.metadata.uid;
-  const rows = items.map(({ id, createdAt, releases = {}, dumpBytes, writer, format }) => [
+  const rows = items.map(({ id, createdAt, releases = {}, dumpBytes, writer }) => [
     id,
     `${createdAt.slice(0, 19)}Z`,
     listReleases(releases).join(', '),
     dumpBytes === undefined ? '-' : formatBytes(dumpBytes),
-    format === 1 ? 'version 0.1.0' : writer === own ? 'this installation' : `another installation (${writer})`,
+    writer === own ? 'this installation' : `another installation (${writer})`,
   ]);
   cli.print(formatTable([['ID', 'CREATED', 'RELEASE', 'SIZE', 'WRITTEN BY'], ...rows]));
 }

@@ -23,7 +23,6 @@ interface Flags {
   readonly from?: string;
   readonly privateKeySecret: string;
   readonly backup: boolean;
-  readonly allowLegacyFormat?: true;
   readonly yes: boolean;
   readonly timeout: number;
 }
@@ -52,7 +51,6 @@ export const restoreCommand: CommandDefinition<Flags> = {
       defaultKeySecret,
     ),
     new Option('--no-backup', 'Do not back up the current data first. You then cannot undo the restore.'),
-    new Option('--allow-legacy-format', 'Accept a backup of version 0.1.0, whose files are not authenticated together'),
     yesOption,
     timeoutOption,
   ],
@@ -67,7 +65,6 @@ export const restoreCommand: CommandDefinition<Flags> = {
       ...selectBackup(context, all, flags.from),
       privateKeySecretName: flags.privateKeySecret,
       backupCurrentState: flags.backup,
-      allowLegacyFormat: flags.allowLegacyFormat === true,
     };
     const created = await createOperation(context, kind, 'restore', spec);
     const [{ type }, ref] = [resolveKindName(cli.kinds, kind), refOf(created)];

@@ -33,14 +33,6 @@ describe('OpenStackBackup', () => {
     expect(job('b-prune')).toBeDefined();
   });
 
-  it('does not run again when it is exported from version 0.1.0 and imported', async () => {
-    const { apply, clock, cr, job, until } = await startCloud();
-    await apply('OpenStackBackup', 'b', backupSpec, { annotations: { [Annotation.completed]: 'b-1' } });
-    await until(() => reasonOf(cr('OpenStackBackup', 'b')) === 'Duplicate');
-    await clock.advance(minute);
-    expect([cr('OpenStackBackup', 'b')?.status?.['backupID'], job('b-upload')]).toEqual(['b-1', undefined]);
-  });
-
   it('delays a schema migration until its dump has finished', async () => {
     const { apply, clock, cr, job, override, patch, until, world } = await startCloud();
     const migration = job('c-keystone-db-sync')?.metadata.uid;
@@ -196,11 +188,6 @@ describe('OpenStackRestore', () => {
   it.each([
     { problem: 'a failed check', check: { exitCode: 1 }, reason: 'JobFailed' },
     { problem: 'another release', check: checkOutput('2026.1'), reason: 'BackupIncompatible' },
-    {
-      problem: 'an unacknowledged old format',
-      check: checkOutput('2025.2', services, 'legacy'),
-      reason: 'BackupIncompatible',
-    },
     {
       problem: 'a missing standalone service',
       check: checkOutput('2025.2', [...services, 'heat.h']),

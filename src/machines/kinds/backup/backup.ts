@@ -22,7 +22,6 @@ import {
   componentName,
   describeObject,
   getControlPlane,
-  getLegacyBackupID,
   getMariaDB,
   isWaiting,
   listKeySecretIds,
@@ -31,8 +30,6 @@ import {
   listSiblings,
   type CloudService,
   mariadbName,
-  migrateOutcome,
-  readLegacyStatus,
   requireAvailableMariaDB,
   waitFor,
   type DataKinds,
@@ -61,7 +58,7 @@ const keysDirectory = '/etc/keys';
 const startTimeKey = 'start-time';
 
 function backupID(scope: Scope): string {
-  return getLegacyBackupID(scope) ?? `${scope.name}-${scope.cr.metadata.uid?.slice(-8)}`;
+  return `${scope.name}-${scope.cr.metadata.uid?.slice(-8)}`;
 }
 
 /** Returns the services whose database schema has been created, each with the OpenStack release of its schema. */
@@ -170,7 +167,7 @@ function findReasonNotToPrune(scope: Scope): DisabledReason | undefined {
 }
 
 function buildStatus(scope: Scope) {
-  if ((getLegacyBackupID(scope) ?? scope.checkpoint.jobs['verify']) === undefined) return {};
+  if (scope.checkpoint.jobs['verify'] === undefined) return {};
   const [, size, releases = ''] = scope.checkpoint.jobOutputs['verify']?.split(' ') ?? [];
   const release = listReleases(parseReleases(releases)).join(', ');
   return { backupID: backupID(scope), ...(size && { release, sizeBytes: Number(size) }) };
@@ -228,8 +225,6 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
     {
       version: 2,
       startDeadlineMinutes: ({ startDeadlineMinutes }) => startDeadlineMinutes,
-      migrate: (scope) =>
-        migrateOutcome(scope) ?? (readLegacyStatus(scope) && getLiveJob(scope, backupJob.id) && { stage: 1 }),
       checks: {
         SecretsReady: {
           description: 'The Secrets with the public key and the storage credentials exist.',

@@ -3,15 +3,9 @@
 import { Label } from '../../engine/annotations.ts';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
-import type { OperationProgress } from '../../engine/operation.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { dependencyUnavailable } from '../../engine/status/dependencies.ts';
-import {
-  readStatusCheckpoint,
-  readStoredStatus,
-  type CustomResourceStatus,
-  type StoredResource,
-} from '../../engine/status/stored-status.ts';
+import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { externalServerOf } from '../../openstack/database/external-server.ts';
 import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import type { BlockedResult } from '../../resources/jobs/job.ts';
@@ -148,30 +142,6 @@ export function requireAvailableMariaDB(scope: Scope): StoredResource | BlockedR
 
 export function isWaiting(result: StoredResource | BlockedResult): result is BlockedResult {
   return !('metadata' in result);
-}
-
-/** Returns the status if the operator version 0.1.0 wrote it. That version kept the progress in annotations. */
-export function readLegacyStatus({ cr }: Pick<Scope, 'cr'>): CustomResourceStatus | undefined {
-  const status = readStoredStatus(cr);
-  return status?.machine.version === 1 ? status : undefined;
-}
-
-/** Returns the outcome of a backup or restore that version 0.1.0 has finished, or of an exported copy of one. */
-export function migrateOutcome(scope: Scope): OperationProgress | undefined {
-  const [legacy, isCompleted] = [readLegacyStatus(scope), getLegacyBackupID(scope) !== undefined];
-  if (legacy !== undefined)
-    return isCompleted || legacy.state === 'Ready' ? { outcome: { state: 'Succeeded' } } : undefined;
-  const marker = [Annotation.completed, Annotation.importedAt].find(
-    (key) => key in (scope.cr.metadata.annotations ?? {}),
-  );
-  if (marker === undefined || restoreOf(getMariaDB(scope)) === scope.name) return undefined;
-  const message = `${describeObject(scope.cr)} is a copy of another ${scope.kind}, so it changed nothing. To run it, create it with a new name and without the annotation ${marker}`;
-  return { outcome: { state: 'Failed', reason: 'Duplicate', message }, isSpent: true };
-}
-
-/** Returns the backup ID if the operator version 0.1.0 finished this backup or restore. */
-export function getLegacyBackupID({ cr }: Pick<Scope, 'cr'>): string | undefined {
-  return cr.metadata.annotations?.[Annotation.completed];
 }
 
 export const controlPlaneType: ResourceType = {

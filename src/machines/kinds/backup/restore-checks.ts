@@ -35,12 +35,7 @@ import {
   type DataKinds,
 } from './cloud.ts';
 import { archiveContainer, jobWithTimeout, s3Credentials } from './containers.ts';
-import {
-  getCheckedBackup,
-  legacyWriter,
-  type RestoreScope as Scope,
-  type RestoreSpec as Spec,
-} from './restore-spec.ts';
+import { getCheckedBackup, type RestoreScope as Scope, type RestoreSpec as Spec } from './restore-spec.ts';
 import { confirmationReason, undoUnavailableReason, type CommonSpec } from '../../openstack/backup/spec.ts';
 
 /** The keys in `checkpoint.jobOutputs` for the UID of the matching control plane, and for the IDs of the two backups. */
@@ -111,17 +106,13 @@ const checkJob = jobWithTimeout<Spec>({
  * does. Returns a blocked result if it does not, or if the database of a service does not exist yet.
  */
 function checkCompatibility(scope: Scope, kinds: DataKinds): TaskProgress {
-  const { id, releases, writer } = getCheckedBackup(scope);
+  const { id, releases } = getCheckedBackup(scope);
   const controlPlane = getControlPlane(scope);
   if (controlPlane === undefined) return requireMariaDB(scope) as BlockedResult;
   const incompatible = (problem: string): BlockedResult => {
     const { blocked } = waitFor(scope, controlPlane, `Backup ${id} ${problem}`, 'BackupIncompatible');
     return { blocked: { ...blocked, isFinal: true } };
   };
-  if (writer === legacyWriter && !scope.cr.spec.allowLegacyFormat)
-    return incompatible(
-      'has the format of version 0.1.0, which does not prove that its files belong together. If you trust the storage, create a new restore with spec.allowLegacyFormat set to true',
-    );
   const services = listServices(scope, kinds);
   const results = Object.entries(releases).flatMap(([serviceID, release]) => {
     const [, name = '', standalone] = /^([a-z]*)(?:\.(.*))?/.exec(serviceID) ?? [];
@@ -147,10 +138,10 @@ function checkCompatibility(scope: Scope, kinds: DataKinds): TaskProgress {
   return results.find(({ blocked }) => blocked.isFinal) ?? results[0];
 }
 
-/** Returns true if the backup names another control plane as its writer. A backup of version 0.1.0 names none. */
+/** Returns true if the backup names another control plane as its writer. */
 export function isFromOtherInstallation(scope: Scope): boolean {
   const own = scope.checkpoint.jobOutputs[RestoreOutput.controlPlane];
-  return own !== undefined && ![legacyWriter, own].includes(getCheckedBackup(scope).writer);
+  return own !== undefined && !['', own].includes(getCheckedBackup(scope).writer);
 }
 
 /** The confirmation is the UID of the restore. A manifest cannot contain it, so it is valid for one run only. */

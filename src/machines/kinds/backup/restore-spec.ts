@@ -26,12 +26,6 @@ export const restoreSpec = z.strictObject({
     .describe(
       'Whether to back up the current data first, so that you can undo the restore. That backup uses the same storage and key. Defaults to true.',
     ),
-  allowLegacyFormat: z
-    .boolean()
-    .default(false)
-    .describe(
-      'Whether to accept a backup that version 0.1.0 of the operator wrote. That format does not prove that the files of a backup belong together. Defaults to false.',
-    ),
 });
 
 export const restoreRules = [
@@ -45,9 +39,6 @@ export const restoreRules = [
 export type RestoreSpec = z.output<typeof restoreSpec>;
 export type RestoreScope = RenderContext<RestoreSpec>;
 
-/** The `writer` that the `check` Job reports for a backup of version 0.1.0. */
-export const legacyWriter = 'legacy';
-
 /** The result of the `check` Job. */
 interface CheckedBackup {
   readonly id: string;
@@ -55,7 +46,7 @@ interface CheckedBackup {
   readonly releases: Readonly<Record<string, string>>;
   /** The contents of the services' key Secrets, such as Barbican's KEK, encrypted and then encoded in base64. */
   readonly keys: string;
-  /** A time shortly before the dump, in milliseconds since the epoch. NaN if version 0.1.0 ran the check. */
+  /** A time shortly before the dump, in milliseconds since the epoch. NaN if it is unknown. */
   readonly time: number;
   /** The UID of the control plane that wrote the backup. */
   readonly writer: string;
@@ -63,7 +54,7 @@ interface CheckedBackup {
 
 /** Returns the result of the `check` Job. Its fields are empty until that Job has succeeded. */
 export function getCheckedBackup({ checkpoint }: RestoreScope): CheckedBackup {
-  const [, id = '', releases = '', keys = '', time = '', writer = legacyWriter] =
+  const [, id = '', releases = '', keys = '', time = '', writer = ''] =
     checkpoint.jobOutputs['check']?.split(' ') ?? [];
   return { id, keys, releases: parseReleases(releases), time: Date.parse(time), writer };
 }

@@ -163,13 +163,6 @@ describe('the keys of a restored cloud', () => {
     expect(readKeys(cloud)).toEqual(rotated);
   });
 
-  it('come from a backup of version 0.1.0 if the restore allows that format', async () => {
-    const cloud = await startCloud();
-    cloud.override('check', checkOutput('2025.2', services, 'legacy'));
-    await restore(cloud, 'r', { allowLegacyFormat: true });
-    expect(readKeys(cloud)).toEqual(keys);
-  });
-
   it('include those of a standalone service, which is stopped for the import', async () => {
     const cloud = await startCloud();
     const { apply, cr, get, job, until } = cloud;

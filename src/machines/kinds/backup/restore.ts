@@ -4,7 +4,6 @@ import * as z from 'zod';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { asset } from '../../engine/asset.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
-import type { OperationProgress } from '../../engine/operation.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { listReleases } from '../../openstack/backup/archive.ts';
@@ -17,16 +16,12 @@ import {
   componentName,
   describeObject,
   getControlPlane,
-  getLegacyBackupID,
   getMariaDB,
   isWaiting,
   listServices,
   mariadbName,
-  migrateOutcome,
-  readLegacyStatus,
   requireAvailableMariaDB,
   requireMariaDB,
-  restoreOf,
   waitFor,
   type DataKinds,
 } from './cloud.ts';
@@ -135,28 +130,13 @@ function waitForControlPlane(scope: Scope): TaskProgress {
   return isResourceNotReady(controlPlane) ? waitFor(scope, controlPlane, message, 'DependencyNotReady') : undefined;
 }
 
-/** Returns the progress of an unfinished restore that the operator version 0.1.0 started. */
-function migrateProgress(scope: Scope): OperationProgress | undefined {
-  const legacy = readLegacyStatus(scope);
-  if (Annotation.importedAt in (scope.cr.metadata.annotations ?? {})) return { stage: 2 };
-  if (legacy === undefined) return undefined;
-  const hasLock = restoreOf(getMariaDB(scope)) === scope.name && getCheckedBackup(scope).id !== '';
-  if (hasLock) return { stage: 1 };
-  if (scope.checkpoint.jobs['import'] !== undefined) return { stage: 2 };
-  const { reason } = legacy.cause ?? {};
-  const failure = { state: 'Failed', step: 'Compatible', message: legacy.waitingFor ?? '' } as const;
-  return reason === 'BackupIncompatible' ? { outcome: { ...failure, reason } } : undefined;
-}
-
-const getImportTime = ({ checkpoint, cr }: Scope): string =>
-  checkpoint.jobOutputs[importTimeKey] ?? cr.metadata.annotations?.[Annotation.importedAt] ?? '';
+const getImportTime = ({ checkpoint }: Scope): string => checkpoint.jobOutputs[importTimeKey] ?? '';
 
 function buildStatus(scope: Scope) {
   const { id, releases, time } = getCheckedBackup(scope);
-  const [backupID, undoBackupID] = [getLegacyBackupID(scope) ?? id, scope.checkpoint.jobOutputs[RestoreOutput.undo]];
+  const undoBackupID = scope.checkpoint.jobOutputs[RestoreOutput.undo];
   return {
-    ...(backupID && { backupID }),
-    ...(id && { release: listReleases(releases).join(', ') }),
+    ...(id && { backupID: id, release: listReleases(releases).join(', ') }),
     ...(!Number.isNaN(time) && { backupTime: toKubernetesTime(time) }),
     ...(isFromOtherInstallation(scope) && { isFromOtherInstallation: true }),
     ...(undoBackupID && { undoBackupID }),
@@ -264,7 +244,6 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       version: 2,
       startDeadlineMinutes: ({ startDeadlineMinutes }) => startDeadlineMinutes,
       refusesRepetition: true,
-      migrate: (scope) => migrateOutcome(scope) ?? migrateProgress(scope),
       checks: defineRestoreChecks(kinds, backup),
       stages: [replacement, resumption],
       status: buildStatus,

@@ -170,8 +170,7 @@ export const neutron = defineOpenStackService({
   config: { '/etc/neutron/neutron.conf': neutronSections, '/etc/neutron/plugins/ml2/ml2_conf.ini': ml2Sections },
   optionReaders: { [middlewareSections]: ['server'] },
   configBlocker: checkOvnAddresses,
-  // Metadata agents that version 0.1.0 created mount their files from the `-config` Secret.
-  files: (scope) => ({ ...metadataAgentConfigFiles(scope), ...ovnClientCertificateFiles(getOvnConnectionInfo(scope)) }),
+  files: (scope) => ovnClientCertificateFiles(getOvnConnectionInfo(scope)),
   nodeFiles: metadataAgentConfigFiles,
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
   restrictedOptions: [neutronRestrictedOptions],

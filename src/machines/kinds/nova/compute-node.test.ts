@@ -231,28 +231,6 @@ describe('host state', () => {
     expect(writablePaths).toContain('/var/lib/nova');
     expect(writablePaths.filter((path) => !/^\/(var\/lib|run|dev|sys)(\/|$)/.test(path))).toEqual([]);
   });
-
-  it('includes the domains of version 0.1.0, unless they have been deleted since', () => {
-    const shell = new ShellScriptRunner({});
-    onTestFinished(() => shell.dispose());
-    const container = renderPodSpec({}, 'libvirt').initContainers?.find(({ name }) => name === 'import-domains');
-    const startPod = () => {
-      const paths = { '/host-etc': 'etc', '/var/lib/libvirt': 'state' };
-      expect(shell.run(container?.command?.at(-1) ?? '', paths).status).toBe(0);
-      return readdirSync(shell.path('state/definitions')).filter((name) => name.endsWith('.xml'));
-    };
-    for (const path of ['etc/libvirt/qemu', 'state/qemu']) mkdirSync(shell.path(path), { recursive: true });
-    shell.write('etc/libvirt/qemu/instance.xml', 'xmlns:nova="http://openstack.org/xmlns/libvirt/nova/1.1"');
-    shell.write('etc/libvirt/qemu/desktop.xml', '<domain/>');
-    expect(startPod()).toEqual(['instance.xml']);
-    rmSync(shell.path('state/definitions/instance.xml'));
-    expect(startPod()).toEqual([]);
-    // After a downgrade, version 0.1.0 writes definitions that are newer than the last import.
-    utimesSync(shell.path('state/definitions/.imported'), 1, 1);
-    expect(startPod()).toEqual(['instance.xml']);
-    rmSync(shell.path('state'), { recursive: true });
-    expect([startPod(), startPod()]).toEqual([[], []]);
-  });
 });
 
 describe('node that is relabeled for another cloud', () => {

@@ -167,7 +167,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
       vnc: proxyVncConfigSection(scope.cr.spec),
       ...sharedSections,
     }),
-    // Fake compute hosts mount these files from this Secret, and so do node agents that version 0.1.0 created.
+    // Fake compute hosts mount these files from this Secret.
     ...renderNovaNodeFiles(scope),
     ...uwsgiConfigFiles(
       scope,

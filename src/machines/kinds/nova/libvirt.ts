@@ -74,7 +74,7 @@ export function libvirtDaemonSet<Spec extends LibvirtSpec>(): ManagedResource<Sp
           nodeSelector: computeNodeSelector(scope),
           tolerations: scope.cr.spec.tolerations,
           hostNamespaces: 'all',
-          initContainers: [prepareNodeContainer(scope), importDomainsContainer(scope)],
+          initContainers: [prepareNodeContainer(scope)],
           containers: [libvirtContainer(scope), migrationServerContainer(scope)],
         }),
     }),
@@ -138,7 +138,6 @@ ServerAliveInterval 30
  */
 export const prepareNodeScript = asset(import.meta.url, 'scripts/prepare_node.sh');
 const waitForHypervisorScript = asset(import.meta.url, 'scripts/wait_for_hypervisor.sh');
-const importDomainsScript = asset(import.meta.url, 'scripts/import_domains.sh');
 const startLibvirtScript = asset(import.meta.url, 'scripts/start_libvirt.sh');
 const migrationCommandScript = asset(import.meta.url, 'scripts/migration_command.sh');
 const migrationCommandFile: KollaFile = {
@@ -172,16 +171,6 @@ function prepareNodeContainer(scope: RenderContext<LibvirtSpec>): KollaInitConta
     script: prepareNodeScript,
     env: { CLOUD: `${scope.namespace}/${scope.name}` },
     mounts: [{ path: novaStatePath }],
-  };
-}
-
-function importDomainsContainer(scope: RenderContext<LibvirtSpec>): KollaInitContainer {
-  return {
-    name: 'import-domains',
-    image: novaImage(scope, 'nova-libvirt'),
-    script: importDomainsScript,
-    // A host path cannot be optional, and a host with a read-only /etc cannot create /etc/libvirt/qemu.
-    mounts: [{ path: '/host-etc', source: '/etc', readOnly: true }, { path: '/var/lib/libvirt' }],
   };
 }
 

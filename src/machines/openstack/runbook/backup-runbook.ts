@@ -84,7 +84,7 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
   BackupIncompatible: {
     requiresUserAction: true,
     description:
-      'The backup contains a service that the control plane lacks, belongs to another OpenStack release, or has the format of version 0.1.0. Nothing has been changed. The restore has ended. When the control plane matches, create a new OpenStackRestore.',
+      'The backup contains a service that the control plane lacks, or belongs to another OpenStack release. Nothing has been changed. The restore has ended. When the control plane matches, create a new OpenStackRestore.',
     commands: [describeResourceCommand],
     docsPage: 'operate/restore.md',
   },

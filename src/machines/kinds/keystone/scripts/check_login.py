@@ -51,7 +51,7 @@ def prepare_ldap_domain(name: str) -> str:
 
 
 def list_operator_accounts() -> Iterator[Any]:
-    """Finds the accounts of every operator version. Version 0.1.0 exempted service users only from password expiry."""
+    """Finds the administrators, and the users of the service project that are exempt from password expiry."""
     users, resources = providers.identity_api.driver, providers.resource_api
     with suppress(exception.NotFound):
         yield users.get_user_by_name("admin", "default")

@@ -39,16 +39,8 @@ set_cpu_weight() {
 }
 
 # Gives this shell, and so each new instance, the neutral OOM score instead of the score of the Pod's priority class.
-# Also corrects the running instances.
-reset_oom_scores() {
-  local file pid pids=("$BASHPID")
-  for file in "$run"/qemu/*.pid; do
-    pid=$(cat "$file" 2>/dev/null) || continue
-    if grep -qs ^qemu "/proc/$pid/comm"; then pids+=("$pid"); fi
-  done
-  for pid in "${pids[@]}"; do
-    echo 0 >"/proc/$pid/oom_score_adj" || echo "Cannot reset the OOM score of process $pid"
-  done
+reset_oom_score() {
+  echo 0 >"/proc/$BASHPID/oom_score_adj" || echo "Cannot reset the OOM score"
 }
 
 # is_running DAEMON: the PID file can be stale, so compare the process name.
@@ -129,7 +121,7 @@ loaded=$(readlink -f "$pki")
 (
   leave_pod_cgroups
   is_running virtlogd || /usr/sbin/virtlogd --daemon --pid-file "$run/virtlogd.pid" </dev/null >/dev/null 2>&1
-  reset_oom_scores
+  reset_oom_score
   exec /usr/sbin/libvirtd --listen --pid-file "$run/libvirtd.pid"
 ) &
 libvirtd=$!

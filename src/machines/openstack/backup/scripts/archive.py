@@ -25,12 +25,12 @@ from urllib.parse import quote
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
-from cryptography.hazmat.primitives.ciphers.aead import AESGCM, ChaCha20Poly1305
+from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
-LEGACY_FORMAT, FORMAT = 1, 2
-# The names of the dump and of the key file, by format.
-FILES = {LEGACY_FORMAT: ("databases.sql.gz.enc", "keys.json.enc"), FORMAT: ("databases.sql.gz.age", "keys.json.age")}
+FORMAT = 2
+# The names of the dump and of the key file.
+FILES = ("databases.sql.gz.age", "keys.json.age")
 # The manifest has the second name until the backup is verified.
 MANIFEST, UNVERIFIED = "manifest.json", "unverified.json"
 CHUNK_BYTES, AGE_CHUNK_BYTES, TAG_BYTES = 1 << 20, 1 << 16, 16
@@ -165,16 +165,10 @@ def read_age_header(source: Any, private_key: Any) -> ChaCha20Poly1305:
     return ChaCha20Poly1305(derive_key(file_key, read_exactly(source, 16), b"payload"))
 
 
-def decrypt(source: Any, private_key: Any, backup_format: int) -> Iterator[bytes]:
-    """The formats wrap their file keys with different OAEP labels, so a file of one never decrypts as the other."""
+def decrypt(source: Any, private_key: Any) -> Iterator[bytes]:
     try:
-        cipher: Any
-        if backup_format == LEGACY_FORMAT:
-            wrapped_key = read_exactly(source, (private_key.key_size + 7) // 8)
-            cipher, size = AESGCM(private_key.decrypt(wrapped_key, oaep(None))), CHUNK_BYTES
-        else:
-            cipher, size = read_age_header(source, private_key), AGE_CHUNK_BYTES
-        for nonce, chunk in read_chunks(source, size + TAG_BYTES):
+        cipher = read_age_header(source, private_key)
+        for nonce, chunk in read_chunks(source, AGE_CHUNK_BYTES + TAG_BYTES):
             yield cipher.decrypt(nonce, chunk, None)
     except (ValueError, InvalidTag):
         sys.exit("The backup is corrupt, because it cannot be decrypted. Restore another backup.")
@@ -225,7 +219,7 @@ def read_manifests(names: set[str], file: str) -> list[Any]:
 def verify_checksums(manifest: Any, names: set[str]) -> int:
     """Returns the size of the stored files in bytes."""
     total = 0
-    for file in FILES[manifest["format"]]:
+    for file in FILES:
         name = f"{manifest['id']}/{file}"
         if name not in names:
             sys.exit(f"The backup is incomplete, because {name} is missing.")
@@ -260,7 +254,7 @@ def upload() -> None:
     revisions: dict[str, list[str]] = {}
     for database, revision in (line.split() for line in (work / "revisions").read_text().splitlines() if line):
         revisions.setdefault(database, []).append(revision)
-    dump_file, key_file = FILES[FORMAT]
+    dump_file, key_file = FILES
     with (work / "databases.sql.gz").open("rb") as dump:
         plain_checksum, _ = checksum(dump)
         dump.seek(0)
@@ -286,7 +280,7 @@ def upload() -> None:
     manifest["sha256"] = {dump_file: dump_checksum, key_file: key_checksum}
     # Written first, so that `prune` can identify an interrupted upload.
     write_json(f"{backup['id']}/{UNVERIFIED}", manifest)
-    for file in FILES[FORMAT]:
+    for file in FILES:
         with (work / file).open("rb") as encrypted:
             storage.write(f"{backup['id']}/{file}", encrypted)
 
@@ -323,7 +317,7 @@ def prune() -> None:
             # An interrupted deletion must leave an unverified backup, which the next run deletes.
             write_json(f"{backup_id}/{UNVERIFIED}", read_json(f"{backup_id}/{MANIFEST}"))
             names.add(f"{backup_id}/{UNVERIFIED}")
-        for name in (f"{backup_id}/{file}" for file in (MANIFEST, *FILES[FORMAT], "partial", UNVERIFIED)):
+        for name in (f"{backup_id}/{file}" for file in (MANIFEST, *FILES, "partial", UNVERIFIED)):
             if name in names:
                 storage.delete(name)
         print("Deleted backup", backup_id)
@@ -346,9 +340,8 @@ def read_backup(output: Any) -> tuple[Any, bytes]:
             f"The storage has no verified backup {backup.get('id')} of a control plane named {backup['controlPlane']}. "
             f"Check spec.storage, spec.controlPlaneRef and spec.backupID. Its newest backups are: {newest}."
         )
-    backup_format = manifest["format"]
-    if backup_format not in FILES:
-        sys.exit(f"Backup {manifest['id']} has an unknown format. Upgrade the operator.")
+    if manifest["format"] != FORMAT:
+        sys.exit(f"Backup {manifest['id']} has an unknown format. Restore it with the operator version that wrote it.")
     try:
         private_key = serialization.load_pem_private_key((secrets / "encryption/private.pem").read_bytes(), None)
     except (ValueError, TypeError):
@@ -356,13 +349,13 @@ def read_backup(output: Any) -> tuple[Any, bytes]:
     if fingerprint(private_key.public_key()) != manifest["publicKeySHA256"]:
         sys.exit(f"Backup {manifest['id']} was encrypted for another key. Store the matching key as private.pem.")
     verify_checksums(manifest, names)
-    dump_file, key_file = (f"{manifest['id']}/{file}" for file in FILES[backup_format])
+    dump_file, key_file = (f"{manifest['id']}/{file}" for file in FILES)
     with storage.read(key_file) as source:
         encrypted_keys = read_exactly(source, CHUNK_BYTES)
-    keys = json.loads(b"".join(decrypt(io.BytesIO(encrypted_keys), private_key, backup_format)))
+    keys = json.loads(b"".join(decrypt(io.BytesIO(encrypted_keys), private_key)))
     digest, inflater = hashlib.sha256(), zlib.decompressobj(wbits=31)
     with storage.read(dump_file) as source:
-        for chunk in decrypt(source, private_key, backup_format):
+        for chunk in decrypt(source, private_key):
             digest.update(chunk)
             output.write(chunk)
             while chunk:
@@ -372,7 +365,7 @@ def read_backup(output: Any) -> tuple[Any, bytes]:
     if not inflater.eof:
         sys.exit("The backup is corrupt, because its dump is truncated. Restore another backup.")
     expected = (manifest_digest(manifest), digest.hexdigest())
-    if backup_format != LEGACY_FORMAT and (keys["manifestSHA256"], keys["dumpSHA256"]) != expected:
+    if (keys["manifestSHA256"], keys["dumpSHA256"]) != expected:
         sys.exit("The backup was modified, because its files do not belong together. Restore another backup.")
     return manifest, encrypted_keys
 
@@ -380,7 +373,7 @@ def read_backup(output: Any) -> tuple[Any, bytes]:
 def check() -> None:
     with open(os.devnull, "wb") as output:
         manifest, keys = read_backup(output)
-    writer = "legacy" if manifest["format"] == LEGACY_FORMAT else manifest["writer"]
+    writer = manifest["writer"]
     fields = [manifest["id"], format_releases(manifest), base64.b64encode(keys).decode(), manifest["createdAt"], writer]
     Path(os.environ["OUTPUT"]).write_text(" ".join(["backup", *fields]))
 
