@@ -75,8 +75,8 @@ export class UpgradeTestCluster {
   }
 
   /** Starts an operator process without waiting for it to become the leader. */
-  startOperator(version: OperatorVersion): VersionedOperatorProcess {
-    const operator = new VersionedOperatorProcess(version, this.kubeconfig);
+  startOperator(version: OperatorVersion, ...flags: string[]): VersionedOperatorProcess {
+    const operator = new VersionedOperatorProcess(version, this.kubeconfig, flags);
     this.#operators.push(operator);
     return operator;
   }

@@ -5,8 +5,8 @@ import { Annotation } from '../../src/machines/openstack/operator.ts';
 import { backupSpec, restoreSpec } from '../support/backup-cloud.ts';
 import { qualifiedNameOf, resourceTypeOf } from './objects.ts';
 import { loadSampleManifest } from './samples.ts';
-import { listCreatedObjects, listRetainedObjects, replaceOperator, withUpgradeTestCluster } from './steps.ts';
-import { checkOutOperatorVersion, currentOperatorVersion } from './version.ts';
+import { listCreatedObjects, listRetainedObjects, withUpgradeTestCluster } from './steps.ts';
+import { checkOutOperatorVersion, currentOperatorVersion, type OperatorVersion } from './version.ts';
 
 const old = checkOutOperatorVersion('50e30471a5c6a92a184062fecbde55bc321df326', 'version 0.2.0');
 const reason = 'IncompatibleState';
@@ -28,8 +28,11 @@ const operations: KubeObject[] = Object.entries({
 it('leaves the clouds and the retained data of version 0.2.0 unchanged, so that version can manage them again', () =>
   withUpgradeTestCluster(async (cluster) => {
     const { admin } = cluster;
-    await cluster.installCrds(old);
-    let operator = cluster.startOperator(old);
+    const install = async (version: OperatorVersion) => {
+      await cluster.installCrds(version);
+      return cluster.startOperator(version, '--leader-elect=false');
+    };
+    let operator = await install(old);
     for (const name of ['cloud', 'retained', 'deleted', 'no-status']) await cluster.createNamespace(name);
     await cluster.apply('cloud', loadSampleManifest('controlplane-minimal', {}, old));
     await cluster.apply('retained', ...loadServices(old));
@@ -41,16 +44,18 @@ it('leaves the clouds and the retained data of version 0.2.0 unchanged, so that 
     };
     await removeServices();
 
-    let start = 0;
-    operator = await replaceOperator(cluster, operator, currentOperatorVersion, {
-      staysUnready: true,
-      whileStopped: async () => {
-        const [type, name] = [resourceTypeOf('MariaDB'), 'mariadb'];
-        await admin.delete(type, { namespace: 'deleted', name });
-        await admin.mergePatch(type, { namespace: 'no-status', name }, { status: null }, { subresource: 'status' });
-        start = cluster.eventCount;
-      },
-    });
+    await operator.stop();
+    const mariadb = resourceTypeOf('MariaDB');
+    await admin.delete(mariadb, { namespace: 'deleted', name: 'mariadb' });
+    await admin.mergePatch(
+      mariadb,
+      { namespace: 'no-status', name: 'mariadb' },
+      { status: null },
+      { subresource: 'status' },
+    );
+    let start = cluster.eventCount;
+    operator = await install(currentOperatorVersion);
+    await cluster.waitForIdle(operator);
     const oldUids = new Set(cluster.resources().map(({ metadata }) => metadata.uid));
     await cluster.apply('cloud', ...operations);
     await cluster.apply('retained', ...loadServices());
@@ -94,7 +99,8 @@ it('leaves the clouds and the retained data of version 0.2.0 unchanged, so that 
     await removeServices();
     for (const { kind } of operations) await cluster.remove(kind, 'cloud', 'new');
     start = cluster.eventCount;
-    await replaceOperator(cluster, operator, old);
+    expect([await operator.stop(), operator.errors]).toEqual([0, []]);
+    await cluster.waitForSettled(await install(old));
     await cluster.waitFor('the deletion has finished', () => cluster.resources('deleted').length === 0);
     expect(listCreatedObjects('Pod', cluster.eventsSince(start))).toEqual([]);
   }));

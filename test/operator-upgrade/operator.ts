@@ -10,9 +10,9 @@ export class VersionedOperatorProcess {
   readonly #exited: Promise<unknown>;
   #output = '';
 
-  constructor(version: OperatorVersion, kubeconfig: string) {
+  constructor(version: OperatorVersion, kubeconfig: string, flags: readonly string[]) {
     this.version = version;
-    const args = ['--kubeconfig', kubeconfig, '--http-port', '0', '--log-format', 'json'];
+    const args = ['--kubeconfig', kubeconfig, '--http-port', '0', '--log-format', 'json', ...flags];
     this.#child = spawn(process.execPath, [join(version.folder, 'src', 'main.ts'), ...args], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
