@@ -75,7 +75,7 @@ it('leaves the clouds and the retained data of version 0.2.0 unchanged, so that 
     expect(listReasons()).toEqual(added.map(() => reason));
     await cluster.waitFor('each old resource has an Event', async () => {
       const events = (await admin.list(Builtin.Event, {})).items.filter((event) => event.reason === reason);
-      return oldUids.isSubsetOf(new Set(events.map(({ regarding }) => regarding?.uid)));
+      return [...oldUids].every((uid) => events.some(({ regarding }) => regarding?.uid === uid));
     });
 
     // The procedure for an external database keeps only the encryption keys.

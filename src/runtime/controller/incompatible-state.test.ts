@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { createTestCli } from '../../../test/support/cli.ts';
 import { conditionOf, createReadyCluster, isReady, namespace } from '../../../test/support/test-cluster.ts';
 import { runCli } from '../../cli/run.ts';
-import { Builtin } from '../../kube/object.ts';
+import { Builtin, type ResourceType } from '../../kube/object.ts';
 import { Annotation } from '../../machines/openstack/operator.ts';
 
 const [reason, minute] = ['IncompatibleState', 60_000];
@@ -21,7 +21,7 @@ async function createCluster() {
     },
     setVersion: (stateVersion: number | null) =>
       admin.mergePatch(typeOf('MariaDB'), ref, { status: { machine: { stateVersion } } }, { subresource: 'status' }),
-    hasEvent: (wanted: string) => world.api.store.list(Builtin.Event).some((event) => event.reason === wanted),
+    hasEvent: (wanted: string) => world.api.store.list(Builtin.Event).some((event) => event['reason'] === wanted),
     /** Returns the kinds of the objects that are written from now on, except for Events. */
     recordWrites: () => {
       const kinds = new Set<string>();
@@ -66,7 +66,7 @@ it.each([null, 2])(
   },
 );
 
-it.each([
+it.each<{ type: ResourceType; name: string; version: string | null }>([
   { type: Builtin.Secret, name: 'mariadb-root-password', version: null },
   { type: Builtin.PersistentVolumeClaim, name: 'data-mariadb-0', version: '2' },
 ])(

@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import {
   backupSpec,
   checkOutput,
-  keys,
   readKeys,
   restoreSpec,
   services,

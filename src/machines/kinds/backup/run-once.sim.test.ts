@@ -4,13 +4,11 @@ import {
   checkOutput,
   keys,
   readKeys,
-  restoreSpec,
   startCloud,
   type Cloud,
 } from '../../../../test/support/backup-cloud.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation } from '../../openstack/operator.ts';
 
 const [kind, minute] = ['OpenStackRestore', 60_000];
 const ref = { namespace, name: 'r' };

@@ -5,7 +5,6 @@ import { backupSpec, checkOutput, startCloud, type Cloud } from '../../../../tes
 import { isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation } from '../operator.ts';
-import { specRelease } from '../upgrade/releases.ts';
 
 const patchSpec = (cloud: Cloud, spec: object) => cloud.patch('OpenStackControlPlane', 'c', { spec });
 
