@@ -96,8 +96,7 @@ export async function createLocalCloud(
         OS_PLACEMENT_DATABASE__CONNECTION: `sqlite:///${folder}/placement.db`,
       };
       // The launcher would wait for MariaDB.
-      const hasLauncher = container.command?.some((word) => ['interruptible', 'direct'].includes(word));
-      const command = (hasLauncher ? launchedCommand(container) : (container.command ?? [])).map(rewrite);
+      const command = launchedCommand(container).map(rewrite);
       if (command[0] === 'memcached') command.push('--user=root');
       const wrapper = [...enter, 'unshare', '--mount', 'sh', '-c', mountScript, writeFiles(pod, container)];
       // Only the launcher opens the readiness port.
