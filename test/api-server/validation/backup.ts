@@ -127,7 +127,6 @@ export const backupValidationCases = {
       },
       privateKeySecretName: secretNameCases('privateKeySecretName'),
       backupCurrentState: booleanCases('backupCurrentState'),
-      allowLegacyFormat: booleanCases('allowLegacyFormat'),
     },
   },
 };

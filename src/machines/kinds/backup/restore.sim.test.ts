@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import {
   backupSpec,
   checkOutput,
-  keys,
   readKeys,
   restoreSpec,
   services,
@@ -198,13 +197,6 @@ describe('the keys of a restored cloud', () => {
 
     await restore(cloud, 'undo', { backupID: status?.['undoBackupID'] });
     expect(readKeys(cloud)).toEqual(rotated);
-  });
-
-  it('come from a backup of version 0.1.0 if the restore allows that format', async () => {
-    const cloud = await startCloud();
-    cloud.override('check', checkOutput('2025.2', services, 'legacy'));
-    await restore(cloud, 'r', { allowLegacyFormat: true });
-    expect(readKeys(cloud)).toEqual(keys);
   });
 
   it('include those of a standalone service, which is stopped for the import', async () => {
