@@ -1,4 +1,4 @@
-# The reference cloud: nine services, the default Hardened security profile, a Gateway, Ceph and backups.
+# The reference cloud: nine services, a Gateway, Ceph and backups.
 # Before you apply this file, create the Secrets and replace the marked values. See docs/configure/reference-cloud.md.
 apiVersion: openstack.k8s.io/v1alpha1
 kind: OpenStackControlPlane
@@ -17,8 +17,8 @@ spec:
     # Replace with the FSID and the monitors of your Ceph cluster.
     fsid: 11111111-2222-4333-8444-555555555555
     monitors: [192.0.2.1, 192.0.2.2, 192.0.2.3]
-  housekeeping: { schedule: '0 3 * * *', retentionDays: 30 }
-  backupBeforeUpgrade: { maxAgeMinutes: 60, scheduleRef: nightly }
+  housekeeping: { schedule: '0 3 * * *', retention: 720h }
+  backupBeforeUpgrade: { maxAge: 1h, scheduleRef: nightly }
   ovnNetwork: {}
   glance: { rbd: {} }
   cinder: { backup: {} }

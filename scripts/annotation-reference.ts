@@ -87,13 +87,10 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: 'MariaDB, its root password Secret, and services',
     description: 'Name of the OpenStackRestore that has locked the MariaDB or paused the service.',
   },
-  importedAt: {
-    on: 'OpenStackRestore',
-    description: 'Start time of the import. Only the operator version 0.1.0 sets it. It prevents a second import.',
-  },
-  completed: {
-    on: 'OpenStackBackup and OpenStackRestore',
-    description: 'ID of the backup. Only the operator version 0.1.0 sets it. It prevents a second run.',
+  stateVersion: {
+    on: 'Generated Secrets and PVCs',
+    description:
+      'Version of the stored state. Retained data of another version blocks new custom resources in its namespace. Set it yourself only as described in [Upgrade the operator](../installation/upgrade-operator.md#move-from-version-020).',
   },
   originalUID: {
     on: 'OpenStackBackup and OpenStackRestore',

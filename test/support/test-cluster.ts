@@ -26,22 +26,12 @@ await loadX509();
 
 /** Creates a simulated cluster that has the OpenStack kinds by default. No operator is running in it: call `start`. */
 export async function createTestCluster(options: Partial<TestClusterOptions> = {}): Promise<TestCluster> {
-  return withLegacyDefaults(await createCluster({ kinds: allKinds, ...options }));
+  return withCacheComparison(await createCluster({ kinds: allKinds, ...options }));
 }
 
-/** The settings of an operator without flags. New control planes get the Hardened profile. */
-export const shippedSettings: OperatorConfig = { ...defaultOperatorConfig, legacyDefaults: false };
-
-/**
- * Starts operators with `--legacy-defaults`, so that a test pays only for the security features that it enables. For
- * the Hardened profile, set `spec.securityProfile` or pass `shippedSettings`.
- */
-function withLegacyDefaults(cluster: TestCluster): TestCluster {
-  return {
-    ...cluster,
-    start: ({ settings = defaultOperatorConfig, ...options } = {}) =>
-      cluster.start({ observe: compareWithUncached(), ...options, settings: { legacyDefaults: true, ...settings } }),
-  };
+/** Starts operators that compare cached observations with uncached ones. */
+function withCacheComparison(cluster: TestCluster): TestCluster {
+  return { ...cluster, start: (options) => cluster.start({ observe: compareWithUncached(), ...options }) };
 }
 
 /** A custom resource to apply. */
@@ -102,7 +92,7 @@ export async function createReadyCluster(
   const random = seededRandom(2);
   const world = startSimulatedCluster({ clock, random, ...options });
   world.restore(snapshot);
-  return withLegacyDefaults(wrapSandbox(world, clock, random, allKinds));
+  return withCacheComparison(wrapSandbox(world, clock, random, allKinds));
 }
 
 async function bringUp(resources: readonly ResourceManifest[], options: ReadyClusterOptions) {

@@ -124,7 +124,7 @@ export class WebUiHarness {
       clock: systemClock,
       random: systemRandom,
       kinds,
-      settings: { ...defaultOperatorConfig, legacyDefaults: true },
+      settings: defaultOperatorConfig,
       identity: 'stage',
       ownNamespace: 'operator',
       log: silentLogger,
@@ -283,6 +283,7 @@ export function fakeViewWithMemcacheds(count: number): OperatorView {
           },
         ],
         machine: {
+          stateVersion: 1,
           version: 1,
           value: toMachineValue(state),
           since: '2026-01-01T00:00:00.000Z',

@@ -33,9 +33,6 @@ const annotations = {
   confirmRestore: `${API_GROUP}/confirm-restore`,
   /** On a Glance, Cinder or Nova: a new value requests an audit of its data. */
   audit: `${API_GROUP}/audit`,
-  /** Only the operator version 0.1.0 sets `importedAt` and `completed`. They record the progress of an operation. */
-  importedAt: `${API_GROUP}/imported-at`,
-  completed: `${API_GROUP}/completed`,
   /**
    * On an HTTPRoute, Ingress or public Service: the exposure settings at the time of creation. When those settings
    * change, the operator creates a new object instead of updating this one.
@@ -55,6 +52,8 @@ export const openStackOperator = defineOperator({
   application: 'OpenStack',
   group: API_GROUP,
   version: API_VERSION,
+  olderStateAdvice:
+    'Back up the cloud with version 0.2.0, and restore the backup into a new control plane. With an external database, keep the encryption keys and hand over the databases instead. For the steps, see docs/installation/upgrade-operator.md',
   settings: { imagePrefix: 'quay.io/openstack.kolla', distro: 'ubuntu' },
   annotations,
   annotationFormats: [

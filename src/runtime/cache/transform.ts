@@ -27,6 +27,7 @@ import { certificateIDsByKey, parseTlsSecretData } from './certificates.ts';
 import { listFieldWriters } from '../history/changes.ts';
 import { truncateName, trimMetadata } from './trim-metadata.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
+import { maskIncompatibleStatus } from '../../machines/engine/state-version.ts';
 
 /**
  * Returns the pure function that trims objects of a type before they are cached. It replaces Secret data with digests,
@@ -141,7 +142,7 @@ const maxSecretKeysLength = 4_096;
  * recorded.
  */
 function trimCustomResource(operator: OperatorDefinition, resource: KubeObject): KubeObject {
-  const { spec, status, ...rest } = trimMetadata(operator, resource);
+  const { spec, status, ...rest } = maskIncompatibleStatus(operator, trimMetadata(operator, resource));
   const fields = Object.entries(spec ?? {});
   const unreadBytes = jsonSize(spec);
   const fieldWriters = listFieldWriters(operator, resource);
@@ -232,12 +233,24 @@ function trimSecret(
       keys.flatMap((key) => (data[key] === undefined ? [] : [[key, digestOf(data[key])] as const])),
     ),
     ...(invalidKeys.length === 0 ? {} : { invalidKeys }),
+    ...parseTransportPorts(data['transport_url']),
     ...omitUndefined(
       isManaged ? parseManagedCertificates(operator, data, keys, metadata) : parseUserCertificates(data),
     ),
     ...omitUndefined({ externallyModifiedAt: externalWriteTime?.slice(0, 32) }),
     ...(isManaged && hasRestoredCheckpoint(operator, secret) ? { hasRestoredCheckpoint: true } : {}),
   };
+}
+
+const maxTransportPorts = 16;
+
+/** Returns the ports of a base64-encoded URL of the form `scheme://user:password@host:port,…/path`. */
+function parseTransportPorts(value: string | undefined): Pick<CachedSecret, 'transportPorts'> {
+  if (value === undefined) return {};
+  const [, hosts = ''] = /^\w+:\/\/([^/?]*)/.exec(Buffer.from(value, 'base64').toString()) ?? [];
+  const ports = hosts.split(',').map((host) => Number(/^[^@]*@[\w.-]+:(\d+)$/.exec(host)?.[1]));
+  if (!ports.every((port) => port >= 1 && port <= 65_535)) return {};
+  return { transportPorts: [...new Set(ports)].slice(0, maxTransportPorts) };
 }
 
 type CachedCertificates = { readonly [Key in 'certificates' | 'certificateIDs']?: CachedSecret[Key] | undefined };

@@ -1,4 +1,4 @@
-/** A minimal Hardened control plane that keeps its data on servers outside the cluster. The tests run in order. */
+/** A minimal control plane that keeps its data on servers outside the cluster. The tests run in order. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { recordAt } from '../../../src/sandbox/json.ts';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
@@ -16,13 +16,12 @@ const applySecret = (name: string, stringData: Readonly<Record<string, string>>)
 
 function applyControlPlane(): Promise<string> {
   const { host, port, admin } = mysql;
-  const external = { host, port, user: admin.user, passwordSecretName: 'database', caSecretName: 'database' };
+  const external = { host, port, user: admin.user, secretName: 'database', caSecretName: 'database' };
   return applyObject({
     apiVersion: 'openstack.k8s.io/v1alpha1',
     kind: 'OpenStackControlPlane',
     metadata: { namespace, name: 'cloud' },
     spec: {
-      securityProfile: 'Hardened',
       deletionPolicy: 'Delete',
       mariadb: { external },
       glance: glanceOnS3,
@@ -52,7 +51,7 @@ describe('A control plane on MySQL 8.4', () => {
   it('names the field of a wrong password, and creates no database', async () => {
     await applySecret('database', { password: 'wrong', 'ca.crt': mysql.ca });
     await applyControlPlane();
-    await waitForMessage('openstackcontrolplane', 'cloud', 'external.passwordSecretName');
+    await waitForMessage('openstackcontrolplane', 'cloud', 'external.secretName');
     expect(await mysql.query("SHOW DATABASES LIKE 'cloud%'")).toEqual([]);
   });
 

@@ -26,7 +26,7 @@ const statefulServerObjects: RequiredObjects = [
   [Builtin.PersistentVolumeClaim, 'data-'],
 ];
 const databaseSecretSuffixes = ['-db-password', '-config'];
-const serviceSecretSuffixes = [...databaseSecretSuffixes, '-service-password'];
+const serviceSecretSuffixes = [...databaseSecretSuffixes, '-service-password', '-app-credential'];
 
 /**
  * The objects that must exist when a custom resource reports Ready, by kind. Each entry lists a type and name suffixes.
@@ -221,8 +221,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
     );
 
   function isJobRequired(id: string, cr: KubeObject): boolean {
-    if (id.startsWith('node-user-')) return getPath(cr, 'spec', 'securityProfile') === 'Hardened';
-    if (/-(grant|revoke)$/.test(id)) return getPath(cr, 'spec', 'leastPrivilege') === true;
+    if (id.startsWith('broker-user-')) return getPath(cr, 'spec', 'messageQueue', 'secretName') === undefined;
     if (id === 'notifications-setup') return getPath(cr, 'spec', 'notifications') !== undefined;
     // The object store has its own condition, which does not affect Ready (ADR 81).
     if (id === 'object-store') return false;

@@ -31,14 +31,9 @@ describe('OpenStackBackup', () => {
     expect(backup()?.status?.['backupID']).toMatch(/^b-\w{8}$/);
     expect(backup()?.status).toMatchObject({ release: '2025.2', sizeBytes: 250_000 });
     expect(job('b-prune')).toBeDefined();
-  });
-
-  it('does not run again when it is exported from version 0.1.0 and imported', async () => {
-    const { apply, clock, cr, job, until } = await startCloud();
-    await apply('OpenStackBackup', 'b', backupSpec, { annotations: { [Annotation.completed]: 'b-1' } });
-    await until(() => reasonOf(cr('OpenStackBackup', 'b')) === 'Duplicate');
-    await clock.advance(minute);
-    expect([cr('OpenStackBackup', 'b')?.status?.['backupID'], job('b-upload')]).toEqual(['b-1', undefined]);
+    // A size limit would evict the Pods of a large backup.
+    for (const name of ['b-upload', 'b-verify'])
+      expect(job(name)?.spec?.template.spec?.volumes?.flatMap(({ emptyDir }) => emptyDir ?? [])).toEqual([{}]);
   });
 
   it('delays a schema migration until its dump has finished', async () => {
@@ -142,13 +137,40 @@ describe('OpenStackBackupSchedule', () => {
     expect(schedule()?.status?.['lastBackupID']).toBeDefined();
   });
 
-  it('creates one backup for an upgrade that names it', async () => {
+  it('finishes its running backup but creates none while suspended, and catches up once', async () => {
+    const { apply, clock, controlPlane, cr, names, patch, until } = await startCloud();
+    const schedule = () => cr('OpenStackBackupSchedule', 's');
+    await patch('OpenStackControlPlane', 'c', { spec: { mariadb: { backupMaxAge: '1h30m' } } });
+    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '30 * * * *' });
+    await until(() => names('OpenStackBackup').length === 1);
+    await patch('OpenStackBackupSchedule', 's', { spec: { suspend: true } });
+    await clock.advance(80 * minute);
+    expect(conditionOf(controlPlane(), 'BackedUp')?.status).toBe('True');
+    await clock.advance(hour);
+    expect(names('OpenStackBackup')).toHaveLength(1);
+    expect(conditionOf(controlPlane(), 'BackedUp')?.reason).toBe('BackupExpired');
+    expect([isReady(schedule()), conditionOf(schedule(), 'Suspended')?.status]).toEqual([true, 'True']);
+    expect(schedule()?.status).not.toHaveProperty('nextBackupTime');
+
+    await patch('OpenStackBackupSchedule', 's', { spec: { suspend: false } });
+    await clock.advance(20 * minute);
+    expect(names('OpenStackBackup')).toHaveLength(2);
+    expect(conditionOf(controlPlane(), 'BackedUp')?.status).toBe('True');
+    expect(conditionOf(schedule(), 'Suspended')).toBeUndefined();
+    expect(schedule()?.status).toHaveProperty('nextBackupTime');
+  });
+
+  it('creates one backup for an upgrade that names it, unless it is suspended', async () => {
     const { apply, clock, controlPlane, names, patch, until } = await startCloud();
     await patch('OpenStackControlPlane', 'c', {
       spec: { release: '2026.1', backupBeforeUpgrade: { scheduleRef: 's' } },
     });
     await until(() => reasonOf(controlPlane()) === 'BackupRequired');
-    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '0 0 1 7 *' });
+    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '0 0 1 7 *', suspend: true });
+    await until(() => reasonOf(controlPlane()) === 'ScheduleSuspended');
+    await clock.advance(5 * minute);
+    expect(names('OpenStackBackup')).toEqual([]);
+    await patch('OpenStackBackupSchedule', 's', { spec: { suspend: false } });
     await until(() => controlPlane()?.status?.['release'] === '2026.1' && isReady(controlPlane()));
     await clock.advance(5 * minute);
     expect(names('OpenStackBackup')).toHaveLength(1);
@@ -196,11 +218,6 @@ describe('OpenStackRestore', () => {
   it.each([
     { problem: 'a failed check', check: { exitCode: 1 }, reason: 'JobFailed' },
     { problem: 'another release', check: checkOutput('2026.1'), reason: 'BackupIncompatible' },
-    {
-      problem: 'an unacknowledged old format',
-      check: checkOutput('2025.2', services, 'legacy'),
-      reason: 'BackupIncompatible',
-    },
     {
       problem: 'a missing standalone service',
       check: checkOutput('2025.2', [...services, 'heat.h']),

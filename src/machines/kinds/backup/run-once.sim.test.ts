@@ -4,13 +4,11 @@ import {
   checkOutput,
   keys,
   readKeys,
-  restoreSpec,
   startCloud,
   type Cloud,
 } from '../../../../test/support/backup-cloud.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation } from '../../openstack/operator.ts';
 
 const [kind, minute] = ['OpenStackRestore', 60_000];
 const ref = { namespace, name: 'r' };
@@ -48,7 +46,7 @@ describe('a restore runs once', () => {
     const listChanges = watchChanges(cloud);
     for (let round = 0; round < 2; round++) {
       await deleteRestore(cloud);
-      await cloud.restore('r', round === 0 ? { timeoutMinutes: 5 } : {});
+      await cloud.restore('r', round === 0 ? { timeout: '5m' } : {});
       await reach(cloud, 'Failed');
       expect(statusOf(cloud)?.cause?.reason).toBe('Duplicate');
     }
@@ -106,7 +104,7 @@ describe('a restore runs once', () => {
   });
 
   it('fails at its start deadline, and does not start when its key appears later', async () => {
-    const cloud = await startRestore(undefined, { privateKeySecretName: 'late', startDeadlineMinutes: 5 });
+    const cloud = await startRestore(undefined, { privateKeySecretName: 'late', startDeadline: '5m' });
     await cloud.clock.advance(4 * minute);
     expect(statusOf(cloud)?.state).toBe('Pending');
     await reach(cloud, 'Failed');
@@ -122,7 +120,7 @@ describe('a restore runs once', () => {
   });
 
   it('ignores the deadline after its start, fails after ten imports, and lets another restore take over', async () => {
-    const cloud = await startRestore(undefined, { startDeadlineMinutes: 2, backupCurrentState: false });
+    const cloud = await startRestore(undefined, { startDeadline: '2m', backupCurrentState: false });
     const repair = cloud.override('import', { exitCode: 1 });
     await cloud.clock.advance(35 * minute);
     await reach(cloud, 'Failed');
@@ -143,52 +141,4 @@ it('an exported copy of a backup fails without running', async () => {
   await apply('OpenStackBackup', 'copy', backupSpec, { annotations: cr('OpenStackBackup', 'b')?.metadata.annotations });
   await until(() => cr('OpenStackBackup', 'copy')?.status?.cause?.reason === 'Duplicate');
   expect(job('copy-upload')).toBeUndefined();
-});
-
-describe('an upgrade from the operator version 0.1.0', () => {
-  /** Rewrites the restore as that version stores it, and starts the operator after the start deadline. */
-  async function upgradeOperator(cloud: Cloud, state: string, annotations: object): Promise<void> {
-    await cloud.restartOperator(async () => {
-      const outputs = Object.keys(statusOf(cloud)?.machine?.checkpoint.jobOutputs ?? {});
-      const jobOutputs = Object.fromEntries(outputs.flatMap((key) => (key.includes('/') ? [[key, null]] : [])));
-      const status = { state, machine: { version: 1, value: { Provisioning: state }, checkpoint: { jobOutputs } } };
-      await cloud.admin.mergePatch(cloud.typeOf(kind), ref, { status }, { subresource: 'status' });
-      await cloud.patch(kind, 'r', { metadata: { annotations: { ...annotations, [Annotation.originalUID]: null } } });
-      await cloud.admin.delete(Builtin.Secret, { namespace, name: 'r-osrestore' });
-      await cloud.clock.advance(61 * minute);
-    });
-  }
-  const imported = { [Annotation.importedAt]: '2026-01-01T00:00:00Z' };
-
-  it.each([
-    { state: 'Ready', from: 'Succeeded', annotations: { ...imported, [Annotation.completed]: 'b-1' } },
-    { state: 'ServicesResumed', from: 'ServicesResumed', annotations: imported },
-    { state: 'ServicesStopped', from: 'ServicesStopped', annotations: {} },
-  ])('completes a restore in the state $state without a new import', async ({ state, from, annotations }) => {
-    const cloud = await startRestore();
-    await cloud.until(() => statusOf(cloud)?.state === from && cloud.job('r-import') !== undefined);
-    const listChanges = watchChanges(cloud);
-    await upgradeOperator(cloud, state, annotations);
-    await reach(cloud, 'Succeeded');
-    expect([statusOf(cloud)?.['backupID'], readKeys(cloud)]).toEqual(['b-1', keys]);
-    expect(listChanges()).not.toContain('r-import');
-  });
-
-  it('keeps refusing the name of a finished restore that has lost its status', async () => {
-    const cloud = await startCloud();
-    await cloud.apply(kind, 'r', restoreSpec, { annotations: { [Annotation.completed]: 'b-1' } });
-    await reach(cloud, 'Failed');
-    await deleteRestore(cloud);
-    await cloud.restore('r');
-    await reach(cloud, 'Failed');
-    expect([statusOf(cloud)?.cause?.reason, cloud.job('r-check')]).toEqual(['Duplicate', undefined]);
-  });
-
-  it('ends a refused restore', async () => {
-    const cloud = await startRestore('2026.1', { startDeadlineMinutes: 1000 });
-    await reach(cloud, 'Failed');
-    await upgradeOperator(cloud, 'Checked', {});
-    await reach(cloud, 'Failed');
-    expect([statusOf(cloud)?.cause?.reason, cloud.job('r-import')]).toEqual(['BackupIncompatible', undefined]);
-  });
 });

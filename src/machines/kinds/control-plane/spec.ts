@@ -2,14 +2,13 @@ import * as z from 'zod';
 import type { KindDefinition } from '../../engine/kind.ts';
 import { clusterEnabledFields } from '../../openstack/service/availability.ts';
 import { cephClusterField } from '../../openstack/ceph/spec.ts';
-import { leastPrivilegeDescription, leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
 import { imagePinsField } from '../../openstack/pods/image-tags.ts';
 import { housekeepingField, type HousekeepingSpec } from '../../openstack/service/housekeeping.ts';
 import type { MessagingSpec } from '../../openstack/service/messaging.ts';
 import { defaultRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import { deletionPolicyField, releaseField } from '../../openstack/config/spec-fields.ts';
-import { celValidations, objectNameField } from '../../resources/field-validation.ts';
+import { celValidations, objectNameField, durationField } from '../../resources/field-validation.ts';
 import { networkPolicyField } from '../../resources/network/network-policy.ts';
 import { keystone } from '../keystone/index.ts';
 import { haReplicasOf } from './ha-rollout.ts';
@@ -17,7 +16,6 @@ import { controlPlaneNodeGroupsField } from './node-groups.ts';
 import { cloudPodSettingsFields, type PodSettings } from './pod-settings.ts';
 import { publicEndpointsSchema } from './public-endpoints-spec.ts';
 import { controlPlaneTlsField } from './service-tls.ts';
-import { securityProfileField } from '../../resources/security-profile.ts';
 import { httpProxyField } from '../../resources/network/http-proxy.ts';
 import { cloudNotificationsField } from './notifications.ts';
 
@@ -74,12 +72,10 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
   imagePins: imagePinsField,
   backupBeforeUpgrade: z
     .strictObject({
-      maxAgeMinutes: z
-        .int()
-        .min(1)
-        .max(10_080)
-        .default(60)
-        .describe('Maximum age of the latest backup when the upgrade starts, in minutes. Defaults to 60.'),
+      maxAge: durationField(
+        { min: '1m', max: '168h' },
+        'Maximum age of the latest backup when the upgrade starts. Defaults to 1h.',
+      ).default('1h'),
       scheduleRef: objectNameField('an OpenStackBackupSchedule')
         .optional()
         .describe(
@@ -113,16 +109,8 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
   notifications: cloudNotificationsField,
   nodeGroups: controlPlaneNodeGroupsField,
   ...cloudPodSettingsFields,
-  securityProfile: securityProfileField.describe(
-    'Set of security defaults. Hardened enables API TLS, least-privilege credentials, NetworkPolicies and limits for tenants, and makes the databases and the message broker require TLS. Legacy keeps the defaults of operator version 0.1.0. If omitted, a new control plane is Hardened, and an existing one keeps its profile. The profile in effect is in status.securityProfile.',
-  ),
   tls: controlPlaneTlsField,
-  networkPolicy: networkPolicyField.describe(
-    'If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, the Hardened profile creates policies that leave the ports for nodes open, and the Legacy profile creates none.',
-  ),
-  leastPrivilege: leastPrivilegeField.describe(
-    `${leastPrivilegeDescription} Defaults to true if the security profile is Hardened.`,
-  ),
+  networkPolicy: networkPolicyField,
   housekeeping: housekeepingField.describe(
     'If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova, Heat and Octavia. The field `housekeeping` of a service overrides single settings.',
   ),
@@ -135,9 +123,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
 const inheritedFields = [
   'publicEndpoint',
   'consoleEndpoint',
-  'securityProfile',
   'networkPolicy',
-  'leastPrivilege',
   'availability',
   'tls',
   'nodeGroups',

@@ -9,7 +9,7 @@ import { mariadbAccountFiles } from './accounts.ts';
 import { preventDowngrade } from '../../openstack/upgrade/downgrade-guard.ts';
 import { diskSpaceProbeScript } from '../../resources/pods/disk-space-probe.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
-import { backedUpCondition, backupMaxAgeHoursField } from './backup.ts';
+import { backedUpCondition, backupMaxAgeField } from './backup.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
 import { replicatedVolumes, getReplicatedDataID } from '../../resources/clustering/replicated-volumes.ts';
 import {
@@ -46,7 +46,7 @@ import {
 import { iniTemplate } from '../../openstack/config/secret-encodings.ts';
 import { withImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
-import { isHardened, scratchSizeField, securityProfileField } from '../../resources/security-profile.ts';
+import { scratchSizeField } from '../../resources/pods/scratch-volumes.ts';
 import { externalServerField } from '../../openstack/database/external-server.ts';
 import {
   defineExternalServer,
@@ -56,7 +56,6 @@ import {
   isExternal,
   unlessExternal,
 } from './external.ts';
-import { recordSecurityProfile } from './security-profile.ts';
 
 const checkVersionScript = asset(import.meta.url, 'scripts/check_version.sh');
 const startScript = asset(import.meta.url, 'scripts/start.sh');
@@ -68,9 +67,8 @@ const spec = z.strictObject({
   external: externalServerField,
   spread: spreadField,
   extraConfig: serverOptionsField('my.cnf', mariadbOptionGroups),
-  backupMaxAgeHours: backupMaxAgeHoursField,
-  securityProfile: securityProfileField,
-  scratchSizeGiB: scratchSizeField,
+  backupMaxAge: backupMaxAgeField,
+  scratchSize: scratchSizeField,
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
 });
@@ -158,7 +156,7 @@ export const mariadb = defineKind(
               target: 'root-password',
               noEffectReason: ({ external }) =>
                 external &&
-                `the password of the external server comes from your own Secret/${external.passwordSecretName} (spec.external.passwordSecretName). Change it on the server, and then edit that Secret`,
+                `the password of the external server comes from your own Secret/${external.secretName} (spec.external.secretName). Change it on the server, and then edit that Secret`,
             },
             findDependentData: (scope) => {
               // Count only PVCs that this MariaDB owns, because other PVCs do not contain its data. Those are reported
@@ -174,7 +172,7 @@ export const mariadb = defineKind(
           }),
           ...externalServerSecrets,
           ...serverCertificate.secrets.map(externalServer.withTrustedCA),
-          recordSecurityProfile(checked.config),
+          checked.config,
           ...galeraSecrets,
         ],
       },
@@ -284,7 +282,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         'loose-innodb_snapshot_isolation': 'OFF',
         ssl_cert: '/etc/mariadb/tls.crt',
         ssl_key: '/etc/mariadb/tls.key',
-        ...(isHardened(scope.cr.spec) && { require_secure_transport: 'ON' }),
+        require_secure_transport: 'ON',
         ...galera?.['mariadbd'],
       },
     }),

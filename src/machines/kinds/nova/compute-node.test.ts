@@ -1,6 +1,6 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { V1PodSpec } from '@kubernetes/client-node';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   buildLiveObject,
   readyMariaDbWithStatus,
@@ -60,19 +60,17 @@ function computePodOn(nodeName: string, ready = true, metadata: object = {}): Ku
 
 /** Renders Nova's configuration and returns a function that reads one file by name. Secret references are omitted. */
 function renderConfig(virtType: string): (name: string) => string {
-  const secrets = ['db-password', 'service-password'].map((name) =>
-    buildLiveObject(Builtin.Secret, `a-${name}`, { digests: { password: 'd', 'cache-key': 'd' } }),
+  const secrets = ['db-password', 'service-password', 'app-credential', 'node-user', 'broker-user'].map((name) =>
+    buildLiveObject(Builtin.Secret, `a-${name}`, {
+      digests: { password: 'd', 'cache-key': 'd', 'service-password': 'd', 'compute-password': 'd' },
+    }),
   );
-  const dependencySecrets = ['RabbitMQ credentials', 'Neutron metadata-secret'].map((description) => {
-    const [kind = '', id = ''] = description.split(' ');
-    const name = `mariadb-${id}`;
-    const annotations = ownershipAnnotationsFor(Builtin.Secret, name, `${kind}/mariadb`);
-    return buildLiveObject(Builtin.Secret, name, {
-      metadata: { annotations },
-      digests: { username: 'd', password: 'd', secret: 'd' },
-    });
+  const annotations = ownershipAnnotationsFor(Builtin.Secret, 'mariadb-metadata-secret', 'Neutron/mariadb');
+  const metadataSecret = buildLiveObject(Builtin.Secret, 'mariadb-metadata-secret', {
+    metadata: { annotations },
+    digests: { secret: 'd' },
   });
-  const { action } = observeResource('config', { virtType }, [...secrets, ...dependencySecrets]);
+  const { action } = observeResource('config', { virtType }, [...secrets, metadataSecret]);
   if (action?.verb !== 'create') throw new Error('not written');
   return (name) => ((action.files?.[name] ?? []) as SecretTemplate).filter((part) => typeof part === 'string').join('');
 }
@@ -230,28 +228,6 @@ describe('host state', () => {
       .flatMap((mount) => volumes?.find(({ name }) => name === mount.name)?.hostPath?.path ?? []);
     expect(writablePaths).toContain('/var/lib/nova');
     expect(writablePaths.filter((path) => !/^\/(var\/lib|run|dev|sys)(\/|$)/.test(path))).toEqual([]);
-  });
-
-  it('includes the domains of version 0.1.0, unless they have been deleted since', () => {
-    const shell = new ShellScriptRunner({});
-    onTestFinished(() => shell.dispose());
-    const container = renderPodSpec({}, 'libvirt').initContainers?.find(({ name }) => name === 'import-domains');
-    const startPod = () => {
-      const paths = { '/host-etc': 'etc', '/var/lib/libvirt': 'state' };
-      expect(shell.run(container?.command?.at(-1) ?? '', paths).status).toBe(0);
-      return readdirSync(shell.path('state/definitions')).filter((name) => name.endsWith('.xml'));
-    };
-    for (const path of ['etc/libvirt/qemu', 'state/qemu']) mkdirSync(shell.path(path), { recursive: true });
-    shell.write('etc/libvirt/qemu/instance.xml', 'xmlns:nova="http://openstack.org/xmlns/libvirt/nova/1.1"');
-    shell.write('etc/libvirt/qemu/desktop.xml', '<domain/>');
-    expect(startPod()).toEqual(['instance.xml']);
-    rmSync(shell.path('state/definitions/instance.xml'));
-    expect(startPod()).toEqual([]);
-    // After a downgrade, version 0.1.0 writes definitions that are newer than the last import.
-    utimesSync(shell.path('state/definitions/.imported'), 1, 1);
-    expect(startPod()).toEqual(['instance.xml']);
-    rmSync(shell.path('state'), { recursive: true });
-    expect([startPod(), startPod()]).toEqual([[], []]);
   });
 });
 

@@ -18,7 +18,6 @@ import {
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
-import { isHardened } from '../../resources/security-profile.ts';
 import { daemonSetResource } from '../../resources/workloads/daemon-set.ts';
 import { minimalResourceRequests } from '../../resources/pods/pod-spec.ts';
 import { openVSwitchRunMount } from '../ovn/node-agents.ts';
@@ -74,7 +73,7 @@ export function libvirtDaemonSet<Spec extends LibvirtSpec>(): ManagedResource<Sp
           nodeSelector: computeNodeSelector(scope),
           tolerations: scope.cr.spec.tolerations,
           hostNamespaces: 'all',
-          initContainers: [prepareNodeContainer(scope), importDomainsContainer(scope)],
+          initContainers: [prepareNodeContainer(scope)],
           containers: [libvirtContainer(scope), migrationServerContainer(scope)],
         }),
     }),
@@ -88,7 +87,7 @@ export function libvirtConfigFiles(scope: RenderContext<LibvirtSpec>): FileTempl
     ...renderKollaConfigJsonFiles([libvirtContainer(scope), migrationServerContainer(scope)]),
     'libvirtd.conf': [libvirtdConf],
     'qemu.conf': [qemuConf],
-    sshd_config: [sshdConfig, isHardened(scope.cr.spec) ? `ForceCommand /bin/bash ${migrationCommandFile.dest}\n` : ''],
+    sshd_config: [sshdConfig, `ForceCommand /bin/bash ${migrationCommandFile.dest}\n`],
     [migrationCommandFile.key]: [migrationCommandScript],
     'start_libvirt.sh': [startLibvirtScript],
     'migration_server.py': [migrationServerScript],
@@ -138,7 +137,6 @@ ServerAliveInterval 30
  */
 export const prepareNodeScript = asset(import.meta.url, 'scripts/prepare_node.sh');
 const waitForHypervisorScript = asset(import.meta.url, 'scripts/wait_for_hypervisor.sh');
-const importDomainsScript = asset(import.meta.url, 'scripts/import_domains.sh');
 const startLibvirtScript = asset(import.meta.url, 'scripts/start_libvirt.sh');
 const migrationCommandScript = asset(import.meta.url, 'scripts/migration_command.sh');
 const migrationCommandFile: KollaFile = {
@@ -175,16 +173,6 @@ function prepareNodeContainer(scope: RenderContext<LibvirtSpec>): KollaInitConta
   };
 }
 
-function importDomainsContainer(scope: RenderContext<LibvirtSpec>): KollaInitContainer {
-  return {
-    name: 'import-domains',
-    image: novaImage(scope, 'nova-libvirt'),
-    script: importDomainsScript,
-    // A host path cannot be optional, and a host with a read-only /etc cannot create /etc/libvirt/qemu.
-    mounts: [{ path: '/host-etc', source: '/etc', readOnly: true }, { path: '/var/lib/libvirt' }],
-  };
-}
-
 function novaImage(scope: RenderContext<LibvirtSpec>, name: string): string {
   return relatedServiceImage(scope, 'nova-api', name);
 }
@@ -216,10 +204,7 @@ function migrationServerContainer(scope: RenderContext<LibvirtSpec>): KollaConta
     name: 'nova-ssh',
     image: novaImage(scope, 'nova-ssh'),
     command: [kollaVenvBinary('python3'), '/etc/ssh/migration_server.py'],
-    files: [
-      ...['sshd_config', 'migration_server.py'].map((key) => rootFile('/etc/ssh', key)),
-      ...(isHardened(scope.cr.spec) ? [migrationCommandFile] : []),
-    ],
+    files: [...['sshd_config', 'migration_server.py'].map((key) => rootFile('/etc/ssh', key)), migrationCommandFile],
     env: { ...nodeAddressEnv, SECRETS_DIRECTORY: migrationSecretsDirectory, OUTPUT_DIRECTORY: migrationMount.path },
     // sshd needs these for each login. containerd grants them by default, but CRI-O does not.
     capabilities: ['AUDIT_WRITE', 'SYS_CHROOT'],

@@ -1,41 +1,26 @@
 import * as z from 'zod';
 import { imagePinsField } from '../pods/image-tags.ts';
-import { leastPrivilegeField } from '../credentials/least-privilege.ts';
 import { apiWorkersField } from '../service/api-workers.ts';
 import { availabilityField } from '../service/availability.ts';
-import { parseQuantity } from '../../../kube/quantity.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { supportedReleases, defaultRelease } from '../upgrade/releases.ts';
 import { apiTlsField } from '../../tls/tls-spec.ts';
-import { objectNameField, celValidations, patternStringField } from '../../resources/field-validation.ts';
+import {
+  objectNameField,
+  celValidations,
+  patternStringField,
+  quantitySchema,
+  sizeField,
+  secretNameField,
+} from '../../resources/field-validation.ts';
 import { networkPolicyField } from '../../resources/network/network-policy.ts';
-import { scratchSizeField, securityProfileField } from '../../resources/security-profile.ts';
+import { scratchSizeField } from '../../resources/pods/scratch-volumes.ts';
 import { httpProxyField } from '../../resources/network/http-proxy.ts';
 
 /** Spec fields that several kinds share. Every leaf field has a size or range limit. */
 
 export type { TlsSpec } from '../../tls/tls-spec.ts';
 export { objectNameField, celValidations, patternStringField, apiTlsField };
-
-/**
- * Returns the schema of a Kubernetes quantity with bounds. `boundsExpression` is a CEL expression over the parsed
- * quantity `q`.
- *
- * A CEL rule checks the format, because the error for a `pattern` would only quote the regular expression. The rule
- * parses the string only once, because Kubernetes before 1.34 overestimates the cost of parsing and can reject the CRD.
- */
-function quantitySchema(boundsExpression: string, errorMessage: string) {
-  const rule = `[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, ${boundsExpression}))`;
-  return z
-    .union([z.int().min(0), z.string().max(32).refine(isQuantity, errorMessage)])
-    .meta(celValidations({ rule, message: errorMessage }));
-}
-
-function isQuantity(text: string): boolean {
-  return (parseQuantity(text) ?? -1) >= 0;
-}
-
-const atLeastOneMebibyte = "q.compareTo(quantity('1Mi')) >= 0";
 
 const resourceAmounts = z
   .strictObject({
@@ -46,7 +31,7 @@ const resourceAmounts = z
       .optional()
       .describe('Amount of CPU in cores, such as "500m" or 2.'),
     memory: quantitySchema(
-      `${atLeastOneMebibyte} || q.compareTo(quantity('0')) == 0`,
+      "q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0",
       'memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes',
     )
       .optional()
@@ -56,14 +41,14 @@ const resourceAmounts = z
 
 const labelValueMessage =
   'a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit';
-export const labelValue = patternStringField(63, /^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$/, labelValueMessage);
+const labelValue = patternStringField(63, /^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$/, labelValueMessage);
 
 // The format of a label key. Kubernetes allows a 253-character prefix, a slash and a 63-character name. The schema
 // limits the whole key to 253 characters, so this pattern need not limit the prefix.
 const labelKeyPattern =
   /^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
 const labelKeyMessage = 'each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk';
-export const labelKey = patternStringField(253, labelKeyPattern, labelKeyMessage);
+const labelKey = patternStringField(253, labelKeyPattern, labelKeyMessage);
 
 export const imageField = patternStringField(
   255,
@@ -97,6 +82,47 @@ const keyFormatRule: CelValidationRule = {
   rule: `self.all(key, key.size() <= 253 && key.matches(r'${labelKeyPattern.source}'))`,
   message: labelKeyMessage,
 };
+
+const labelRequirement = z
+  .strictObject({
+    key: labelKey.describe('Key of the label.'),
+    operator: z
+      .enum(['In', 'NotIn', 'Exists', 'DoesNotExist'])
+      .describe('Test for the label. NotIn also matches if the label does not exist.'),
+    values: z.array(labelValue).max(128).optional().describe('Label values for the operators In and NotIn.'),
+  })
+  .meta(
+    celValidations({
+      rule: "(self.operator in ['In', 'NotIn']) == (has(self.values) && self.values.size() > 0)",
+      message:
+        'values must list at least one value for the operators In and NotIn, and none for Exists and DoesNotExist',
+    }),
+  );
+
+/**
+ * A Kubernetes label selector. It must not be empty, because the API server can prune misspelled fields, and the result
+ * would match everything. The size limits keep the CEL rules within the API server's cost budget.
+ */
+export const labelSelectorField = z
+  .strictObject({
+    matchLabels: z
+      .record(labelKey, labelValue)
+      .optional()
+      .meta({ maxProperties: 8, ...celValidations(keyFormatRule) })
+      .describe('Labels that must all have the given values.'),
+    matchExpressions: z
+      .array(labelRequirement)
+      .max(4)
+      .optional()
+      .describe('Requirements that must all be met, in addition to matchLabels.'),
+  })
+  .meta({
+    'x-kubernetes-map-type': 'atomic',
+    ...celValidations({
+      rule: '(has(self.matchLabels) && self.matchLabels.size() > 0) || (has(self.matchExpressions) && self.matchExpressions.size() > 0)',
+      message: 'selector must have at least one entry in matchLabels or matchExpressions',
+    }),
+  });
 
 /** A map of user-provided annotations that the operator sets on an object for other controllers. */
 export const annotationsField = z
@@ -259,10 +285,7 @@ export const deletionPolicyField = z
 
 export const storageField = z
   .strictObject({
-    size: quantitySchema(
-      atLeastOneMebibyte,
-      'size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes',
-    )
+    size: sizeField({ min: '1Mi' })
       .default('10Gi')
       .describe('Size of the volume. Can be increased but not decreased. Defaults to 10Gi.'),
     storageClassName: objectNameField('a StorageClass', 253)
@@ -326,7 +349,7 @@ export function dependencyRefField(kind: string, defaultName: string) {
 
 export const databaseCredentialsField = z
   .strictObject({
-    secretName: objectNameField('a Secret in this namespace')
+    secretName: secretNameField()
       .optional()
       .describe(
         'Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.',
@@ -359,11 +382,9 @@ export const commonServiceFields = {
   keystoneRef: dependencyRefField('Keystone', 'keystone'),
   publicEndpoint: publicEndpointField,
   tls: apiTlsField,
-  securityProfile: securityProfileField,
-  scratchSizeGiB: scratchSizeField,
+  scratchSize: scratchSizeField,
   networkPolicy: networkPolicyField,
   httpProxy: httpProxyField,
-  leastPrivilege: leastPrivilegeField,
   availability: availabilityField,
   database: databaseCredentialsField,
   deletionPolicy: deletionPolicyField,

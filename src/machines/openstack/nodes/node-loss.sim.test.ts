@@ -121,7 +121,7 @@ it.each([
   const group = {
     name: 'east',
     roles: ['gateway'],
-    selector: { key: 'kubernetes.io/hostname', values: gateways },
+    selector: { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: gateways }] },
     networkMappings: [{ providerNetwork: 'east', bridge: 'br-ex', interface: 'eth1' }],
   };
   await cloud.change({ nodeGroups: [group], neutron: { providerNetworks: [{ name: 'east' }] } });

@@ -62,6 +62,13 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: ['kubectl -n $NS get openstackbackups'],
     docsPage: 'operate/backup.md',
   },
+  ScheduleSuspended: {
+    requiresUserAction: true,
+    description:
+      'An OpenStackBackupSchedule has `spec.suspend: true`, so it creates no backups. An upgrade that needs a backup from this schedule waits. Set the field to false, or run `kubectl openstack backup`.',
+    commands: ['kubectl -n $NS get openstackbackupschedules'],
+    docsPage: 'operate/backup.md',
+  },
   DifferencesFound: {
     requiresUserAction: true,
     description:
@@ -84,7 +91,7 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
   BackupIncompatible: {
     requiresUserAction: true,
     description:
-      'The backup contains a service that the control plane lacks, belongs to another OpenStack release, or has the format of version 0.1.0. Nothing has been changed. The restore has ended. When the control plane matches, create a new OpenStackRestore.',
+      'The backup contains a service that the control plane lacks, or belongs to another OpenStack release. Nothing has been changed. The restore has ended. When the control plane matches, create a new OpenStackRestore.',
     commands: [describeResourceCommand],
     docsPage: 'operate/restore.md',
   },

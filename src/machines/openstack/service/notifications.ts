@@ -6,12 +6,12 @@ import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { userSecret } from '../../resources/data/secret.ts';
-import { celValidations, objectNameField } from '../../resources/field-validation.ts';
+import { celValidations, secretNameField } from '../../resources/field-validation.ts';
 import { caFilePath } from '../../tls/server-tls.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { dependencyRefField } from '../config/spec-fields.ts';
 import { serviceAddress } from '../pods/server-addresses.ts';
-import { amqpPort, amqpsPort } from './messaging.ts';
+import { amqpsPort, type MessagingSpec } from './messaging.ts';
 
 /** The virtual host in an operator-managed RabbitMQ. It is also the name suffix of the publishers' Secret. */
 export const notificationsVhost = 'notifications';
@@ -23,7 +23,7 @@ export function publisherLogin(exchange: string): { readonly name: string; reado
 
 export const externalNotificationsField = z
   .strictObject({
-    secretName: objectNameField('a Secret in this namespace').describe(
+    secretName: secretNameField().describe(
       'Name of a Secret with the URL of the broker in the key `transport_url` (`rabbit://<user>:<password>@<host>:5671/<vhost>`, without a query). With TLS, the Secret also needs the CA of the broker in the key `ca.crt`.',
     ),
     tls: z.boolean().default(true).describe('Whether the services connect with TLS. Defaults to true.'),
@@ -61,9 +61,10 @@ export const notificationsDependency: Dependency<NotificationsSpec> = {
   isAdmitted: (broker) => 'notifications' in broker,
 };
 
-/** Returns the port that an egress policy opens for an external broker. Its actual address is in a Secret. */
-export function externalNotificationPorts({ notifications: { external } = {} }: NotificationsSpec): number[] {
-  return external === undefined ? [] : [external.tls ? amqpsPort : amqpPort];
+/** Returns the names of the Secrets with the URLs of the external brokers for RPC and for notifications. */
+export function externalBrokerSecrets(spec: unknown): readonly string[] {
+  const { messageQueue, notifications } = spec as MessagingSpec & NotificationsSpec;
+  return [messageQueue.secretName ?? [], notifications?.external?.secretName ?? []].flat();
 }
 
 /** The user-provided Secret of an external broker. */
