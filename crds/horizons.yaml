@@ -380,8 +380,8 @@ spec:
                       description: Subject, lifetime and key type of the API certificates. Changing these settings reissues the certificates.
                       type: object
                       x-kubernetes-validations:
-                        - rule: "!has(self.renewBeforeHours) || (has(self.durationHours) && self.renewBeforeHours < self.durationHours) || (!has(self.durationHours) && self.renewBeforeHours < 2160)"
-                          message: renewBeforeHours must be less than durationHours, which defaults to 2160
+                        - rule: "!has(self.renewBefore) || !self.renewBefore.matches('^([0-9]{1,6}[hms]){1,3}$') || (has(self.duration) && (!self.duration.matches('^([0-9]{1,6}[hms]){1,3}$') || duration(self.renewBefore) < duration(self.duration))) || (!has(self.duration) && duration(self.renewBefore) < duration('2160h'))"
+                          message: renewBefore must be less than duration, which defaults to 2160h
                       properties:
                         commonName:
                           description: Common name (CN) in the certificate subject. Defaults to the DNS name of the API's Service, or to the Service name if the DNS name exceeds 64 characters.
@@ -440,16 +440,20 @@ spec:
                                 type: string
                                 minLength: 1
                                 maxLength: 64
-                        durationHours:
-                          description: Lifetime of the certificate in hours. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160 (90 days).
-                          type: integer
-                          minimum: 1
-                          maximum: 87600
-                        renewBeforeHours:
-                          description: Number of hours before expiry at which the certificate is renewed. Must be less than durationHours. Defaults to one third of the lifetime.
-                          type: integer
-                          minimum: 1
-                          maximum: 87599
+                        duration:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 3600 && s <= 315360000 && s % 3600 == 0)
+                              message: the value must be a duration from 1h to 87600h, in steps of 1h. Use whole numbers with the units h, m and s
+                          description: Lifetime of the certificate. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160h (90 days). Must be a duration from 1h to 87600h, in steps of 1h.
+                        renewBefore:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 3600 && s <= 315356400 && s % 3600 == 0)
+                              message: the value must be a duration from 1h to 87599h, in steps of 1h. Use whole numbers with the units h, m and s
+                          description: Time before expiry at which the certificate is renewed. It must be shorter than the lifetime, and defaults to one third of it. Must be a duration from 1h to 87599h, in steps of 1h.
                         keyType:
                           description: Algorithm and size of the certificate's private key. Defaults to ECDSA-P256, or to the cert-manager default if tls.issuerRef is set.
                           type: string
@@ -484,11 +488,13 @@ spec:
                         - Advertised
                         - Preferred
                         - Required
-                scratchSizeGiB:
-                  description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                  type: integer
-                  minimum: 1
-                  maximum: 65536
+                scratchSize:
+                  description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                  x-kubernetes-validations:
+                    - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                      message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                  maxLength: 32
+                  x-kubernetes-int-or-string: true
                 networkPolicy:
                   description: Settings of the NetworkPolicies, which allow incoming connections only from known clients. If set, the ports for nodes accept only the addresses in nodeCIDRs and the known clients. If omitted, these ports are open to all sources.
                   type: object
@@ -645,11 +651,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^(https?:\/\/|mailto:)[!-~]+$')
                           message: a link must be an http, https or mailto URL without spaces, such as https://docs.example.org
-                sessionTimeoutMinutes:
-                  description: Time without a request after which a session ends, in minutes. A session also ends when its Keystone token expires. Defaults to 60.
-                  type: integer
-                  minimum: 1
-                  maximum: 1440
+                sessionTimeout:
+                  type: string
+                  maxLength: 16
+                  x-kubernetes-validations:
+                    - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 60 && s <= 86400)
+                      message: the value must be a duration from 1m to 24h. Use whole numbers with the units h, m and s
+                  description: Time without a request after which a session ends. A session also ends when its Keystone token expires. Defaults to 1h. Must be a duration from 1m to 24h.
                 signInDomains:
                   description: Keystone domains that the sign-in page offers in a list, with the first one selected. Must include Default. If omitted, users type the name of their domain.
                   maxItems: 32

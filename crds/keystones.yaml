@@ -389,8 +389,8 @@ spec:
                       description: Subject, lifetime and key type of the API certificates. Changing these settings reissues the certificates.
                       type: object
                       x-kubernetes-validations:
-                        - rule: "!has(self.renewBeforeHours) || (has(self.durationHours) && self.renewBeforeHours < self.durationHours) || (!has(self.durationHours) && self.renewBeforeHours < 2160)"
-                          message: renewBeforeHours must be less than durationHours, which defaults to 2160
+                        - rule: "!has(self.renewBefore) || !self.renewBefore.matches('^([0-9]{1,6}[hms]){1,3}$') || (has(self.duration) && (!self.duration.matches('^([0-9]{1,6}[hms]){1,3}$') || duration(self.renewBefore) < duration(self.duration))) || (!has(self.duration) && duration(self.renewBefore) < duration('2160h'))"
+                          message: renewBefore must be less than duration, which defaults to 2160h
                       properties:
                         commonName:
                           description: Common name (CN) in the certificate subject. Defaults to the DNS name of the API's Service, or to the Service name if the DNS name exceeds 64 characters.
@@ -449,16 +449,20 @@ spec:
                                 type: string
                                 minLength: 1
                                 maxLength: 64
-                        durationHours:
-                          description: Lifetime of the certificate in hours. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160 (90 days).
-                          type: integer
-                          minimum: 1
-                          maximum: 87600
-                        renewBeforeHours:
-                          description: Number of hours before expiry at which the certificate is renewed. Must be less than durationHours. Defaults to one third of the lifetime.
-                          type: integer
-                          minimum: 1
-                          maximum: 87599
+                        duration:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 3600 && s <= 315360000 && s % 3600 == 0)
+                              message: the value must be a duration from 1h to 87600h, in steps of 1h. Use whole numbers with the units h, m and s
+                          description: Lifetime of the certificate. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160h (90 days). Must be a duration from 1h to 87600h, in steps of 1h.
+                        renewBefore:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 3600 && s <= 315356400 && s % 3600 == 0)
+                              message: the value must be a duration from 1h to 87599h, in steps of 1h. Use whole numbers with the units h, m and s
+                          description: Time before expiry at which the certificate is renewed. It must be shorter than the lifetime, and defaults to one third of it. Must be a duration from 1h to 87599h, in steps of 1h.
                         keyType:
                           description: Algorithm and size of the certificate's private key. Defaults to ECDSA-P256, or to the cert-manager default if tls.issuerRef is set.
                           type: string
@@ -493,11 +497,13 @@ spec:
                         - Advertised
                         - Preferred
                         - Required
-                scratchSizeGiB:
-                  description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                  type: integer
-                  minimum: 1
-                  maximum: 65536
+                scratchSize:
+                  description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                  x-kubernetes-validations:
+                    - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                      message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                  maxLength: 32
+                  x-kubernetes-int-or-string: true
                 networkPolicy:
                   description: Settings of the NetworkPolicies, which allow incoming connections only from known clients. If set, the ports for nodes accept only the addresses in nodeCIDRs and the known clients. If omitted, these ports are open to all sources.
                   type: object
@@ -641,11 +647,13 @@ spec:
                     requireMixedCharacters:
                       description: Whether a new password needs a lowercase letter, an uppercase letter, a digit and a symbol.
                       type: boolean
-                    maxAgeDays:
-                      description: Days after which a new password expires. If omitted, passwords do not expire.
-                      type: integer
-                      minimum: 1
-                      maximum: 3650
+                    maxAge:
+                      type: string
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                          message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                      description: Time after which a new password expires. If omitted, passwords do not expire. Must be a duration from 24h to 87600h, in steps of 24h.
                     history:
                       description: Number of recent passwords that a user cannot reuse.
                       type: integer
@@ -664,17 +672,21 @@ spec:
                       type: integer
                       minimum: 1
                       maximum: 100
-                    durationMinutes:
-                      default: 30
-                      description: Duration of the lock. Defaults to 30.
-                      type: integer
-                      minimum: 1
-                      maximum: 525600
-                    inactiveDays:
-                      description: Days without a login after which an account is disabled. If omitted, accounts stay enabled.
-                      type: integer
-                      minimum: 1
-                      maximum: 3650
+                    duration:
+                      default: 30m
+                      type: string
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 60 && s <= 31536000)
+                          message: the value must be a duration from 1m to 8760h. Use whole numbers with the units h, m and s
+                      description: Duration of the lock. Defaults to 30m. Must be a duration from 1m to 8760h.
+                    maxInactivity:
+                      type: string
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                          message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                      description: Time without a login after which an account is disabled. If omitted, accounts stay enabled. Must be a duration from 24h to 87600h, in steps of 24h.
                 totpEnabled:
                   description: Whether Keystone and Horizon accept time-based one-time passwords (TOTP). Defaults to false.
                   type: boolean
@@ -694,12 +706,12 @@ spec:
                   items:
                     type: object
                     x-kubernetes-validations:
-                      - rule: has(self.bindDN) == has(self.bindPasswordSecretRef)
-                        message: bindDN and bindPasswordSecretRef must be set together. Omit both for an anonymous bind
+                      - rule: has(self.bindDN) == has(self.secretName)
+                        message: bindDN and secretName must be set together. Omit both for an anonymous bind
                       - rule: self.urls.all(u, u.matches('^ldaps:')) || self.urls.all(u, u.matches('^ldap:'))
                         message: urls must all use the same scheme, either ldaps or ldap
-                      - rule: has(self.caSecretRef) || self.urls.all(u, u.matches('^ldap:'))
-                        message: caSecretRef must be set for ldaps URLs, because Keystone has no default CA for LDAP
+                      - rule: has(self.caSecretName) || self.urls.all(u, u.matches('^ldap:'))
+                        message: caSecretName must be set for ldaps URLs, because Keystone has no default CA for LDAP
                     properties:
                       domain:
                         type: string
@@ -723,20 +735,14 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^ldaps?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?$')
                               message: each URL must have the form ldaps://HOST or ldap://HOST, with an optional port and without a path
-                      caSecretRef:
-                        description: Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.
-                        type: object
-                        properties:
-                          name:
-                            type: string
-                            maxLength: 63
-                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
-                            x-kubernetes-validations:
-                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                            description: Name of the Secret.
-                        required:
-                          - name
+                      caSecretName:
+                        description: Name of a Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.
+                        type: string
+                        maxLength: 63
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                            message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                       bindDN:
                         description: Account with which Keystone searches the directory. If omitted, Keystone binds anonymously.
                         type: string
@@ -745,20 +751,14 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
                             message: bindDN must be one line of text that does not start or end with a space
-                      bindPasswordSecretRef:
-                        description: Secret that contains the password of the bindDN account in the key `bindPassword`.
-                        type: object
-                        properties:
-                          name:
-                            type: string
-                            maxLength: 63
-                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
-                            x-kubernetes-validations:
-                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                            description: Name of the Secret.
-                        required:
-                          - name
+                      secretName:
+                        description: Name of a Secret that contains the password of the bindDN account in the key `bindPassword`.
+                        type: string
+                        maxLength: 63
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                            message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                       users:
                         type: object
                         description: Location and attributes of the users.
@@ -1030,34 +1030,22 @@ spec:
                         - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._:@/-]*$')
                           message: "clientID must start with a letter or digit and contain only letters, digits and the characters . _ : @ / -"
                       description: ID of the client that is registered for Keystone at the provider.
-                    clientSecretRef:
-                      type: object
-                      description: Secret that contains the client secret in the key `clientSecret`.
-                      properties:
-                        name:
-                          type: string
-                          maxLength: 63
-                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
-                          x-kubernetes-validations:
-                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                          description: Name of the Secret.
-                      required:
-                        - name
-                    caSecretRef:
-                      description: Secret that contains the provider's CA in the key `ca.crt`. Defaults to the CAs of the image.
-                      type: object
-                      properties:
-                        name:
-                          type: string
-                          maxLength: 63
-                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
-                          x-kubernetes-validations:
-                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                          description: Name of the Secret.
-                      required:
-                        - name
+                    secretName:
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                      description: Name of a Secret that contains the client secret in the key `clientSecret`.
+                    caSecretName:
+                      description: Name of a Secret that contains the provider's CA in the key `ca.crt`. Defaults to the CAs of the image.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     displayName:
                       description: Name of the provider on the sign-in page of Horizon.
                       type: string
@@ -1172,7 +1160,7 @@ spec:
                   required:
                     - issuer
                     - clientID
-                    - clientSecretRef
+                    - secretName
                     - mapping
                 objectStore:
                   description: Existing Ceph Object Gateway (RGW) to register in the catalog as the Swift API. The ObjectStoreAvailable condition reports whether RGW accepts Keystone tokens.
@@ -1198,7 +1186,7 @@ spec:
                       default: true
                       description: Whether the endpoints end in /AUTH_ and the project ID. It must equal the RGW option rgw_swift_account_in_url. Defaults to true.
                       type: boolean
-                    passwordSecretName:
+                    secretName:
                       default: ceph-rgw
                       description: Name of a Secret that contains the password of the Keystone user ceph-rgw in the key `password`. The operator never changes this Secret. Defaults to ceph-rgw.
                       type: string
@@ -1345,11 +1333,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
                           message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
-                    retentionDays:
-                      description: Number of days to keep the rows of deleted objects. Defaults to 30.
-                      type: integer
-                      minimum: 1
-                      maximum: 3650
+                    retention:
+                      type: string
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                          message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                      description: Time for which the rows of deleted objects are kept. Defaults to 720h. Must be a duration from 24h to 87600h, in steps of 24h.
               default:
                 replicas: 1
                 mariadbRef: mariadb

@@ -354,7 +354,7 @@ spec:
                         - rule: self.matches(r'^[A-Za-z0-9_][-A-Za-z0-9_.@]*$')
                           message: user must contain only letters, digits and the characters _ - . @
                       description: Name of the administrative account, which creates the databases and the users of the services.
-                    passwordSecretName:
+                    secretName:
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -373,7 +373,7 @@ spec:
                   required:
                     - host
                     - user
-                    - passwordSecretName
+                    - secretName
                     - caSecretName
                 spread:
                   description: "Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required."
@@ -415,17 +415,21 @@ spec:
                     required:
                       - key
                       - value
-                backupMaxAgeHours:
-                  default: 48
-                  description: Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which each OpenStackBackup sets. The operator does not create a backup in response. Defaults to 48.
-                  type: integer
-                  minimum: 1
-                  maximum: 8760
-                scratchSizeGiB:
-                  description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                  type: integer
-                  minimum: 1
-                  maximum: 65536
+                backupMaxAge:
+                  default: 48h
+                  type: string
+                  maxLength: 16
+                  x-kubernetes-validations:
+                    - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 3600 && s <= 31536000)
+                      message: the value must be a duration from 1h to 8760h. Use whole numbers with the units h, m and s
+                  description: Maximum age of the latest backup. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which each OpenStackBackup sets. The operator does not create a backup in response. Defaults to 48h. Must be a duration from 1h to 8760h.
+                scratchSize:
+                  description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                  x-kubernetes-validations:
+                    - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                      message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                  maxLength: 32
+                  x-kubernetes-int-or-string: true
                 networkPolicy:
                   description: Settings of the NetworkPolicies, which allow incoming connections only from known clients. If set, the ports for nodes accept only the addresses in nodeCIDRs and the known clients. If omitted, these ports are open to all sources.
                   type: object
@@ -453,7 +457,7 @@ spec:
                 storage:
                   size: 10Gi
                 galeraEnabled: false
-                backupMaxAgeHours: 48
+                backupMaxAge: 48h
                 deletionPolicy: Retain
               description: Desired state of the MariaDB resource.
               x-kubernetes-validations:

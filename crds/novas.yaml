@@ -402,8 +402,8 @@ spec:
                       description: Subject, lifetime and key type of the API certificates. Changing these settings reissues the certificates.
                       type: object
                       x-kubernetes-validations:
-                        - rule: "!has(self.renewBeforeHours) || (has(self.durationHours) && self.renewBeforeHours < self.durationHours) || (!has(self.durationHours) && self.renewBeforeHours < 2160)"
-                          message: renewBeforeHours must be less than durationHours, which defaults to 2160
+                        - rule: "!has(self.renewBefore) || !self.renewBefore.matches('^([0-9]{1,6}[hms]){1,3}$') || (has(self.duration) && (!self.duration.matches('^([0-9]{1,6}[hms]){1,3}$') || duration(self.renewBefore) < duration(self.duration))) || (!has(self.duration) && duration(self.renewBefore) < duration('2160h'))"
+                          message: renewBefore must be less than duration, which defaults to 2160h
                       properties:
                         commonName:
                           description: Common name (CN) in the certificate subject. Defaults to the DNS name of the API's Service, or to the Service name if the DNS name exceeds 64 characters.
@@ -462,16 +462,20 @@ spec:
                                 type: string
                                 minLength: 1
                                 maxLength: 64
-                        durationHours:
-                          description: Lifetime of the certificate in hours. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160 (90 days).
-                          type: integer
-                          minimum: 1
-                          maximum: 87600
-                        renewBeforeHours:
-                          description: Number of hours before expiry at which the certificate is renewed. Must be less than durationHours. Defaults to one third of the lifetime.
-                          type: integer
-                          minimum: 1
-                          maximum: 87599
+                        duration:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 3600 && s <= 315360000 && s % 3600 == 0)
+                              message: the value must be a duration from 1h to 87600h, in steps of 1h. Use whole numbers with the units h, m and s
+                          description: Lifetime of the certificate. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160h (90 days). Must be a duration from 1h to 87600h, in steps of 1h.
+                        renewBefore:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 3600 && s <= 315356400 && s % 3600 == 0)
+                              message: the value must be a duration from 1h to 87599h, in steps of 1h. Use whole numbers with the units h, m and s
+                          description: Time before expiry at which the certificate is renewed. It must be shorter than the lifetime, and defaults to one third of it. Must be a duration from 1h to 87599h, in steps of 1h.
                         keyType:
                           description: Algorithm and size of the certificate's private key. Defaults to ECDSA-P256, or to the cert-manager default if tls.issuerRef is set.
                           type: string
@@ -506,11 +510,13 @@ spec:
                         - Advertised
                         - Preferred
                         - Required
-                scratchSizeGiB:
-                  description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                  type: integer
-                  minimum: 1
-                  maximum: 65536
+                scratchSize:
+                  description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                  x-kubernetes-validations:
+                    - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                      message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                  maxLength: 32
+                  x-kubernetes-int-or-string: true
                 networkPolicy:
                   description: Settings of the NetworkPolicies, which allow incoming connections only from known clients. If set, the ports for nodes accept only the addresses in nodeCIDRs and the known clients. If omitted, these ports are open to all sources.
                   type: object
@@ -796,32 +802,67 @@ spec:
                             message: the name of a node group must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as rack-1
                         description: Name of the node group. The group named default contains the nodes that no other group selects.
                       selector:
-                        description: Selects the nodes of the group by one label. A node must match at most one group. Required unless the name of the group is default.
+                        description: Label selector for the nodes of the group. A node must match at most one group. Required unless the name of the group is default.
                         type: object
+                        x-kubernetes-map-type: atomic
+                        x-kubernetes-validations:
+                          - rule: (has(self.matchLabels) && self.matchLabels.size() > 0) || (has(self.matchExpressions) && self.matchExpressions.size() > 0)
+                            message: selector must have at least one entry in matchLabels or matchExpressions
                         properties:
-                          key:
-                            type: string
-                            maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                          matchLabels:
+                            maxProperties: 8
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                            description: Key of a node label, such as topology.kubernetes.io/zone or kubernetes.io/hostname.
-                          values:
-                            minItems: 1
-                            maxItems: 128
-                            type: array
-                            description: The label values that select a node.
-                            items:
+                            description: Labels that must all have the given values.
+                            type: object
+                            additionalProperties:
                               type: string
                               maxLength: 63
                               pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                                   message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
-                        required:
-                          - key
-                          - values
+                          matchExpressions:
+                            description: Requirements that must all be met, in addition to matchLabels.
+                            maxItems: 4
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-validations:
+                                - rule: (self.operator in ['In', 'NotIn']) == (has(self.values) && self.values.size() > 0)
+                                  message: values must list at least one value for the operators In and NotIn, and none for Exists and DoesNotExist
+                              properties:
+                                key:
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                                  x-kubernetes-validations:
+                                    - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                                      message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                                  description: Key of the label.
+                                operator:
+                                  type: string
+                                  enum:
+                                    - In
+                                    - NotIn
+                                    - Exists
+                                    - DoesNotExist
+                                  description: Test for the label. NotIn also matches if the label does not exist.
+                                values:
+                                  description: Label values for the operators In and NotIn.
+                                  maxItems: 128
+                                  type: array
+                                  items:
+                                    type: string
+                                    maxLength: 63
+                                    pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                                    x-kubernetes-validations:
+                                      - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                                        message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                              required:
+                                - key
+                                - operator
                       enabled:
                         description: Whether the nodes run nova-compute. Defaults to true.
                         type: boolean
@@ -1136,11 +1177,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
                           message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
-                    retentionDays:
-                      description: Number of days to keep the rows of deleted objects. Defaults to 30.
-                      type: integer
-                      minimum: 1
-                      maximum: 3650
+                    retention:
+                      type: string
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                          message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                      description: Time for which the rows of deleted objects are kept. Defaults to 720h. Must be a duration from 24h to 87600h, in steps of 24h.
               default:
                 replicas: 1
                 mariadbRef: mariadb

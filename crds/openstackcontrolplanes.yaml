@@ -149,12 +149,14 @@ spec:
                   description: If set, an upgrade of spec.release starts only when a recent backup exists. An empty object ({}) is enough to require it.
                   type: object
                   properties:
-                    maxAgeMinutes:
-                      default: 60
-                      description: Maximum age of the latest backup when the upgrade starts, in minutes. Defaults to 60.
-                      type: integer
-                      minimum: 1
-                      maximum: 10080
+                    maxAge:
+                      default: 1h
+                      type: string
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 60 && s <= 604800)
+                          message: the value must be a duration from 1m to 168h. Use whole numbers with the units h, m and s
+                      description: Maximum age of the latest backup when the upgrade starts. Defaults to 1h. Must be a duration from 1m to 168h.
                     scheduleRef:
                       description: Name of an OpenStackBackupSchedule of this control plane. If set, that schedule creates the backup as soon as an upgrade needs one. If omitted, the upgrade waits until a backup exists.
                       type: string
@@ -333,7 +335,7 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                  message: the name of a Secret must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                                  message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                             backendTLS:
                               description: Whether the ingress controller connects to the APIs over TLS and verifies their certificates. Has an effect only if API TLS is enabled. The controller must support the backend-protocol and proxy-ssl annotations of ingress-nginx. Defaults to false.
                               type: boolean
@@ -423,8 +425,8 @@ spec:
                   description: If set, the services send notifications, such as compute.instance.create.end. An empty object ({}) selects the RabbitMQ of the control plane. A change of the broker restarts the Pods of the services.
                   type: object
                   x-kubernetes-validations:
-                    - rule: "!has(self.external) || !has(self.maxQueueSizeMiB)"
-                      message: maxQueueSizeMiB must not be set together with external. Limit the queues on the external broker
+                    - rule: "!has(self.external) || !has(self.maxQueueSize)"
+                      message: maxQueueSize must not be set together with external. Limit the queues on the external broker
                   properties:
                     external:
                       description: External RabbitMQ that receives the notifications. You must limit the size of its queues.
@@ -444,11 +446,13 @@ spec:
                           type: boolean
                       required:
                         - secretName
-                    maxQueueSizeMiB:
-                      description: Maximum size of the messages in each notification queue, in MiB. A full queue drops its oldest messages. Defaults to 64.
-                      type: integer
-                      minimum: 1
-                      maximum: 10240
+                    maxQueueSize:
+                      description: Maximum size of the messages in each notification queue, from 1Mi to 10Gi. A full queue drops its oldest messages. Defaults to 64Mi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 && q.compareTo(quantity('10Gi')) <= 0))"
+                          message: size must be from 1Mi to 10Gi. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                 nodeGroups:
                   description: Roles and settings for groups of nodes. A group applies only to nodes that have the label openstack.k8s.io/network or openstack.k8s.io/compute. By default, all nodes have the role compute and no provider network.
                   maxItems: 16
@@ -475,32 +479,67 @@ spec:
                             message: the name of a node group must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as rack-1
                         description: Name of the node group. The group named default contains the nodes that no other group selects.
                       selector:
-                        description: Selects the nodes of the group by one label. A node must match at most one group. Required unless the name of the group is default.
+                        description: Label selector for the nodes of the group. A node must match at most one group. Required unless the name of the group is default.
                         type: object
+                        x-kubernetes-map-type: atomic
+                        x-kubernetes-validations:
+                          - rule: (has(self.matchLabels) && self.matchLabels.size() > 0) || (has(self.matchExpressions) && self.matchExpressions.size() > 0)
+                            message: selector must have at least one entry in matchLabels or matchExpressions
                         properties:
-                          key:
-                            type: string
-                            maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                          matchLabels:
+                            maxProperties: 8
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                            description: Key of a node label, such as topology.kubernetes.io/zone or kubernetes.io/hostname.
-                          values:
-                            minItems: 1
-                            maxItems: 128
-                            type: array
-                            description: The label values that select a node.
-                            items:
+                            description: Labels that must all have the given values.
+                            type: object
+                            additionalProperties:
                               type: string
                               maxLength: 63
                               pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                                   message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
-                        required:
-                          - key
-                          - values
+                          matchExpressions:
+                            description: Requirements that must all be met, in addition to matchLabels.
+                            maxItems: 4
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-validations:
+                                - rule: (self.operator in ['In', 'NotIn']) == (has(self.values) && self.values.size() > 0)
+                                  message: values must list at least one value for the operators In and NotIn, and none for Exists and DoesNotExist
+                              properties:
+                                key:
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                                  x-kubernetes-validations:
+                                    - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                                      message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                                  description: Key of the label.
+                                operator:
+                                  type: string
+                                  enum:
+                                    - In
+                                    - NotIn
+                                    - Exists
+                                    - DoesNotExist
+                                  description: Test for the label. NotIn also matches if the label does not exist.
+                                values:
+                                  description: Label values for the operators In and NotIn.
+                                  maxItems: 128
+                                  type: array
+                                  items:
+                                    type: string
+                                    maxLength: 63
+                                    pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                                    x-kubernetes-validations:
+                                      - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                                        message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                              required:
+                                - key
+                                - operator
                       roles:
                         default:
                           - compute
@@ -922,8 +961,8 @@ spec:
                       description: Subject, lifetime and key type of the API certificates. Changing these settings reissues the certificates.
                       type: object
                       x-kubernetes-validations:
-                        - rule: "!has(self.renewBeforeHours) || (has(self.durationHours) && self.renewBeforeHours < self.durationHours) || (!has(self.durationHours) && self.renewBeforeHours < 2160)"
-                          message: renewBeforeHours must be less than durationHours, which defaults to 2160
+                        - rule: "!has(self.renewBefore) || !self.renewBefore.matches('^([0-9]{1,6}[hms]){1,3}$') || (has(self.duration) && (!self.duration.matches('^([0-9]{1,6}[hms]){1,3}$') || duration(self.renewBefore) < duration(self.duration))) || (!has(self.duration) && duration(self.renewBefore) < duration('2160h'))"
+                          message: renewBefore must be less than duration, which defaults to 2160h
                       properties:
                         commonName:
                           description: Common name (CN) in the certificate subject. Defaults to the DNS name of the API's Service, or to the Service name if the DNS name exceeds 64 characters.
@@ -982,16 +1021,20 @@ spec:
                                 type: string
                                 minLength: 1
                                 maxLength: 64
-                        durationHours:
-                          description: Lifetime of the certificate in hours. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160 (90 days).
-                          type: integer
-                          minimum: 1
-                          maximum: 87600
-                        renewBeforeHours:
-                          description: Number of hours before expiry at which the certificate is renewed. Must be less than durationHours. Defaults to one third of the lifetime.
-                          type: integer
-                          minimum: 1
-                          maximum: 87599
+                        duration:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 3600 && s <= 315360000 && s % 3600 == 0)
+                              message: the value must be a duration from 1h to 87600h, in steps of 1h. Use whole numbers with the units h, m and s
+                          description: Lifetime of the certificate. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160h (90 days). Must be a duration from 1h to 87600h, in steps of 1h.
+                        renewBefore:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 3600 && s <= 315356400 && s % 3600 == 0)
+                              message: the value must be a duration from 1h to 87599h, in steps of 1h. Use whole numbers with the units h, m and s
+                          description: Time before expiry at which the certificate is renewed. It must be shorter than the lifetime, and defaults to one third of it. Must be a duration from 1h to 87599h, in steps of 1h.
                         keyType:
                           description: Algorithm and size of the certificate's private key. Defaults to ECDSA-P256, or to the cert-manager default if tls.issuerRef is set.
                           type: string
@@ -1031,17 +1074,19 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
                           message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
-                    retentionDays:
-                      description: Number of days to keep the rows of deleted objects. Defaults to 30.
-                      type: integer
-                      minimum: 1
-                      maximum: 3650
+                    retention:
+                      type: string
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                          message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                      description: Time for which the rows of deleted objects are kept. Defaults to 720h. Must be a duration from 24h to 87600h, in steps of 24h.
                 mariadb:
                   default:
                     storage:
                       size: 10Gi
                     galeraEnabled: false
-                    backupMaxAgeHours: 48
+                    backupMaxAge: 48h
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                       message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
@@ -1291,7 +1336,7 @@ spec:
                             - rule: self.matches(r'^[A-Za-z0-9_][-A-Za-z0-9_.@]*$')
                               message: user must contain only letters, digits and the characters _ - . @
                           description: Name of the administrative account, which creates the databases and the users of the services.
-                        passwordSecretName:
+                        secretName:
                           type: string
                           maxLength: 63
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1310,7 +1355,7 @@ spec:
                       required:
                         - host
                         - user
-                        - passwordSecretName
+                        - secretName
                         - caSecretName
                     spread:
                       description: "Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required."
@@ -1352,17 +1397,21 @@ spec:
                         required:
                           - key
                           - value
-                    backupMaxAgeHours:
-                      default: 48
-                      description: Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which each OpenStackBackup sets. The operator does not create a backup in response. Defaults to 48.
-                      type: integer
-                      minimum: 1
-                      maximum: 8760
-                    scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                      type: integer
-                      minimum: 1
-                      maximum: 65536
+                    backupMaxAge:
+                      default: 48h
+                      type: string
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 3600 && s <= 31536000)
+                          message: the value must be a duration from 1h to 8760h. Use whole numbers with the units h, m and s
+                      description: Maximum age of the latest backup. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which each OpenStackBackup sets. The operator does not create a backup in response. Defaults to 48h. Must be a duration from 1h to 8760h.
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                     deletionPolicy:
                       description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
@@ -2075,16 +2124,20 @@ spec:
                       enum:
                         - Required
                         - Preferred
-                    electionTimerSeconds:
-                      description: Time without a heartbeat after which the members of a clustered OVN database elect a new leader. A higher value tolerates a busy leader, but delays failover. Requires Raft clustering. Defaults to 5.
-                      type: integer
-                      minimum: 1
-                      maximum: 60
-                    inactivityProbeSeconds:
-                      description: Idle time after which the OVN databases and ovn-controller probe a connection. They close the connection if the probe is not answered within the same time. Defaults to 10 with Raft clustering, and to 60 otherwise.
-                      type: integer
-                      minimum: 5
-                      maximum: 600
+                    electionTimer:
+                      type: string
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 1 && s <= 60)
+                          message: the value must be a duration from 1s to 60s. Use whole numbers with the units h, m and s
+                      description: Time without a heartbeat after which the members of a clustered OVN database elect a new leader. A higher value tolerates a busy leader, but delays failover. Requires Raft clustering. Defaults to 5s. Must be a duration from 1s to 60s.
+                    inactivityProbe:
+                      type: string
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 5 && s <= 600)
+                          message: the value must be a duration from 5s to 10m. Use whole numbers with the units h, m and s
+                      description: Idle time after which the OVN databases and ovn-controller probe a connection. They close the connection if the probe is not answered within the same time. Defaults to 10s with Raft clustering, and to 60s otherwise. Must be a duration from 5s to 10m.
                     nodeRollout:
                       description: Rolling update settings for the DaemonSets that run on compute and network nodes.
                       type: object
@@ -2319,11 +2372,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                    scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                      type: integer
-                      minimum: 1
-                      maximum: 65536
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -2370,11 +2425,13 @@ spec:
                         requireMixedCharacters:
                           description: Whether a new password needs a lowercase letter, an uppercase letter, a digit and a symbol.
                           type: boolean
-                        maxAgeDays:
-                          description: Days after which a new password expires. If omitted, passwords do not expire.
-                          type: integer
-                          minimum: 1
-                          maximum: 3650
+                        maxAge:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                              message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                          description: Time after which a new password expires. If omitted, passwords do not expire. Must be a duration from 24h to 87600h, in steps of 24h.
                         history:
                           description: Number of recent passwords that a user cannot reuse.
                           type: integer
@@ -2393,17 +2450,21 @@ spec:
                           type: integer
                           minimum: 1
                           maximum: 100
-                        durationMinutes:
-                          default: 30
-                          description: Duration of the lock. Defaults to 30.
-                          type: integer
-                          minimum: 1
-                          maximum: 525600
-                        inactiveDays:
-                          description: Days without a login after which an account is disabled. If omitted, accounts stay enabled.
-                          type: integer
-                          minimum: 1
-                          maximum: 3650
+                        duration:
+                          default: 30m
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 60 && s <= 31536000)
+                              message: the value must be a duration from 1m to 8760h. Use whole numbers with the units h, m and s
+                          description: Duration of the lock. Defaults to 30m. Must be a duration from 1m to 8760h.
+                        maxInactivity:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                              message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                          description: Time without a login after which an account is disabled. If omitted, accounts stay enabled. Must be a duration from 24h to 87600h, in steps of 24h.
                     totpEnabled:
                       description: Whether Keystone and Horizon accept time-based one-time passwords (TOTP). Defaults to false.
                       type: boolean
@@ -2423,12 +2484,12 @@ spec:
                       items:
                         type: object
                         x-kubernetes-validations:
-                          - rule: has(self.bindDN) == has(self.bindPasswordSecretRef)
-                            message: bindDN and bindPasswordSecretRef must be set together. Omit both for an anonymous bind
+                          - rule: has(self.bindDN) == has(self.secretName)
+                            message: bindDN and secretName must be set together. Omit both for an anonymous bind
                           - rule: self.urls.all(u, u.matches('^ldaps:')) || self.urls.all(u, u.matches('^ldap:'))
                             message: urls must all use the same scheme, either ldaps or ldap
-                          - rule: has(self.caSecretRef) || self.urls.all(u, u.matches('^ldap:'))
-                            message: caSecretRef must be set for ldaps URLs, because Keystone has no default CA for LDAP
+                          - rule: has(self.caSecretName) || self.urls.all(u, u.matches('^ldap:'))
+                            message: caSecretName must be set for ldaps URLs, because Keystone has no default CA for LDAP
                         properties:
                           domain:
                             type: string
@@ -2452,20 +2513,14 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^ldaps?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?$')
                                   message: each URL must have the form ldaps://HOST or ldap://HOST, with an optional port and without a path
-                          caSecretRef:
-                            description: Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.
-                            type: object
-                            properties:
-                              name:
-                                type: string
-                                maxLength: 63
-                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
-                                x-kubernetes-validations:
-                                  - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                    message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                                description: Name of the Secret.
-                            required:
-                              - name
+                          caSecretName:
+                            description: Name of a Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                           bindDN:
                             description: Account with which Keystone searches the directory. If omitted, Keystone binds anonymously.
                             type: string
@@ -2474,20 +2529,14 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
                                 message: bindDN must be one line of text that does not start or end with a space
-                          bindPasswordSecretRef:
-                            description: Secret that contains the password of the bindDN account in the key `bindPassword`.
-                            type: object
-                            properties:
-                              name:
-                                type: string
-                                maxLength: 63
-                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
-                                x-kubernetes-validations:
-                                  - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                    message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                                description: Name of the Secret.
-                            required:
-                              - name
+                          secretName:
+                            description: Name of a Secret that contains the password of the bindDN account in the key `bindPassword`.
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                           users:
                             type: object
                             description: Location and attributes of the users.
@@ -2759,34 +2808,22 @@ spec:
                             - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._:@/-]*$')
                               message: "clientID must start with a letter or digit and contain only letters, digits and the characters . _ : @ / -"
                           description: ID of the client that is registered for Keystone at the provider.
-                        clientSecretRef:
-                          type: object
-                          description: Secret that contains the client secret in the key `clientSecret`.
-                          properties:
-                            name:
-                              type: string
-                              maxLength: 63
-                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
-                              x-kubernetes-validations:
-                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                  message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                              description: Name of the Secret.
-                          required:
-                            - name
-                        caSecretRef:
-                          description: Secret that contains the provider's CA in the key `ca.crt`. Defaults to the CAs of the image.
-                          type: object
-                          properties:
-                            name:
-                              type: string
-                              maxLength: 63
-                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
-                              x-kubernetes-validations:
-                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                  message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                              description: Name of the Secret.
-                          required:
-                            - name
+                        secretName:
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                          description: Name of a Secret that contains the client secret in the key `clientSecret`.
+                        caSecretName:
+                          description: Name of a Secret that contains the provider's CA in the key `ca.crt`. Defaults to the CAs of the image.
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                         displayName:
                           description: Name of the provider on the sign-in page of Horizon.
                           type: string
@@ -2901,7 +2938,7 @@ spec:
                       required:
                         - issuer
                         - clientID
-                        - clientSecretRef
+                        - secretName
                         - mapping
                     objectStore:
                       description: Existing Ceph Object Gateway (RGW) to register in the catalog as the Swift API. The ObjectStoreAvailable condition reports whether RGW accepts Keystone tokens.
@@ -2927,7 +2964,7 @@ spec:
                           default: true
                           description: Whether the endpoints end in /AUTH_ and the project ID. It must equal the RGW option rgw_swift_account_in_url. Defaults to true.
                           type: boolean
-                        passwordSecretName:
+                        secretName:
                           default: ceph-rgw
                           description: Name of a Secret that contains the password of the Keystone user ceph-rgw in the key `password`. The operator never changes this Secret. Defaults to ceph-rgw.
                           type: string
@@ -3066,11 +3103,13 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
                               message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
-                        retentionDays:
-                          description: Number of days to keep the rows of deleted objects. Defaults to 30.
-                          type: integer
-                          minimum: 1
-                          maximum: 3650
+                        retention:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                              message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                          description: Time for which the rows of deleted objects are kept. Defaults to 720h. Must be a duration from 24h to 87600h, in steps of 24h.
                 designate:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
@@ -3269,11 +3308,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                    scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                      type: integer
-                      minimum: 1
-                      maximum: 65536
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -3686,11 +3727,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                    scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                      type: integer
-                      minimum: 1
-                      maximum: 65536
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -3801,7 +3844,7 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                              message: the name of a Secret must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                           description: Name of a Secret with the keys accessKeyID and secretAccessKey. If the Secret also has the key ca.crt, only that CA is trusted.
                         keepFileStore:
                           default: false
@@ -3946,11 +3989,13 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
                               message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
-                        retentionDays:
-                          description: Number of days to keep the rows of deleted objects. Defaults to 30.
-                          type: integer
-                          minimum: 1
-                          maximum: 3650
+                        retention:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                              message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                          description: Time for which the rows of deleted objects are kept. Defaults to 720h. Must be a duration from 24h to 87600h, in steps of 24h.
                 cinder:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
@@ -4151,11 +4196,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                    scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                      type: integer
-                      minimum: 1
-                      maximum: 65536
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -4419,11 +4466,13 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
                               message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
-                        retentionDays:
-                          description: Number of days to keep the rows of deleted objects. Defaults to 30.
-                          type: integer
-                          minimum: 1
-                          maximum: 3650
+                        retention:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                              message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                          description: Time for which the rows of deleted objects are kept. Defaults to 720h. Must be a duration from 24h to 87600h, in steps of 24h.
                 placement:
                   default:
                     database: {}
@@ -4623,11 +4672,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                    scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                      type: integer
-                      minimum: 1
-                      maximum: 65536
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -4955,11 +5006,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                    scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                      type: integer
-                      minimum: 1
-                      maximum: 65536
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -5437,11 +5490,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                    scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                      type: integer
-                      minimum: 1
-                      maximum: 65536
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -5710,11 +5765,13 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
                               message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
-                        retentionDays:
-                          description: Number of days to keep the rows of deleted objects. Defaults to 30.
-                          type: integer
-                          minimum: 1
-                          maximum: 3650
+                        retention:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                              message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                          description: Time for which the rows of deleted objects are kept. Defaults to 720h. Must be a duration from 24h to 87600h, in steps of 24h.
                 barbican:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
@@ -5911,11 +5968,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                    scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                      type: integer
-                      minimum: 1
-                      maximum: 65536
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -6234,11 +6293,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                    scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                      type: integer
-                      minimum: 1
-                      maximum: 65536
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -6409,11 +6470,13 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
                               message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
-                        retentionDays:
-                          description: Number of days to keep the rows of deleted objects. Defaults to 30.
-                          type: integer
-                          minimum: 1
-                          maximum: 3650
+                        retention:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                              message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                          description: Time for which the rows of deleted objects are kept. Defaults to 720h. Must be a duration from 24h to 87600h, in steps of 24h.
                 octavia:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
@@ -6612,11 +6675,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                    scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                      type: integer
-                      minimum: 1
-                      maximum: 65536
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                     database:
                       description: Credentials that the service uses to connect to its MariaDB database.
                       default: {}
@@ -6754,11 +6819,13 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
                               message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
-                        retentionDays:
-                          description: Number of days to keep the rows of deleted objects. Defaults to 30.
-                          type: integer
-                          minimum: 1
-                          maximum: 3650
+                        retention:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                              message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                          description: Time for which the rows of deleted objects are kept. Defaults to 720h. Must be a duration from 24h to 87600h, in steps of 24h.
                 horizon:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
@@ -6955,11 +7022,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 1024
-                    scratchSizeGiB:
-                      description: Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to 20.
-                      type: integer
-                      minimum: 1
-                      maximum: 65536
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
                     deletionPolicy:
                       description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
                       type: string
@@ -7029,11 +7098,13 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^(https?:\/\/|mailto:)[!-~]+$')
                               message: a link must be an http, https or mailto URL without spaces, such as https://docs.example.org
-                    sessionTimeoutMinutes:
-                      description: Time without a request after which a session ends, in minutes. A session also ends when its Keystone token expires. Defaults to 60.
-                      type: integer
-                      minimum: 1
-                      maximum: 1440
+                    sessionTimeout:
+                      type: string
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 60 && s <= 86400)
+                          message: the value must be a duration from 1m to 24h. Use whole numbers with the units h, m and s
+                      description: Time without a request after which a session ends. A session also ends when its Keystone token expires. Defaults to 1h. Must be a duration from 1m to 24h.
                     signInDomains:
                       description: Keystone domains that the sign-in page offers in a list, with the first one selected. Must include Default. If omitted, users type the name of their domain.
                       maxItems: 32
@@ -7080,8 +7151,8 @@ spec:
                   message: mariadb.galeraEnabled must be false if mariadb.external is set
                 - rule: "!has(self.mariadb.external) || !has(self.backupBeforeUpgrade) || !has(self.backupBeforeUpgrade.scheduleRef)"
                   message: backupBeforeUpgrade.scheduleRef must be omitted if mariadb.external is set, because the operator does not back up an external server. Record your own backups in the annotation openstack.k8s.io/backed-up-at of the MariaDB
-                - rule: "!has(self.ovnNetwork) || !has(self.ovnNetwork.electionTimerSeconds) || self.ovnNetwork.enableRaftClustering || (has(self.availability) && self.availability == 'HA')"
-                  message: availability must be HA to set ovnNetwork.electionTimerSeconds, because only clustered databases elect a leader
+                - rule: "!has(self.ovnNetwork) || !has(self.ovnNetwork.electionTimer) || self.ovnNetwork.enableRaftClustering || (has(self.availability) && self.availability == 'HA')"
+                  message: availability must be HA to set ovnNetwork.electionTimer, because only clustered databases elect a leader
                 - rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'"
                   message: networkPolicy.nodeCIDRs must be set unless nova.virtType is fake, because the NetworkPolicies must allow traffic from the IP addresses of the compute nodes. Specify the node address ranges, such as ["10.0.0.0/24"]
                 - rule: has(self.ovnNetwork) || has(self.neutron.ovnRef)

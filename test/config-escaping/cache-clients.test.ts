@@ -9,7 +9,7 @@ const applied = 'Runtime patch memcached-tls: applied';
 
 let cloud: LocalCloud;
 beforeAll(async () => {
-  cloud = await createLocalCloud(await createTestCluster(), { release, securityProfile: 'Hardened' });
+  cloud = await createLocalCloud(await createTestCluster(), { release });
   await cloud.start('memcached');
 });
 afterAll(() => cloud.stop());
