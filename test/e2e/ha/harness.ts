@@ -65,7 +65,7 @@ export async function prepareWorkerNodes(): Promise<void> {
 export async function applyAndStartTraffic(timeoutSeconds: number, spec: object): Promise<void> {
   const start = Date.now();
   await applyControlPlane(spec);
-  addReportRow(`all is Ready ${formatElapsedSeconds(start, await waitForStableReady(900))} s after it was applied`);
+  addReportRow(`all is Ready ${formatElapsedSeconds(start, await waitForStableReady(600))} s after it was applied`);
   await ensureTestImage();
   await stopTrafficGenerator(controlPlaneNamespace);
   await startTrafficGenerator(controlPlaneNamespace, `${controlPlaneName}-keystone`, {
