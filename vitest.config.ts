@@ -1,8 +1,12 @@
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { compileCacheDir } from './scripts/compile-cache.ts';
 import { plannedFiles, selectEndToEndFiles, toPlannedName } from './test/e2e/plan.ts';
 import { isNightlyFile } from './test/support/nightly-files.ts';
 import { byTier } from './test/support/tier.ts';
+
+// The workers inherit this variable.
+process.env['NODE_COMPILE_CACHE'] ??= compileCacheDir;
 
 type ProjectOptions = NonNullable<TestProjectInlineConfiguration['test']>;
 
@@ -139,6 +143,7 @@ const integration: ProjectOptions[] = [
     ...testFiles('monitoring', { nightlyOnly: ['alerts', 'scrape'] }),
     ...timeout(15),
   },
+  { name: 'integration:build', include: ['scripts/*.integration.test.ts'], ...timeout(15) },
   { name: 'integration:model', include: ['test/model/**/*.integration.test.ts'], ...timeout(30) },
   { name: 'integration:operator-upgrade', include: ['test/operator-upgrade/**/*.test.ts'], ...timeout(15) },
   // This project is last because its clusters keep running until Vitest exits.

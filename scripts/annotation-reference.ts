@@ -84,16 +84,13 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description: 'Runs the [audit](../operate/after-restore.md) of the service. `kubectl openstack audit` sets it.',
   },
   restore: {
-    on: 'MariaDB and services',
+    on: 'MariaDB, its root password Secret, and services',
     description: 'Name of the OpenStackRestore that has locked the MariaDB or paused the service.',
   },
-  importedAt: {
-    on: 'OpenStackRestore',
-    description: 'Start time of the import. Only the operator version 0.1.0 sets it. It prevents a second import.',
-  },
-  completed: {
-    on: 'OpenStackBackup and OpenStackRestore',
-    description: 'ID of the backup. Only the operator version 0.1.0 sets it. It prevents a second run.',
+  stateVersion: {
+    on: 'Generated Secrets and PVCs',
+    description:
+      'Version of the stored state. Retained data of another version blocks new custom resources in its namespace. Set it yourself only as described in [Upgrade the operator](../installation/upgrade-operator.md#move-from-version-020).',
   },
   originalUID: {
     on: 'OpenStackBackup and OpenStackRestore',

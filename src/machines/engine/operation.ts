@@ -1,6 +1,6 @@
 /** The progress and the outcome of a custom resource that runs once, such as a backup (ADR 58). */
 
-import { toKubernetesTime } from '../../kube/time.ts';
+import { toKubernetesTime, durationToSeconds } from '../../kube/time.ts';
 import { containsPatch, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';
 import type { MachineInput } from './machine/machine-input.ts';
 import type { ManagedResource, Observation } from './managed-resource.ts';
@@ -14,19 +14,10 @@ export interface Operation<Spec> {
   readonly stageOf: Readonly<Record<string, number>>;
   /** The resources that record the operation. They are reconciled in every state. */
   readonly records: readonly ManagedResource<Spec>[];
-  readonly startDeadlineMinutes: (spec: Spec) => number;
+  /** Returns the time after its creation within which the operation must start, as a duration such as `1h`. */
+  readonly startDeadline: (spec: Spec) => string;
   /** If true, a custom resource fails if an earlier one with the same name has completed its first stage. */
   readonly refusesRepetition: boolean;
-  /** Returns the progress that an older operator version recorded in another way, if there is any. */
-  readonly migrate?: ((scope: RenderContext<Spec>) => OperationProgress | undefined) | undefined;
-}
-
-/** The stage that an operation has reached, and its final outcome. */
-export interface OperationProgress {
-  readonly stage?: number;
-  readonly outcome?: OperationOutcome;
-  /** Set if an earlier run with this name has done its work, whatever `outcome` is. */
-  readonly isSpent?: true;
 }
 
 export type OperationOutcome =
@@ -90,15 +81,14 @@ export function openRecord({ plan: { operation } }: OperationKind, scope: Scope)
   const clear = (entries: object) =>
     recordedUid === undefined ? {} : Object.fromEntries(Object.keys(entries).map((key) => [key, undefined]));
   const { [Key.isSpent]: _, ...outputs } = checkpoint.jobOutputs;
-  const { stage, isSpent, outcome = stored ?? findRepetition(scope) } = operation.migrate?.(scope) ?? {};
+  const outcome = stored ?? findRepetition(scope);
   return {
     jobs: clear(checkpoint.jobs),
     jobOutputs: {
       ...clear(outputs),
       [Key.uid]: cr.metadata.uid,
-      ...(stage !== undefined && enterStage(operation, scope, stage, cr.metadata.creationTimestamp).jobOutputs),
       [Key.outcome]: outcome && serializeOutcome(outcome),
-      ...((outcome?.state === 'Succeeded' || isSpent) && markAsSpent(operation)),
+      ...(outcome?.state === 'Succeeded' && markAsSpent(operation)),
     },
   };
 }
@@ -176,8 +166,8 @@ function mapObservation(resource: ManagedResource<unknown>, map: (observation: O
   return { ...resource, observe: (scope: Scope) => map(resource.observe(scope)) };
 }
 
-function enterStage(operation: Operation<unknown>, scope: Scope, stage: number, time = toKubernetesTime(scope.now)) {
-  const startTime = scope.checkpoint.jobOutputs[Key.startTime] ?? time;
+function enterStage(operation: Operation<unknown>, scope: Scope, stage: number) {
+  const startTime = scope.checkpoint.jobOutputs[Key.startTime] ?? toKubernetesTime(scope.now);
   const entries = { [Key.stage]: String(stage), [Key.startTime]: startTime };
   return { jobOutputs: { ...entries, ...(stage > 1 && markAsSpent(operation)) } };
 }
@@ -185,7 +175,8 @@ function enterStage(operation: Operation<unknown>, scope: Scope, stage: number, 
 /** Returns the time at which the operation fails, in milliseconds since the epoch, or undefined if it has started. */
 export function getStartDeadline({ plan: { operation } }: OperationKind, scope: Scope): number | undefined {
   if (operation === undefined || getStage(scope) > 0 || getOutcome(scope) !== undefined) return undefined;
-  return Date.parse(scope.cr.metadata.creationTimestamp ?? '') + operation.startDeadlineMinutes(scope.cr.spec) * 60_000;
+  const createdAt = Date.parse(scope.cr.metadata.creationTimestamp ?? '');
+  return createdAt + durationToSeconds(operation.startDeadline(scope.cr.spec)) * 1000;
 }
 
 /**
@@ -218,7 +209,7 @@ export function advanceOperation(
   const final = observations.find(({ isFinal }) => isFinal === true);
   if (final !== undefined) return end({ state: 'Failed', step, reason: final.reason, message: final.message });
   if (scope.now < (getStartDeadline(kind, scope) ?? Infinity)) return undefined;
-  const minutes = operation.startDeadlineMinutes(scope.cr.spec);
-  const message = `${scope.kind}/${scope.name} did not start within its deadline of ${minutes} min, and changed nothing. Its last status was: ${steps[step]?.message}`;
+  const deadline = operation.startDeadline(scope.cr.spec);
+  const message = `${scope.kind}/${scope.name} did not start within its deadline of ${deadline}, and changed nothing. Its last status was: ${steps[step]?.message}`;
   return end({ state: 'Failed', step, reason: 'StartDeadlineExceeded', message });
 }

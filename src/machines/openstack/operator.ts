@@ -2,7 +2,7 @@ import { defineOperator } from '../engine/operator-definition.ts';
 import type { StoredResource } from '../engine/status/stored-status.ts';
 import { certificateSecrets } from '../tls/certificate-secrets.ts';
 import { secretEncodings } from './config/secret-encodings.ts';
-import { describeRestore } from './database/restore-state.ts';
+import { describeRestore, findRestoreOfData } from './database/restore-state.ts';
 import { jobOutputPatterns } from './job-outputs.ts';
 import { explainMissingPin } from './pods/image-tags.ts';
 import { runbook } from './runbook/runbook.ts';
@@ -33,9 +33,6 @@ const annotations = {
   confirmRestore: `${API_GROUP}/confirm-restore`,
   /** On a Glance, Cinder or Nova: a new value requests an audit of its data. */
   audit: `${API_GROUP}/audit`,
-  /** Only the operator version 0.1.0 sets `importedAt` and `completed`. They record the progress of an operation. */
-  importedAt: `${API_GROUP}/imported-at`,
-  completed: `${API_GROUP}/completed`,
   /**
    * On an HTTPRoute, Ingress or public Service: the exposure settings at the time of creation. When those settings
    * change, the operator creates a new object instead of updating this one.
@@ -55,6 +52,8 @@ export const openStackOperator = defineOperator({
   application: 'OpenStack',
   group: API_GROUP,
   version: API_VERSION,
+  olderStateAdvice:
+    'Back up the cloud with version 0.2.0, and restore the backup into a new control plane. With an external database, keep the encryption keys and hand over the databases instead. For the steps, see docs/installation/upgrade-operator.md',
   settings: { imagePrefix: 'quay.io/openstack.kolla', distro: 'ubuntu' },
   annotations,
   annotationFormats: [
@@ -110,8 +109,7 @@ export const openStackOperator = defineOperator({
     const { metadata, spec }: StoredResource<{ mariadbRef: string }> = scope.cr;
     const name = metadata.annotations?.[annotations.restore];
     if (name === undefined || metadata.annotations?.[`${API_GROUP}/paused`] !== 'true') return undefined;
-    const mariadb = scope.getCustomResource('MariaDB', spec?.mariadbRef ?? metadata.name);
-    const isDataIntact = mariadb?.metadata.annotations?.[annotations.restore] === undefined;
+    const isDataIntact = findRestoreOfData(scope, spec?.mariadbRef ?? metadata.name) === undefined;
     return { ...describeRestore(scope, name, isDataIntact), runType: 'Restore' };
   },
 });

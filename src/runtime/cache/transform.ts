@@ -27,6 +27,7 @@ import { certificateIDsByKey, parseTlsSecretData } from './certificates.ts';
 import { listFieldWriters } from '../history/changes.ts';
 import { truncateName, trimMetadata } from './trim-metadata.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
+import { maskIncompatibleStatus } from '../../machines/engine/state-version.ts';
 
 /**
  * Returns the pure function that trims objects of a type before they are cached. It replaces Secret data with digests,
@@ -56,7 +57,9 @@ export function cacheTransform(
 
 function trimNode(operator: OperatorDefinition, node: KubeObject): KubeObject {
   const { conditions = [], allocatable } = ofType(Builtin.Node, node)?.status ?? {};
-  const ready = conditions.flatMap(({ type, status }) => (type === 'Ready' ? [{ type, status }] : []));
+  const ready = conditions.flatMap(({ type, status, lastTransitionTime }) =>
+    type === 'Ready' ? [omitUndefined({ type, status, lastTransitionTime })] : [],
+  );
   const trimmed = trimMetadata(operator, node);
   // A node selector can name any label.
   const metadata = { ...trimmed.metadata, ...omitUndefined({ labels: node.metadata.labels }) };
@@ -139,7 +142,7 @@ const maxSecretKeysLength = 4_096;
  * recorded.
  */
 function trimCustomResource(operator: OperatorDefinition, resource: KubeObject): KubeObject {
-  const { spec, status, ...rest } = trimMetadata(operator, resource);
+  const { spec, status, ...rest } = maskIncompatibleStatus(operator, trimMetadata(operator, resource));
   const fields = Object.entries(spec ?? {});
   const unreadBytes = jsonSize(spec);
   const fieldWriters = listFieldWriters(operator, resource);
@@ -324,6 +327,7 @@ function trimPod(operator: OperatorDefinition, pod: KubeObject & Pick<Pod, 'spec
       annotations,
       creationTimestamp,
       deletionTimestamp,
+      deletionGracePeriodSeconds: pod.metadata.deletionGracePeriodSeconds,
     }).filter(([, value]) => value !== undefined),
   );
   const nodeAddress = hostNetworkAddress(pod);

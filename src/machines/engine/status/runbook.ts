@@ -51,6 +51,13 @@ export const commonRunbook = (group: string): Runbook => ({
       'A requested credential rotation is waiting for a custom resource that is not Ready. The rotation starts automatically when all custom resources that use the credential are Ready.',
     commands: [describeResourceCommand],
   },
+  NodeLostDuringRollout: {
+    requiresUserAction: true,
+    description:
+      'A node became unreachable after the rollout of a DaemonSet had reached it, so the operator has stopped the rollout. If the change disconnected the node, revert the change first, and then repair the node through its console. Otherwise, bring the node back online or delete its Node object. To continue without the node, delete the Pod that the message names with `kubectl delete pod --force`.',
+    commands: ['kubectl get nodes', editSpecCommand],
+    docsPage: 'configure/nodes.md',
+  },
   TooManyUnreachableNodes: {
     requiresUserAction: true,
     description:
@@ -162,6 +169,13 @@ export const commonRunbook = (group: string): Runbook => ({
     description:
       'The spec is invalid. Correct the field that the condition message names. The operator does not reconcile the custom resource until the spec is valid.',
     commands: [editSpecCommand],
+  },
+  IncompatibleState: {
+    requiresUserAction: true,
+    description:
+      'The namespace contains a custom resource or retained data of an incompatible operator version. The operator leaves these objects unchanged, and their Pods keep running. Do not edit or delete such a custom resource until you have installed its operator version and CRDs again.',
+    commands: ['kubectl get events -n $NS --field-selector reason=IncompatibleState'],
+    docsPage: 'installation/upgrade-operator.md',
   },
   ImageNotAllowed: {
     requiresUserAction: true,

@@ -139,8 +139,6 @@ export function defineComponents(
   return sections.map((component) => {
     const { kind, id, section, isOptional } = component;
     const isOptionalService = isOptional === true && isOpenStackService(kind);
-    const { shape } = kind.declaration.spec;
-    const referenced = sections.filter((other) => `${other.id}Ref` in shape);
     const getSection = (spec: ControlPlaneSpec) =>
       kind === rabbitmq && !needsRabbitMQ(spec, services) ? undefined : sectionOf(spec, section);
     return {
@@ -154,6 +152,8 @@ export function defineComponents(
       spec: (scope) => {
         const ownSettings = getSection(scope.cr.spec);
         if (ownSettings === undefined) return undefined;
+        const { shape } = kind.declaration.spec;
+        const referenced = sections.filter((other) => `${other.id}Ref` in shape);
         const configured = withCloudPodSettings(scope.cr.spec, ownSettings);
         const { deletionPolicy, ceph, housekeeping, imagePins, networkPolicy } = scope.cr.spec;
         return omitUndefined({

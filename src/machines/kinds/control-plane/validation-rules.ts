@@ -44,9 +44,8 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
       'backupBeforeUpgrade.scheduleRef must be omitted if mariadb.external is set, because the operator does not back up an external server. Record your own backups in the annotation openstack.k8s.io/backed-up-at of the MariaDB',
   },
   {
-    rule: `!has(self.ovnNetwork) || !has(self.ovnNetwork.electionTimerSeconds) || self.ovnNetwork.enableRaftClustering || ${isHighlyAvailable('self')}`,
-    message:
-      'availability must be HA to set ovnNetwork.electionTimerSeconds, because only clustered databases elect a leader',
+    rule: `!has(self.ovnNetwork) || !has(self.ovnNetwork.electionTimer) || self.ovnNetwork.enableRaftClustering || ${isHighlyAvailable('self')}`,
+    message: 'availability must be HA to set ovnNetwork.electionTimer, because only clustered databases elect a leader',
   },
   {
     rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'",
@@ -73,9 +72,7 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
 
 /** Returns the rules that require `spec.ceph` if and only if a service uses it. */
 export function cephValidationRules(services: readonly OpenStackServiceKind[]): CelValidationRule[] {
-  const names = services
-    .filter(({ declaration }) => 'ceph' in declaration.spec.shape)
-    .map(({ service }) => service.name);
+  const names = services.filter(({ service }) => service.usesCeph).map(({ service }) => service.name);
   const isUsed = `(${names.map((name) => `(has(self.${name}) && has(self.${name}.rbd))`).join(' || ') || 'false'})`;
   return [
     {

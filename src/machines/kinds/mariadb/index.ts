@@ -9,7 +9,7 @@ import { mariadbAccountFiles } from './accounts.ts';
 import { preventDowngrade } from '../../openstack/upgrade/downgrade-guard.ts';
 import { diskSpaceProbeScript } from '../../resources/pods/disk-space-probe.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
-import { backedUpCondition, backupMaxAgeHoursField } from './backup.ts';
+import { backedUpCondition, backupMaxAgeField } from './backup.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
 import { replicatedVolumes, getReplicatedDataID } from '../../resources/clustering/replicated-volumes.ts';
 import {
@@ -27,6 +27,7 @@ import { serverCertificateFiles, defineServerCertificate } from '../../tls/serve
 import { findMissingClaim, singleReplicaVolume } from '../../resources/data/volume.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network/network-policy.ts';
 import { lockRestart } from '../../openstack/database/database-lock.ts';
+import { mariadbCheckpointSecretId } from '../../openstack/database/restore-state.ts';
 import { serviceResource } from '../../resources/network/service.ts';
 import { singleOrClusteredResource } from '../../resources/for-each.ts';
 import { deletionPolicyField, spreadField } from '../../openstack/config/spec-fields.ts';
@@ -66,8 +67,8 @@ const spec = z.strictObject({
   external: externalServerField,
   spread: spreadField,
   extraConfig: serverOptionsField('my.cnf', mariadbOptionGroups),
-  backupMaxAgeHours: backupMaxAgeHoursField,
-  scratchSizeGiB: scratchSizeField,
+  backupMaxAge: backupMaxAgeField,
+  scratchSize: scratchSizeField,
   networkPolicy: networkPolicyField,
   deletionPolicy: deletionPolicyField,
 });
@@ -139,7 +140,7 @@ export const mariadb = defineKind(
     version: 1,
     podDefaults: ({ cr }) => (cr.spec.galeraEnabled ? { sysctls: tcpKeepaliveSysctls } : {}),
     scaleTarget: 'server',
-    checkpointSecret: 'root-password',
+    checkpointSecret: mariadbCheckpointSecretId,
     allowFrom: { dependents: [3306], otherKinds: { OpenStackBackup: [3306], OpenStackRestore: [3306] } },
     workflows: [serverCertificate.caRollover, galeraCertificate.caRollover, mariadbStatefulSetOptions.membership],
     steps: {
@@ -149,13 +150,13 @@ export const mariadb = defineKind(
         resources: [
           ingressNetworkPolicy<Spec>(),
           generatedSecret<Spec>({
-            id: 'root-password',
+            id: mariadbCheckpointSecretId,
             keys: { password: passwordGenerator(32) },
             rotate: {
               target: 'root-password',
               noEffectReason: ({ external }) =>
                 external &&
-                `the password of the external server comes from your own Secret/${external.passwordSecretName} (spec.external.passwordSecretName). Change it on the server, and then edit that Secret`,
+                `the password of the external server comes from your own Secret/${external.secretName} (spec.external.secretName). Change it on the server, and then edit that Secret`,
             },
             findDependentData: (scope) => {
               // Count only PVCs that this MariaDB owns, because other PVCs do not contain its data. Those are reported

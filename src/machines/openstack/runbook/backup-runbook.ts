@@ -31,7 +31,7 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
   RestoreIncomplete: {
     requiresUserAction: true,
     description:
-      'A restore failed or was deleted after it had paused the services. If the message says that it changed no data, resume each service. Otherwise, the databases may be incomplete, and resuming a service does not start it. Restore the same backup or the undo backup, and skip the backup of the current data.',
+      'A restore failed or was deleted after it had paused the services. If the message says that it changed no data, resume each service. Otherwise, the databases may be incomplete, and neither resuming a service nor recreating the control plane starts it. Restore the same backup or the undo backup, and skip the backup of the current data. If you have replaced the data in another way, for example on an external server, remove the annotation `openstack.k8s.io/restore` from the MariaDB and from its root password Secret.',
     commands: ['kubectl openstack backup list -n $NS', 'kubectl openstack restore -n $NS --no-backup BACKUP'],
     docsPage: 'operate/restore.md',
   },
@@ -62,6 +62,13 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: ['kubectl -n $NS get openstackbackups'],
     docsPage: 'operate/backup.md',
   },
+  ScheduleSuspended: {
+    requiresUserAction: true,
+    description:
+      'An OpenStackBackupSchedule has `spec.suspend: true`, so it creates no backups. An upgrade that needs a backup from this schedule waits. Set the field to false, or run `kubectl openstack backup`.',
+    commands: ['kubectl -n $NS get openstackbackupschedules'],
+    docsPage: 'operate/backup.md',
+  },
   DifferencesFound: {
     requiresUserAction: true,
     description:
@@ -84,7 +91,7 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
   BackupIncompatible: {
     requiresUserAction: true,
     description:
-      'The backup contains a service that the control plane lacks, belongs to another OpenStack release, or has the format of version 0.1.0. Nothing has been changed. The restore has ended. When the control plane matches, create a new OpenStackRestore.',
+      'The backup contains a service that the control plane lacks, or belongs to another OpenStack release. Nothing has been changed. The restore has ended. When the control plane matches, create a new OpenStackRestore.',
     commands: [describeResourceCommand],
     docsPage: 'operate/restore.md',
   },

@@ -1,19 +1,16 @@
-import * as z from 'zod';
+import { sizeField } from '../field-validation.ts';
 
-const defaultScratchSizeGiB = 20;
+const defaultScratchSize = '20Gi';
 
-/** Schema of `spec.scratchSizeGiB`. */
-export const scratchSizeField = z
-  .int()
-  .min(1)
-  .max(65_536)
+/** Schema of `spec.scratchSize`. */
+export const scratchSizeField = sizeField({ min: '1Gi', max: '64Ti' })
   .optional()
   .describe(
-    `Size limit of each scratch volume (emptyDir), in GiB. Kubernetes evicts a Pod that exceeds it. Defaults to ${defaultScratchSizeGiB}.`,
+    `Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to ${defaultScratchSize}.`,
   );
 
 /** Returns the `emptyDir` source for the Pods of a custom resource. */
 export function scratchVolumeSource(spec: unknown): { sizeLimit: string } {
-  const { scratchSizeGiB = defaultScratchSizeGiB } = (spec ?? {}) as { scratchSizeGiB?: number };
-  return { sizeLimit: `${scratchSizeGiB}Gi` };
+  const { scratchSize = defaultScratchSize } = (spec ?? {}) as { scratchSize?: string | number };
+  return { sizeLimit: String(scratchSize) };
 }
