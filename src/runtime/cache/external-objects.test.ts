@@ -75,7 +75,8 @@ describe('ExternalObjectCache', () => {
     };
     await notifiedBy(() => nodes.setWatches('nova', [{ type: Builtin.Node }], (key) => enqueued.push(key), signal));
     const { api } = cluster.world;
-    const status = { conditions: [{ type: 'Ready', status: 'True', lastHeartbeatTime: '2030-01-01T00:00:00Z' }] };
+    const { conditions = [] } = (await cluster.admin.get(Builtin.Node, node)).status ?? {};
+    const status = { conditions: conditions.map((each) => ({ ...each, lastHeartbeatTime: '2030-01-01T00:00:00Z' })) };
     expect(await notifiedBy(() => api.mergePatch(Builtin.Node, node, { status }, { subresource: 'status' }))).toEqual(
       [],
     );

@@ -73,7 +73,7 @@ it('digests each version of a Secret once, although both the write response and 
   expect(digested).toEqual([...new Set(digested)]);
 });
 
-it('renders configuration files once per reconcile, regardless of how many workloads and Jobs use them', async () => {
+it('renders no configuration file in a reconcile that changes none of its inputs', async () => {
   // Count how often the configuration files are rendered. Each render reads `extraConfig` once, and no other code reads
   // it.
   const renders = vi.spyOn(parsedSpecs.at(-1)!, 'extraConfig', 'get');
@@ -87,5 +87,5 @@ it('renders configuration files once per reconcile, regardless of how many workl
   );
   await cloud.clock.advance(60_000);
   expect(novaReconciles).toBeGreaterThan(0);
-  expect(renders).toHaveBeenCalledTimes(novaReconciles);
+  expect(renders).not.toHaveBeenCalled();
 });

@@ -84,13 +84,20 @@ describe('PodEventDiagnoser', () => {
   });
 });
 
-it('a deleted custom resource leaves no diagnosis or error count in memory', async () => {
+it('a deleted custom resource leaves no diagnosis, observation or error count in memory', async () => {
   const key = 'Memcached/ns/deleted';
   const { diagnoser } = setUpDiagnoser();
   await diagnoser.refresh(key, pending, signal);
   const transientErrorCounts = new Map([[key, 1]]);
   const caches = { get: () => undefined, removeWatches: () => {} };
-  const context = { caches, podEventDiagnoser: diagnoser, transientErrorCounts } as unknown as ReconcileContext;
+  const released: string[] = [];
+  const observationCaches = { release: (each: string) => released.push(each) };
+  const context = {
+    caches,
+    observationCaches,
+    podEventDiagnoser: diagnoser,
+    transientErrorCounts,
+  } as unknown as ReconcileContext;
   await reconcile(context, memcached, key, { type: 'Resync' }, signal);
-  expect([diagnoser.waitMs(key), transientErrorCounts.size]).toEqual([undefined, 0]);
+  expect([diagnoser.waitMs(key), transientErrorCounts.size, released]).toEqual([undefined, 0, [key]]);
 });

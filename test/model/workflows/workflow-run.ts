@@ -243,7 +243,8 @@ export class WorkflowRun implements ScenarioCluster {
     if (interruption !== 'operator restart')
       await this.admin.replace(this.#typeOf(kind), { ...this.cr(kind), status: {} }, { subresource: 'status' });
     if (interruption !== 'status deletion') this.#startOperator();
-    const hasResumed = await this.#waitFor(() => this.#evaluations > evaluations, minuteMs);
+    // A running operator can rebuild the status from its cached observations.
+    const hasResumed = await this.#waitFor(() => interruption === 'status deletion' ? this.cr(kind).status?.machine !== undefined : this.#evaluations > evaluations, minuteMs);
     await this.#clock.advance(100);
     this.#isInterrupted = false;
     const after = this.#storedStates();
@@ -300,7 +301,7 @@ export class WorkflowRun implements ScenarioCluster {
     const { kind: observedKind, workflow, settings } = this.#options;
     const process = new SimulatedProcess('operator', this.#clock);
     this.#process = process;
-    // The engine calls `conditions` once in each evaluation, with the workflow states that gate the effects.
+    // The engine calls `conditions` whenever its inputs change, with the workflow states that gate the effects.
     const kinds = this.#options.kinds.map((kind) => {
       const conditions = (scope: RenderContext<unknown>) => {
         if (!process.isDead) this.#onEvaluation(kind, scope);

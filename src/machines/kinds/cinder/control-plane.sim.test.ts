@@ -27,7 +27,7 @@ it('can be added to a running control plane and removed again', async () => {
   await deploy(minimal);
   await deploy(withCinder({}));
   expect(component('Nova')?.spec).toMatchObject({ cinderRef: 'cloud-cinder' });
-  expect(readSecretKey('cloud-nova-config', 'nova-compute.conf')).toContain('cloud-cinder-api.default.svc:8776/v3');
+  expect(readSecretKey('cloud-nova-config', 'nova-compute.conf')).toContain('cloud-cinder-api.default.svc:13776/v3');
   await deploy(minimal);
   await waitFor(() => component('Cinder') === undefined);
   expect(readSecretKey('cloud-nova-config', 'nova-compute.conf')).toContain('cinder-is-not-deployed');

@@ -15,9 +15,9 @@ it('switches the components of a running control plane to HA in order, and stops
   await cluster.apply(kind, 'c', { ovnNetwork: {} });
   await waitUntilSettled();
   log.length = 0;
-  const restartedComponents = () => [
-    ...new Set(log.filter((line) => line.startsWith('ADDED')).map((line) => line.split('-')[1])),
-  ];
+  // The new volumes of RabbitMQ rerun the Jobs for its users, which restarts no service.
+  const isRestart = (line: string) => line.startsWith('ADDED') && !line.includes('-broker-user-');
+  const restartedComponents = () => [...new Set(log.filter(isRestart).map((line) => line.split('-')[1]))];
   const clearFault = cluster.world.overridePodBehavior(({ metadata }) => metadata.name === 'c-mariadb-2', {
     neverReady: true,
   });

@@ -113,10 +113,12 @@ describe('Neutron', () => {
           metadata: { annotations: ownershipAnnotationsFor(Builtin.Secret, 'mariadb-transport', 'OVNNetwork/mariadb') },
           digests: { 'tls.key': digest('key'), 'tls.crt': digest('certificate'), 'ca.crt': digest('ca') },
         }),
-        buildLiveObject(Builtin.Secret, 'mariadb-credentials', {
-          metadata: { annotations: ownershipAnnotationsFor(Builtin.Secret, 'mariadb-credentials', 'RabbitMQ/mariadb') },
-          digests: { username: digest('username'), password: digest('password') },
+        buildLiveObject(Builtin.Secret, 'mariadb-chassis', {
+          metadata: { annotations: ownershipAnnotationsFor(Builtin.Secret, 'mariadb-chassis', 'OVNNetwork/mariadb') },
+          digests: { 'tls.key': digest('key'), 'tls.crt': digest('certificate') },
         }),
+        secret('a-app-credential', 'password'),
+        secret('a-broker-user', 'service-password'),
       ],
       dependencies: {
         identity: readyMariaDbWithStatus({}),

@@ -36,7 +36,12 @@ async function startOctavia() {
     const before = syncJob('octavia')?.metadata.uid;
     await change();
     await until(() => ![before, undefined].includes(syncJob('octavia')?.metadata.uid));
-    const isAfterNeutron = recordAt(syncJob('neutron'), 'status')['succeeded'] === 1;
+    // The Pod reports its success before the Job does.
+    const isAfterNeutron = cloud.world.api.store
+      .list(Builtin.Pod, namespace)
+      .some(
+        (pod) => pod.metadata.name.startsWith('neutron-ovn-sync-') && recordAt(pod, 'status')['phase'] === 'Succeeded',
+      );
     expect(isReady(octavia())).toBe(false);
     await until(() => isReady(octavia()));
     return isAfterNeutron;

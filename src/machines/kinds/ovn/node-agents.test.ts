@@ -21,14 +21,16 @@ const southbound = buildLiveObject(Builtin.Service, 'a-sb-db-0', {
   },
   spec: { clusterIP: '10.96.0.7' },
 });
-const transport = buildLiveObject(Builtin.Secret, 'a-transport', {
-  digests: Object.fromEntries(['tls.key', 'tls.crt', 'ca.crt'].map((key) => [key, digest(key)])),
-});
+const certificates = ['a-transport', 'a-chassis'].map((name) =>
+  buildLiveObject(Builtin.Secret, name, {
+    digests: Object.fromEntries(['tls.key', 'tls.crt', 'ca.crt'].map((key) => [key, digest(key)])),
+  }),
+);
 
 function observeResource(
   id: string,
   spec: object = {},
-  objects: readonly KubeObject[] = [namespace, southbound, transport],
+  objects: readonly KubeObject[] = [namespace, southbound, ...certificates],
 ): Observation {
   const resource = ovnNetwork.managedResources.find((candidate) => candidate.id === id);
   if (resource === undefined) throw new Error(`no managed resource ${id}`);

@@ -34,7 +34,6 @@ export const keystoneCredential = ({
 }: KeystoneCredentialOptions): RotatableCredential<unknown> => ({
   id,
   keys: ['password'],
-  issuer: 'identity',
   issuerInputs: (scope) => {
     const keystone = scope.dependency('identity').name;
     const { jobs, jobOutputs } = scope.checkpoint;

@@ -9,7 +9,7 @@ import { findUnsettled } from '../../resources/unsettled.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { credentialJob, credentialSecret, type RotatableCredential } from './credential.ts';
 
-/** The workflow that creates, rotates and removes the credentials of a service, and the objects that it controls. */
+/** The workflow that creates and rotates the credentials of a service, and the objects that it controls. */
 export interface CredentialRotation<Spec> {
   /** Empty if the service has no rotatable credentials. */
   readonly workflows: readonly Workflow<Spec>[];
@@ -76,7 +76,7 @@ export function defineCredentialRotation<Spec>(
   const workflow = defineWorkflow({
     name: 'CredentialRotation',
     description:
-      'Creates, rotates and removes the dedicated credentials of the service. The old credential stays valid until all Pods have the new one.',
+      'Creates and rotates the dedicated credentials of the service. The old credential stays valid until all Pods have the new one.',
     activity: 'Progressing',
     runType: 'Rotation',
     guards: {

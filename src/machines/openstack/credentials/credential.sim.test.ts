@@ -1,5 +1,4 @@
-import type { V1JobSpec } from '@kubernetes/client-node';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import {
   conditionOf,
   isReady,
@@ -97,77 +96,25 @@ it.each(['broker-user', 'app-credential'])(
     operator.kill();
     operator = await cloud.start();
     await waitFor(() => ![previousRevokeJob, undefined].includes(jobUid(`${id}-revoke`)));
-    expect(novaPodUids().filter((pod) => intermediatePods.includes(pod))).toEqual([]);
+    // nova-compute has its own Keystone user instead of the application credential.
+    const unaffected = id === 'app-credential' ? [cloud.get(Builtin.Pod, 'c-nova-compute-0')?.metadata.uid] : [];
+    expect(novaPodUids().filter((pod) => intermediatePods.includes(pod))).toEqual(unaffected);
     await waitForReady();
   },
 );
 
-describe('a switch to an external broker', () => {
-  async function useExternalBroker(): Promise<void> {
-    const data = { transport_url: btoa('rabbit://user:password@mq.example.org:5672/nova') };
-    const metadata = { namespace, name: 'broker' };
-    await cloud.admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data });
-    await applySpec({ nova: { virtType: 'fake', messageQueue: { secretName: 'broker' } } });
-  }
-
-  const secrets = () =>
-    listObjects(Builtin.Secret)
-      .map(({ metadata }) => metadata.name)
-      .filter((name) => name === 'c-nova-broker-user');
-
-  /** Records each new credential Job, together with the Nova Pods that exist when the Job is created. */
-  function recordJobs() {
-    const jobs: { name: string; verb: string | undefined; pods: (string | undefined)[] }[] = [];
-    cloud.world.api.store.subscribe(undefined, ({ type, object }) => {
-      const { name } = object.metadata;
-      if (type !== 'ADDED' || object.kind !== 'Job' || !/-(grant|revoke)$/.test(name)) return;
-      const verb = (object['spec'] as V1JobSpec).template.spec?.containers[0]?.command?.at(-1);
-      jobs.push({ name, verb, pods: novaPodUids() });
-    });
-    return jobs;
-  }
-
-  it('revokes all credentials after the Pods that used them have terminated, and deletes their Secrets', async () => {
-    await startReady();
-    const [oldPods, oldSecrets, jobs] = [novaPodUids(), secrets(), recordJobs()];
-    expect(oldSecrets).toHaveLength(1);
-    await useExternalBroker();
-    await waitForReady();
-    await cloud.clock.advance(60_000);
-    expect(jobs.map(({ name, verb }) => `${name} ${verb}`).toSorted()).toEqual(
-      oldSecrets.map((secret) => `${secret}-revoke remove`),
-    );
-    const podsAtRemoval = jobs.flatMap((job) => (job.name.startsWith('c-nova-') ? job.pods : []));
-    expect(podsAtRemoval.filter((pod) => oldPods.includes(pod))).toEqual([]);
-    expect([secrets(), jobUid('broker-user-revoke')]).toEqual([[], undefined]);
-
-    await applySpec();
-    await waitForReady();
-    expect(secrets()).toEqual(oldSecrets);
-    expect(listObjects(Builtin.Event).map((event) => event['reason'])).not.toContain('SecretRegenerated');
-  });
-
-  it('keeps the Secret until the removal succeeds, and grants the credential again if it is enabled again', async () => {
-    await startReady();
-    cloud.world.faults.inject('job-fail:c-nova-broker-user-revoke');
-    await useExternalBroker();
-    await waitFor(() => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.reason === 'JobFailed');
-    expect(secrets()).toContain('c-nova-broker-user');
-
-    operator.kill();
-    const jobs = recordJobs();
-    await applySpec();
-    cloud.world.faults.clear();
-    operator = await cloud.start();
-    await waitFor(() => readTransportUrl('c-nova-config', 'nova.conf').username.startsWith('nova_'));
-    await waitForReady();
-    expect(
-      jobs
-        .filter(({ name }) => name.startsWith('c-nova-broker-user'))
-        .map(({ verb }) => verb)
-        .slice(-2),
-    ).toEqual(['grant', 'revoke']);
-  });
+it('uses its RabbitMQ users again after a switch to an external broker is reverted', async () => {
+  await startReady();
+  const url = () => readTransportUrl('c-nova-config', 'nova.conf').href;
+  const [managed, external] = [url(), 'rabbit://user:password@mq.example.org:5672/nova'];
+  const [metadata, data] = [{ namespace, name: 'broker' }, { transport_url: btoa(external) }];
+  await cloud.admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data });
+  await applySpec({ nova: { virtType: 'fake', messageQueue: { secretName: 'broker' } } });
+  await waitForReady();
+  expect(url()).toBe(external);
+  await applySpec();
+  await waitForReady();
+  expect(url()).toBe(managed);
 });
 
 it('a rotation waits while RabbitMQ is down, so no Pod starts with a user that does not exist', async () => {

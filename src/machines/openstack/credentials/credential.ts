@@ -1,5 +1,5 @@
 import { Builtin } from '../../../kube/object.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/data/secret.ts';
@@ -8,7 +8,6 @@ import { isBlocked, jobResource, type BlockedResult } from '../../resources/jobs
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { listComponentPods, terminationMessage } from '../../resources/pods/pods.ts';
 import { jobOutputPatterns } from '../job-outputs.ts';
-import { mayCredentialExist, observeRemovedCredentialSecret, credentialRemovalInputs } from './credential-removal.ts';
 import { Annotation } from '../operator.ts';
 
 /**
@@ -21,20 +20,18 @@ export interface RotatableCredential<Spec> {
   readonly id: string;
   /** The keys of the Secret. Each key holds a generated password. */
   readonly keys: readonly string[];
-  /** Set if the spec can disable the credential. `container` must then support the verb `remove`. */
+  /** Set if the spec can disable the credential. An existing credential then stays valid. */
   readonly isEnabled?: (spec: Spec) => boolean;
-  /** The dependency in which the credential is created: Keystone (`identity`) or RabbitMQ (`messaging`). */
-  readonly issuer: 'identity' | 'messaging';
   /**
    * Returns the Job inputs that identify the Keystone or RabbitMQ instance and its stored data. If that data is
    * replaced, the inputs change and the grant Job creates the credential again.
    */
   readonly issuerInputs: (scope: RenderContext<Spec>) => JobInputs | BlockedResult;
   /**
-   * Returns the container of the Job that performs `verb`. `grant` makes the current credential valid, `revoke` deletes
-   * the service's other credentials, and `remove` deletes all of them.
+   * Returns the container of the Job that performs `verb`. `grant` makes the current credential valid, and `revoke`
+   * deletes the service's other credentials.
    */
-  readonly container: (scope: RenderContext<Spec>, verb: CredentialVerb | 'remove') => Omit<ContainerOptions, 'name'>;
+  readonly container: (scope: RenderContext<Spec>, verb: CredentialVerb) => Omit<ContainerOptions, 'name'>;
 }
 
 type CredentialVerb = 'grant' | 'revoke';
@@ -57,22 +54,17 @@ export function credentialSecret<Spec>({
   isEnabled = () => true,
 }: RotatableCredential<Spec>): ManagedResource<Spec> {
   const generators = Object.fromEntries(keys.map((key) => [key, passwordGenerator(32)]));
-  const secret = generatedSecret<Spec>({
+  return generatedSecret<Spec>({
     id,
     keys: generators,
     isUnused: (spec) => !isEnabled(spec),
     rotate: { target: id },
   });
-  const observe = (scope: RenderContext<Spec>): Observation => ({
-    ...secret.observe(scope),
-    ...(!isEnabled(scope.cr.spec) && observeRemovedCredentialSecret(scope, id)),
-  });
-  return { ...secret, observe };
 }
 
 /** Declares the Job that makes the current credential valid (`grant`) or deletes all other credentials (`revoke`). */
 export function credentialJob<Spec>(
-  { id, keys, isEnabled = () => true, issuer, issuerInputs, container }: RotatableCredential<Spec>,
+  { id, keys, isEnabled = () => true, issuerInputs, container }: RotatableCredential<Spec>,
   verb: CredentialVerb,
 ): ManagedResource<Spec> {
   const jobId = `${id}-${verb}`;
@@ -84,12 +76,11 @@ export function credentialJob<Spec>(
     inputs: (scope) => {
       const inputs = issuerInputs(scope);
       if (isBlocked(inputs)) return inputs;
-      if (!isEnabled(scope.cr.spec)) return credentialRemovalInputs(scope);
       const secret = managedResourceName(scope, id);
       const digests = keys.map((key) => [key, secretDigest(scope, { secret, key }) ?? ''] as const);
       return { ...inputs, made: credentialTimestamp(scope, id), ...Object.fromEntries(digests) };
     },
-    container: (scope) => container(scope, isEnabled(scope.cr.spec) ? verb : 'remove'),
+    container: (scope) => container(scope, verb),
     ...(verb === 'revoke' && { skippedMessage: `No earlier credential '${id}' is valid` }),
     // A first deployment needs no revoke Job if the grant Job has found no other credential. Later changes always run
     // it, because a plan cannot predict that result.
@@ -99,10 +90,8 @@ export function credentialJob<Spec>(
       return isRevoked ? { jobs: { [`${id}-revoke`]: inputs } } : {};
     },
   });
-  const isRemoving = (scope: RenderContext<Spec>): boolean =>
-    verb === 'revoke' && scope.hasDependency(issuer) && mayCredentialExist(scope, id);
   return optionalResource(baseJob, (scope) =>
-    isEnabled(scope.cr.spec) || isRemoving(scope)
+    isEnabled(scope.cr.spec)
       ? undefined
       : {
           ...unneeded,

@@ -29,7 +29,6 @@ export function rabbitmqUserCredential(access: BrokerAccess): RotatableCredentia
     id,
     keys: Object.keys(roles).map((role) => `${role}-password`),
     isEnabled: hasDedicatedBrokerUser,
-    issuer: 'messaging',
     issuerInputs: (scope) => {
       const { name, object } = scope.dependency('messaging');
       // The data ID identifies RabbitMQ's data volume. If RabbitMQ's status omits the ID, reuse the ID from the Job's
@@ -37,7 +36,7 @@ export function rabbitmqUserCredential(access: BrokerAccess): RotatableCredentia
       const recordedDataID = scope.checkpoint.jobs[`${id}-grant`]?.['data'] ?? '';
       return { broker: name, data: object?.status?.dataID ?? recordedDataID };
     },
-    container: (scope, verb) => userJobContainer(scope, access, verb, verb === 'remove' ? {} : roles),
+    container: (scope, verb) => userJobContainer(scope, access, verb, roles),
   };
 }
 

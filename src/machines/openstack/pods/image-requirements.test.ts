@@ -199,6 +199,8 @@ describe('every Pod of every kind', () => {
         const files = mountedSecretFiles(container, pod, manifests);
         const referencingText = [...(container.command ?? []), ...files.values()].join('\n');
         const referencedPaths = new Set(referencingText.match(/\/etc\/[-A-Za-z0-9._/]*[A-Za-z0-9]/g));
+        // `load_cache_client.py` reads this file only if it exists. Workers have no cache client.
+        referencedPaths.delete('/etc/memcached-client/sitecustomize.py');
         return [...referencedPaths].filter((path) => !fileExists(path, files)).map((path) => `${name}: ${path}`);
       }),
     );

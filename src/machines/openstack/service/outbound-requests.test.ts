@@ -25,7 +25,9 @@ function renderConfigFile(kind: KindDefinition, name: string, spec: object = {})
     secret('a-db-password', undefined, 'password'),
     secret('a-service-password', undefined, 'password', 'cache-key'),
     secret('mariadb-metadata-secret', 'Neutron/mariadb', 'secret'),
-    secret('mariadb-credentials', 'RabbitMQ/mariadb', 'username', 'password'),
+    secret('a-app-credential', undefined, 'password'),
+    secret('a-node-user', undefined, 'password'),
+    secret('a-broker-user', undefined, 'service-password', 'compute-password'),
   ];
   const parsed = kind.declaration.spec.parse(spec);
   const peers = { identity: readyMariaDbWithStatus({}) };

@@ -99,7 +99,7 @@ describe('a restricted Pod', () => {
       { name: 'a-config', secret: { secretName: 'a-config', defaultMode: 0o440 } },
       { name: 'a-keys', secret: { secretName: 'a-keys', defaultMode: 0o440 } },
       { name: 'a-images', persistentVolumeClaim: { claimName: 'a-images' } },
-      { name: 'empty-5', emptyDir: {} },
+      { name: 'empty-5', emptyDir: { sizeLimit: '20Gi' } },
     ]);
   });
 
