@@ -99,6 +99,22 @@ it.each<{ type: ResourceType; name: string; version: string | null }>([
   },
 );
 
+it('a current resource does not stay Ready while another version blocks its namespace', async () => {
+  const { admin, apply, clock, cr, setVersion, start } = await createCluster();
+  const memcached = () => cr('Memcached', 'memcached');
+  await start();
+  await apply('Memcached', 'memcached');
+  expect(await clock.advanceUntil(() => isReady(memcached()))).toBe(true);
+
+  await setVersion(null);
+  await admin.delete(Builtin.Service, { namespace, name: 'memcached' });
+  await clock.advance(minute);
+  expect(conditionOf(memcached(), 'Ready')).toMatchObject({ status: 'False', reason });
+
+  await setVersion(1);
+  expect(await clock.advanceUntil(() => isReady(memcached()), 5 * minute)).toBe(true);
+});
+
 it('reports a CRD that cannot store the state version', async () => {
   const { admin, apply, clock, hasEvent, start } = await createCluster();
   const crd = await admin.get(Builtin.CustomResourceDefinition, { name: 'memcacheds.openstack.k8s.io' });

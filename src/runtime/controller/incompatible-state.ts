@@ -29,8 +29,8 @@ export function findIncompatibleObject(
 }
 
 /**
- * Reports that `blocker` prevents the reconcile of `cr`. Only a resource that no operator has managed gets a status.
- * Any write to another one would permanently drop the fields that the installed CRD lacks.
+ * Reports that `blocker` prevents the reconcile of `cr`. A resource that may belong to another version gets no status,
+ * because any write would permanently drop the fields that the installed CRD lacks. An operation keeps its result.
  */
 export async function reportIncompatibleState(
   context: ReconcileContext,
@@ -46,7 +46,11 @@ export async function reportIncompatibleState(
     context.onOwnershipConflict(cr, message);
     return { result: 'done' };
   }
-  if (readStateVersion(operator, cr) === undefined && !cr.metadata.finalizers?.includes(operator.finalizer)) {
+  const getsStatus =
+    readStateVersion(operator, cr) === undefined
+      ? !cr.metadata.finalizers?.includes(operator.finalizer)
+      : kind.plan.operation === undefined;
+  if (getsStatus) {
     const result = await reportRefusal(context, kind, cr, { reason, message }, signal);
     if (result.result !== 'done') return result;
   }

@@ -17,6 +17,11 @@ import { recordHistory } from '../history/runs.ts';
 import type { ReconcileContext } from './context.ts';
 import type { ReconcileResult } from './reconcile-state.ts';
 
+const transitionReasons = {
+  InvalidSpec: 'The spec is invalid',
+  IncompatibleState: 'The namespace has state of another operator version',
+};
+
 /**
  * Sets the conditions of a custom resource that the operator refuses to reconcile. An example is a spec that passed the
  * API server's validation but fails the operator's. The resource's managed objects stay unchanged.
@@ -25,7 +30,7 @@ export async function reportRefusal(
   context: ReconcileContext,
   kind: KindDefinition,
   cr: StoredResource,
-  { reason, message }: { readonly reason: string; readonly message: string },
+  { reason, message }: { readonly reason: keyof typeof transitionReasons; readonly message: string },
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
   const previousStatus = cr.status ?? {};
@@ -71,7 +76,7 @@ export async function reportRefusal(
   const transitions =
     stored?.state === state
       ? []
-      : [{ at: timestamp, from: state ?? '', to: 'Degraded', reason: 'The spec is invalid' }];
+      : [{ at: timestamp, from: state ?? '', to: 'Degraded', reason: transitionReasons[reason] }];
   const { run, machine } = stored
     ? recordHistory({ kind, cr, status: stored, transitions, now: context.clock.now() })
     : {};
