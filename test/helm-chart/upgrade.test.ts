@@ -95,6 +95,8 @@ it('refuses the upgrade while a custom resource of version 0.2.0 exists', () => 
     );
   setMachine({ version: 1 });
   expect(() => helm(...documentedUpgrade())).toThrow('OpenStackControlPlane/cloud');
+  // The control plane is outside the operator's namespace, but the upgrade would replace its CRDs.
+  expect(() => helm(...documentedUpgrade(), '--set=scope=Namespace')).toThrow('OpenStackControlPlane/cloud');
   expect(containerField('image')).toBe(`${repository}@${digests['1.0.0']}`);
   setMachine({ stateVersion: 1 });
   helm(...documentedUpgrade());

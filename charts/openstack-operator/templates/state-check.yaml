@@ -1,9 +1,10 @@
 {{- /*
 Fails if a custom resource of version 0.2.0 exists. The new CRDs would hide some of its fields from the old operator,
 which keeps running until the rollout ends (ADR 92). `helm template` cannot read the cluster, so it checks nothing.
+All operators share the CRDs, so a release that installs them checks every namespace.
 */ -}}
 {{- $values := include "openstack-operator.values" . | fromYaml -}}
-{{- $namespace := eq $values.scope "Cluster" | ternary "" .Release.Namespace -}}
+{{- $namespace := or (eq $values.scope "Cluster") $values.crds.enabled | ternary "" .Release.Namespace -}}
 {{- range .Capabilities.APIVersions -}}
 {{- if and (regexMatch "^openstack[.]k8s[.]io/[^/]+/" .) (ne (base .) "Scale") -}}
 {{- range (lookup (dir .) (base .) $namespace "").items -}}
