@@ -2,12 +2,12 @@
  * Orders the rollouts of Open vSwitch and ovn-controller. A gateway needs both agents, so concurrent rollouts could stop
  * one agent on each gateway (ADR 85).
  */
-import { findFirstDifference } from '../../../kube/difference.ts';
 import { asWorkload, Builtin, type KubeObject } from '../../../kube/object.ts';
 import { KubernetesLabel } from '../../engine/annotations.ts';
 import { waitingFor } from '../../engine/holds.ts';
 import { type Hold, type HoldReport, type ManagedResource, type PendingAction } from '../../engine/managed-resource.ts';
 import { managedResourceName, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
+import { isAffinityChanged } from '../../openstack/nodes/group-rollout.ts';
 import { nameForGroup } from '../../openstack/nodes/node-groups.ts';
 import { isPodReady, podReadinessTimes } from '../../resources/pods/pods.ts';
 import { rollingDaemonSetStatus } from '../../resources/workloads/daemon-set-rollout.ts';
@@ -58,9 +58,7 @@ export function holdForOpenVSwitch<Spec extends NodeNetworkSpec>(resource: Manag
   return (pending) => {
     const { scope, managed, action } = pending;
     if (action.verb !== 'apply' || !listGatewayControllerIds(scope).includes(managed.id)) return undefined;
-    const [desired, live] = [action.object, getLive(scope, managed.id)].map((each) => podSpecOf(each)?.affinity);
-    // A node that changes its group has no ovn-controller until the DaemonSets of both groups are updated.
-    if ((findFirstDifference(desired, live) ?? findFirstDifference(live, desired)) !== undefined) return undefined;
+    if (isAffinityChanged(action.object, getLive(scope, managed.id))) return undefined;
     const { controller, openVSwitch, gateways } = readAgents(scope);
     const isRolling = openVSwitch.isRolling || resource.observe(scope).action?.verb === 'apply';
     return holdForAgent(pending, controller, { ...openVSwitch, isRolling }, gateways);

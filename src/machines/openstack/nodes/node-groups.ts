@@ -14,6 +14,8 @@ import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.t
 import { celValidations, patternStringField, labelSelectorField } from '../config/spec-fields.ts';
 import { openStackOperator } from '../operator.ts';
 import { negateSelectors, toTerm } from '../../../kube/node-selector-terms.ts';
+import { withHold } from '../../engine/holds.ts';
+import { holdForOtherGroups } from './group-rollout.ts';
 
 /** The node group for all nodes that no other group selects. It exists even if the spec does not list it. */
 export const defaultGroupName = 'default';
@@ -119,10 +121,14 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown>>(option
     names: ({ nodeGroups = [] }) => nodeGroups.flatMap(({ name }) => (name === defaultGroupName ? [] : [name])),
     resourceFor: (_, group) => resourceFor(group),
   });
-  const instances = cachedPerContext((scope: RenderContext<Spec>) => [
+  const listGroups = cachedPerContext((scope: RenderContext<Spec>) => [
     defaultGroup,
     ...(namedGroups.instances?.(scope) ?? []),
   ]);
+  const hold = holdForOtherGroups(listGroups);
+  const instances = cachedPerContext((scope: RenderContext<Spec>) =>
+    listGroups(scope).map((group) => withHold(group, hold)),
+  );
   return {
     ...defaultGroup,
     instances,

@@ -20,12 +20,12 @@ const isFaulty = ({ metadata }: KubeObject) => metadata.labels?.['faulty'] !== u
 const isBound = (pod: KubeObject) => recordAt(pod, 'spec')['nodeName'] !== undefined;
 
 /** `pass` lets three minutes pass, and disconnects each node as soon as it has a matching Pod of the DaemonSet. */
-function disconnectNodes(daemonSet: string, matches = isFaulty) {
+function disconnectNodes(daemonSets: string | readonly string[], matches = isFaulty) {
   const lost = new Map<string, () => void>();
   const pass = () => {
     const end = cloud.clock.now() + 180_000;
     return cloud.waitFor(() => {
-      for (const node of cloud.podsOf(daemonSet).filter(isBound).filter(matches).map(nodeOf))
+      for (const node of [daemonSets].flat().flatMap(cloud.podsOf).filter(isBound).filter(matches).map(nodeOf))
         if (!lost.has(node)) lost.set(node, cloud.loseNode(node));
       return cloud.clock.now() >= end;
     });
@@ -109,6 +109,39 @@ it('a node that is lost while its old Pod terminates stops the rollout until the
   lost.get('n1')?.();
   await setFinalizers([]);
   await cloud.waitFor(() => cloud.updatedNodes(ovs).length === 4 && isReady(cloud.controlPlane()));
+});
+
+it('the only node of a group stops the other groups if it is lost, but not if its canary is only unready', async () => {
+  cloud = await startComputeCluster();
+  const names = ['n1', 'n2', 'n3'];
+  const daemonSets = names.map((name) => `c-ovn-controller-${name}`);
+  const setInterface = (name: string) =>
+    cloud.change({
+      neutron: { providerNetworks: [{ name: 'east' }] },
+      nodeGroups: names.map((node) => ({
+        name: node,
+        selector: { matchLabels: { 'kubernetes.io/hostname': node } },
+        networkMappings: [{ providerNetwork: 'east', bridge: 'br-ex', interface: name }],
+      })),
+    });
+  const generations = () => daemonSets.map((name) => templateGeneration(cloud.get(Builtin.DaemonSet, name))).join();
+  await setInterface('eth1');
+  await cloud.waitFor(() => daemonSets.flatMap(cloud.updatedNodes).length === 3 && isReady(cloud.controlPlane()));
+
+  const { lost, pass } = disconnectNodes(
+    daemonSets,
+    ({ metadata }) => metadata.labels?.['pod-template-generation'] === '2',
+  );
+  await setInterface('eth9');
+  await pass();
+  expectStoppedAt(lost);
+  await setInterface('eth1');
+  await cloud.waitFor(() => isReady(cloud.controlPlane()));
+  expect(generations()).toBe('3,1,1');
+
+  cloud.breakAgent('c-ovn-controller-n2', 'n2');
+  await setInterface('eth2');
+  await cloud.waitFor(() => generations() === '4,2,2');
 });
 
 const controller = 'c-ovn-controller-east';

@@ -29,7 +29,9 @@ export function rollingDaemonSetStatus(live: DaemonSet, pods: DaemonSetPods): Ro
   const running = [...reachable, ...unreachable].filter((pod) => !isPodTerminating(pod));
   const revisions = new Set(running.map(({ metadata }) => metadata.labels?.[KubernetesLabel.revision]));
   const rolling =
-    revisions.size > 1 || updatedNumberScheduled + unreachable.filter(isPodTerminating).length < desiredNumberScheduled;
+    pods.lostInRollout.length > 0 ||
+    revisions.size > 1 ||
+    updatedNumberScheduled + unreachable.filter(isPodTerminating).length < desiredNumberScheduled;
   const ready = Math.min(numberAvailable, reachable.filter(isPodReady).length);
   const complete = !rolling && reachable.every(isPodReady) && ready + unreachable.length >= desiredNumberScheduled;
   const count = rolling ? Math.min(ready, updatedNumberScheduled) : ready;

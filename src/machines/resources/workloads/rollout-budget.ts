@@ -50,15 +50,18 @@ export function computeRolloutBudget(input: RolloutBudgetInput): number {
   if (input.hasPendingChange())
     return Math.min(limitForRedundancy, canary + pods.reachable.filter((pod) => !isServing(pod)).length);
 
-  const generation = live.metadata.annotations?.[templateGenerationAnnotation];
-  const updated = pods.reachable.filter(
-    (pod) => pod.metadata.labels?.[KubernetesLabel.templateGeneration] === generation && isServing(pod),
-  );
+  const updated = listUpdatedPods(live, pods).filter(isServing);
   const [first] = updated;
   if (first === undefined) return Math.min(limitForRedundancy, Math.max(canary, Number(readRolloutBudget(live)) || 0));
   // Return to the canary at the end, so that `kubectl rollout restart` also starts with one node.
   if (pods.reachable.every((pod) => revisionOf(pod) === revisionOf(first))) return canary;
   return limitFor(groups.filter((nodes) => !updated.some(({ nodeName = '' }) => nodes.includes(nodeName))));
+}
+
+/** Returns the reachable Pods that were created from the current template. */
+export function listUpdatedPods(live: DaemonSet, { reachable }: DaemonSetPods): CachedPod[] {
+  const generation = live.metadata.annotations?.[templateGenerationAnnotation];
+  return reachable.filter(({ metadata }) => metadata.labels?.[KubernetesLabel.templateGeneration] === generation);
 }
 
 /** Rounds a percentage up, as Kubernetes does. */

@@ -18,6 +18,7 @@ const clockSkewMs = 5000;
 
 const settledKey = (id: string): string => `settled:${id}`;
 const generationOf = ({ metadata }: CachedPod) => Number(metadata.labels?.[KubernetesLabel.templateGeneration]);
+const templateGenerationOf = ({ metadata }: DaemonSet) => Number(metadata.annotations?.[templateGenerationAnnotation]);
 const revisionOf = ({ metadata }: CachedPod) => metadata.labels?.[KubernetesLabel.revision];
 const hashTemplate = ({ spec }: DaemonSet): string =>
   unkeyedHash(JSON.stringify(spec?.template ?? {}, (_, value: unknown) => sortKeysDeep(value)));
@@ -28,30 +29,33 @@ const hashTemplate = ({ spec }: DaemonSet): string =>
  */
 export function findPodsLostInRollout(scope: Scope, id: string, live: DaemonSet, pods: Pods): CachedPod[] {
   if (pods.unreachable.length === 0) return [];
-  const [template, settledAt = 0] = scope.checkpoint.digests[settledKey(id)]?.split('/') ?? [];
+  const [template, settledAt = 0, settledGeneration = Infinity] =
+    scope.checkpoint.digests[settledKey(id)]?.split('/') ?? [];
   const isReverted = template === hashTemplate(live);
-  const generation = Number(live.metadata.annotations?.[templateGenerationAnnotation]);
+  const generation = templateGenerationOf(live);
+  // The last or only node of a rollout leaves no outdated Pod to compare with.
+  const isUnsettled = (other: number): boolean => !isReverted && other > Number(settledGeneration);
   return pods.unreachable.filter((pod) => {
     if (isReverted && generationOf(pod) !== generation) return false;
     const { createdAt, deletedAt } = readChangesBeforeLoss(scope, pod);
     const isBehind = (other: CachedPod) =>
       generationOf(other) < generationOf(pod) && revisionOf(other) !== revisionOf(pod);
-    if (createdAt > Number(settledAt) && pods.reachable.some(isBehind)) return true;
+    if (createdAt > Number(settledAt) && (isUnsettled(generationOf(pod)) || pods.reachable.some(isBehind))) return true;
     return (
       deletedAt > Number(settledAt) &&
       generationOf(pod) < generation &&
-      pods.reachable.some((other) => generationOf(other) < generation)
+      (isUnsettled(generation) || pods.reachable.some((other) => generationOf(other) < generation))
     );
   });
 }
 
 /**
- * Returns the entry of `checkpoint.digests` for a complete rollout. It has a hash of the Pod template, and the time of
- * the last Pod change on the nodes that are already lost. Later rollouts skip these nodes.
+ * Returns the entry of `checkpoint.digests` for a complete rollout. It has the hash and the generation of the Pod
+ * template, and the time of the last Pod change on the nodes that are already lost. Later rollouts skip these nodes.
  */
 export function describeSettledRollout(scope: Scope, id: string, live: DaemonSet, pods: Pods): Record<string, string> {
   const times = pods.unreachable.flatMap((pod) => Object.values(readChangesBeforeLoss(scope, pod)));
-  return { [settledKey(id)]: `${hashTemplate(live)}/${Math.max(0, ...times)}` };
+  return { [settledKey(id)]: `${hashTemplate(live)}/${Math.max(0, ...times)}/${templateGenerationOf(live)}` };
 }
 
 /** Returns when a Pod was created and deleted, in milliseconds since the epoch. A time after the loss of its node is 0. */
