@@ -6,8 +6,12 @@ import { byTier, firstSeed } from './tier.ts';
 /** One evaluation in this many is compared. `TEST_COMPARE_CACHE=1` compares all of them in any tier. */
 const defaultInterval = process.env['TEST_COMPARE_CACHE'] === '1' ? 1 : byTier({ gate: 25, nightly: 1 });
 
-/** The controller would retry after a thrown error. An unhandled rejection fails the test run. */
-const failRun = (error: Error): void => void Promise.reject(error);
+/** The controller would retry after a thrown error. An uncaught exception fails the test run. */
+function failRun(error: Error): void {
+  queueMicrotask(() => {
+    throw error;
+  });
+}
 
 /**
  * Returns a value for `OperatorOptions.observe` that repeats evaluations without the observation cache. It reports the

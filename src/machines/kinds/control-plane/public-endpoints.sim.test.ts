@@ -59,7 +59,7 @@ async function acceptPolicies(): Promise<void> {
 }
 
 describe('Public endpoints through a Gateway', () => {
-  beforeEach(async () => void (await installStubCrd(cloud, BackendTLSPolicy)));
+  beforeEach(() => installStubCrd(cloud, BackendTLSPolicy));
 
   it('are in the first spec of a new service whose accepted route has no backend yet', async () => {
     const release = cloud.world.overridePodBehavior(({ metadata }) => metadata.name === 'c-mariadb-0', {

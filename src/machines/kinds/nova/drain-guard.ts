@@ -30,7 +30,6 @@ import { wrapWithInstances, resourcePerName } from '../../resources/for-each.ts'
 import { podMetadata, restrictedPodSpec } from '../../resources/pods/pod-spec.ts';
 import { hasPodFinished, isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import {
-  allNodes,
   isWildcardToleration,
   listCustomTaints,
   withoutDrainOptOuts,
