@@ -3,7 +3,7 @@ import { kinds } from '../../src/machines/index.ts';
 import { type ModelOptions, assertModel } from '../../src/testing/model/report.ts';
 import { threeMemberSpec, withFixture } from './fixtures.ts';
 import { everyNth } from '../support/tier.ts';
-import { reviewedUnreachableTransitions } from './unreachable.ts';
+import { reviewedUnreachableTransitions, unreachableWithCredential } from './unreachable.ts';
 
 export interface ModelRunOptions extends Pick<ModelOptions, 'transitionsOnly'> {
   /** Replays only every Nth test path. Defaults to 1, which replays all. */
@@ -34,7 +34,7 @@ export function modelOptionsFor(kind: KindDefinition, run: ModelRunOptions): Mod
     transitionsOnly,
     sample: (paths) => everyNth(every, paths),
     spec: members ? threeMemberSpec(kind) : {},
-    unreachable: reviewedUnreachableTransitions[kind.declaration.kind] ?? [],
+    unreachable: [...(reviewedUnreachableTransitions[kind.declaration.kind] ?? []), ...unreachableWithCredential(kind)],
     command: ['npx node test/model/run.ts', kind.declaration.kind, ...flags].join(' '),
   };
 }

@@ -3,6 +3,8 @@
  * other transition is not covered.
  */
 
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+
 /**
  * Transitions that are unreachable if a kind has no clean-up Jobs. The `CleanedUp` deletion step of such a kind is
  * always done.
@@ -11,6 +13,15 @@ export const unreachableWithoutCleanUp = [
   'Deleting.CleanedUp → Deleting.Stopped',
   'Deleting.Removed → Deleting.Stopped',
 ];
+
+/**
+ * Returns the transitions back to `Deployed` of a service with an application credential. The credential needs the
+ * Keystone user that the step `Bootstrapped` creates, so an earlier step is incomplete whenever `Bootstrapped` is.
+ */
+export function unreachableWithCredential({ managedResources, stepNames }: KindDefinition): string[] {
+  if (!managedResources.some(({ id }) => id === 'app-credential')) return [];
+  return stepNames.slice(stepNames.indexOf('Bootstrapped')).map((step) => `${step} → Deployed`);
+}
 
 /**
  * The unreachable transitions, as `from → to`, by kind. `runModelTest` fails if an entry does not exist or has become

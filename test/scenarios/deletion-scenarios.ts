@@ -217,7 +217,7 @@ async function takeInventory(ctx: ScenarioContext): Promise<Inventory> {
 
 async function generatedData(ctx: ScenarioContext): Promise<Record<string, unknown>> {
   return Object.fromEntries(
-    Object.entries(await ctx.generatedSecretData()).filter(([name]) => /^(keystone|mariadb)-/.test(name)),
+    Object.entries(await ctx.generatedSecretData()).filter(([name]) => /^(keystone|mariadb|memcached)-/.test(name)),
   );
 }
 

@@ -61,6 +61,10 @@ export function registerCoreScenarios(
           'mariadb-root-password',
           'mariadb-tls',
           'mariadb-tls-ca',
+          'memcached-identity-tls',
+          'memcached-identity-tls-ca',
+          'memcached-tls',
+          'memcached-tls-ca',
         ]);
         expect(await names('Service')).toEqual(['keystone-api', 'mariadb', 'memcached']);
         expect(await names('Deployment')).toEqual(['keystone-api', 'memcached']);

@@ -4,6 +4,7 @@ import { parse } from 'yaml';
 import { isReady, createTestCluster, type TestCluster } from '../../../test/support/test-cluster.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import type { KubeObject } from '../../kube/object.ts';
+import { observeCustomResource } from '../../machines/engine/observe.ts';
 import { nova } from '../../machines/kinds/nova/index.ts';
 
 /** Records each time that the operator reads a Secret's data. Entries have the form `NAME RESOURCE_VERSION`. */
@@ -51,7 +52,12 @@ beforeAll(async () => {
     reconciled.push(kind);
     if (kind === 'Nova') novaReconciles += 1;
   };
-  await cloud.start({ client: recordingClient(cloud.world.client()), hooks: { onReconcile: onResult } });
+  // The comparison with an uncached observation would add renders.
+  await cloud.start({
+    observe: observeCustomResource,
+    client: recordingClient(cloud.world.client()),
+    hooks: { onReconcile: onResult },
+  });
   const { spec } = parse(readFileSync('samples/controlplane-minimal.yaml', 'utf8')) as { spec: object };
   await cloud.apply('OpenStackControlPlane', 'cloud', spec);
   expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('OpenStackControlPlane', 'cloud')), 600_000)).toBe(true);

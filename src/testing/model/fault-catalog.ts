@@ -39,6 +39,7 @@ export function buildFaultCatalog(kind: KindDefinition, kinds: readonly KindDefi
     faults,
     blockerFor: (step) => blockers.get(step),
     initialProgress,
+    isPrerequisite: (name) => steps.some(({ step, isPrerequisite }) => step === name && isPrerequisite),
     unsupportedReason,
     unsupportedFaults: [
       ...kind.stepNames.flatMap((step) =>

@@ -66,6 +66,8 @@ export interface FaultCapabilities {
    * be blocked.
    */
   initialProgress(step: string): StepProgress;
+  /** Returns true if an earlier step waits for this one. Reverting it in a first deployment reverts both. */
+  isPrerequisite(step: string): boolean;
   /** Explains why no fault can cause this change. Returns undefined if the change is supported. */
   unsupportedReason(change: StepChange, timing: FaultTiming): string | undefined;
 }
@@ -251,6 +253,10 @@ function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input
     if (names.some((name) => isReverted(input, name))) return [];
     const currentSteps = firstIncomplete < 0 ? [] : names.slice(firstIncomplete, firstIncomplete + 1);
     const isAtBlocker = currentSteps.every((name) => currentProgress(name) === capabilities.initialProgress(name));
+    const revertible =
+      firstIncomplete < 0
+        ? names.slice(0, revertibleCount)
+        : names.slice(0, firstIncomplete).filter((name) => !capabilities.isPrerequisite(name));
     return [
       ...currentSteps.flatMap((name) => [
         toEvent(toChange(name, 'done')),
@@ -260,7 +266,7 @@ function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input
           .filter((change) => capabilities.unsupportedReason(change, 'before') === undefined)
           .map((change) => toEvent(change)),
       ]),
-      ...(isAtBlocker ? names.slice(0, firstIncomplete < 0 ? revertibleCount : firstIncomplete) : []).flatMap((name) =>
+      ...(isAtBlocker ? revertible : []).flatMap((name) =>
         stepProgressValues
           .filter((next) => next !== 'done')
           .map((next) => toChange(name, next))

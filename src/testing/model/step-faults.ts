@@ -36,6 +36,8 @@ export interface StepFaultTargets {
    * The step's first Job or workload that a Pod fault can stall. A stalled Pod never finishes or never becomes ready.
    */
   readonly stallable: ManagedResource<unknown> | undefined;
+  /** True if an earlier step waits for a Job of this step. Blocking this step would also block the earlier one. */
+  readonly isPrerequisite: boolean;
 }
 
 interface DependencyOutage {
@@ -50,12 +52,23 @@ export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindD
   // in an empty cluster, it is unnecessary or disabled.
   const isRequired = (resource: ManagedResource<unknown>) =>
     resource.verb === 'require' || !resource.observe(scope).completed;
-  return kind.stepNames.map((step) => {
+  // A rotation workflow orders its own Jobs around the workloads. The workflow tests inject their faults.
+  const rotated = (kind.plan.workflows ?? [])
+    .filter(({ runType }) => runType === 'Rotation')
+    .flatMap(({ states }) => Object.values(states).flatMap(({ runs = [] }) => runs));
+  const isRotationJob = ({ id, verb }: ManagedResource<unknown>) => verb === 'run' && rotated.includes(id);
+  return kind.stepNames.map((step, index) => {
+    const awaitedJobs = kind.stepNames
+      .slice(0, index)
+      .flatMap((earlier) => kind.plan.steps[earlier]?.resources.filter(isRotationJob) ?? [])
+      .map((job) => job.observe(scope).involvedObject.name);
     const { resources: apply = [], dependsOn = [] } = kind.plan.steps[step] ?? {};
     const dependencies = defaultDependenciesOf(kind, kinds).filter(({ id }) =>
       (dependsOn as readonly string[]).includes(id),
     );
-    const resources = apply.flatMap((resource) => resource.instances?.(scope) ?? [resource]).filter(isRequired);
+    const resources = apply
+      .flatMap((resource) => resource.instances?.(scope) ?? [resource])
+      .filter((resource) => isRequired(resource) && !isRotationJob(resource));
     // A Job that waits for a stalled workload would never start, so the test could not make it fail.
     const isAwaited = (resource: ManagedResource<unknown>) =>
       isWorkload(resource) && resources.some(({ after }) => after === resource.id);
@@ -66,6 +79,9 @@ export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindD
       resources,
       outages: dependencies.flatMap((dependency) => outageOf(dependency) ?? []),
       stallable: resources.find((resource) => stallingFaultFor(kind, resource) !== undefined && !isAwaited(resource)),
+      isPrerequisite: resources.some(
+        (resource) => resource.verb === 'run' && awaitedJobs.includes(resource.name(scope)),
+      ),
     };
   });
 }
@@ -93,7 +109,13 @@ function outageOf(dependency: { readonly kind: KindDefinition; readonly name: st
  * - Occupy the name of one of the step's objects.
  * - Make the spec refer to a missing object.
  */
-export function blockerForStep({ kind, resources, stallable }: StepFaultTargets): StepBlocker | undefined {
+export function blockerForStep({
+  kind,
+  resources,
+  stallable,
+  isPrerequisite,
+}: StepFaultTargets): StepBlocker | undefined {
+  if (isPrerequisite) return undefined;
   if (stallable !== undefined) return { progress: 'working', inject: (target) => stall(target, stallable) };
   const conflicting = resources.find(({ verb }) => verb === 'generate' || verb === 'apply');
   if (conflicting !== undefined) {
