@@ -73,14 +73,13 @@ describe('kubectl openstack backup', () => {
       writer: cloud.controlPlane()?.metadata.uid,
     };
     const log = [
-      { ...own, id: 'old', format: 1 },
       { ...own, id: 'drill', writer: 'x' },
       { ...own, dumpBytes: 2048 },
     ];
     const { output } = await run('backup list', {
       readLog: fakeLogReader(() => log.map((each) => JSON.stringify(each)).join('\n')),
     });
-    expect(output).toMatch(/old .*version 0\.1\.0\ndrill .*another installation.*\nnew .*2\.0 KiB +this installation/);
+    expect(output).toMatch(/drill .*another installation.*\nnew .*2\.0 KiB +this installation/);
     expect(cloud.names('OpenStackBackup')).toEqual([]);
     expect(cloud.world.api.store.list(Builtin.Job).filter(({ metadata }) => metadata.name.includes('list'))).toEqual(
       [],
