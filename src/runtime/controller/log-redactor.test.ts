@@ -117,6 +117,15 @@ describe('PodLogRedactor', () => {
     expect((await redactor.redact(pods, scopeWith('own'), signal)).map(terminationMessage)).toEqual(['', 'it is ***']);
   });
 
+  it('quotes the log despite many certificates, and masks a private key between them', async () => {
+    const pem = (label: string, text: string) => `-----BEGIN ${label}-----\n${text}\n-----END ${label}-----\n`;
+    const lines = Array.from({ length: 550 }, (_, index) => `${index}`.padStart(16, 'A')).join('\n');
+    const bundle = pem('CERTIFICATE', lines) + pem('PRIVATE KEY', 'K'.repeat(20)) + pem('CERTIFICATE', 'AAAA');
+    const { redactor } = withSecrets({ a: { a: base64(bundle) } });
+    const [redacted] = await redactor.redact([pod('p', `the key is ${'K'.repeat(20)}`)], scopeWith('a'), signal);
+    expect(terminationMessage(redacted)).toBe('the key is ***');
+  });
+
   it('omits the log and stops reading when the Secrets are too large to search for', async () => {
     const lines = Array.from({ length: 400 }, (_, index) => `${index}`.padStart(20, 'A')).join('\n');
     const { redactor, reads } = withSecrets({ a: { a: base64(lines) }, b: { b: base64(lines) }, c: {} });

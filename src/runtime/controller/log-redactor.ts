@@ -36,7 +36,7 @@ const maxValuesPerSecret = 64;
 const maxValueLength = 32_768;
 /**
  * Redaction limits for all Secrets of one custom resource: the total length of the values, and the number of search
- * terms. The largest kind needs 70,000 characters and 36 terms.
+ * terms.
  */
 const maxTotalLength = 524_288;
 const maxSearchTerms = 500;

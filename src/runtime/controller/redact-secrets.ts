@@ -25,6 +25,7 @@ export function redactSecrets(text: string, values: readonly string[]): string {
   );
 }
 
+const certificatePem = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 const maxEscapeLayers = 2;
 /** The minimum number of characters in a match for a secret value. Shorter strings would match in almost any text. */
 const minMatchLength = 3;
@@ -32,12 +33,15 @@ const minMatchLength = 3;
 /**
  * Returns the search terms for redacting one Secret value. The trimmed value is one of them, because manually created
  * Secrets often end with a newline. A multi-line file contributes only lines that look like key material. Its ordinary
- * words would match in any log.
+ * words would match in any log. Certificates are public, and their many copies would exceed the limits of the search.
  */
 export function secretSearchTerms(value: string): string[] {
   const trimmed = value.trim();
   const parts = trimmed.includes('\n')
-    ? trimmed.split(/\r?\n/).filter((line) => /^[A-Za-z0-9+/=]{16,}$/.test(line))
+    ? trimmed
+        .replaceAll(certificatePem, '')
+        .split(/\r?\n/)
+        .filter((line) => /^[A-Za-z0-9+/=]{16,}$/.test(line))
     : [value, trimmed, trimmed.replaceAll(' ', '+')];
   return [...new Set(parts)].filter((part) => part.length >= minMatchLength);
 }
