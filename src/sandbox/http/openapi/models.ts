@@ -12,9 +12,9 @@ interface Model {
 let modelsPromise: Promise<KubernetesClientModels> | undefined;
 
 // Loads the model classes of `@kubernetes/client-node` on first use. The library is large, and only processes that
-// serve HTTP need it.
+// serve HTTP need it. `npm start` replaces its index module with a subset that has no models.
 export function loadKubernetesClientModels(): Promise<KubernetesClientModels> {
-  modelsPromise ??= import('@kubernetes/client-node').then(extractModels);
+  modelsPromise ??= import('@kubernetes/client-node/dist/gen/models/all.js').then(extractModels);
   return modelsPromise;
 }
 
