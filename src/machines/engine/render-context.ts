@@ -229,11 +229,13 @@ export type ResultStore = <Key, Result>(
   key: Key,
 ) => Result;
 
-const resultStores = new WeakMap<object, ResultStore>();
+/** The symbol is global, so that a kind from a second copy of the library also records its reads. */
+const storeKey = Symbol.for('RenderContext.resultStore');
 
 /** Replaces the default store of a context, whose results last only as long as that context. */
 export function setResultStore(scope: RenderContext<unknown>, store: ResultStore): void {
-  resultStores.set(scope, store);
+  // The property is not enumerable, because a modified copy of the context must not share its results.
+  Object.defineProperty(scope, storeKey, { value: store });
 }
 
 function createDefaultStore(scope: RenderContext<unknown>): ResultStore {
@@ -258,7 +260,8 @@ export function cachedPerContext<Spec, Result, Key = void>(
   compute: (scope: RenderContext<Spec>, key: Key) => Result,
 ): (scope: RenderContext<Spec>, key: Key) => Result {
   const computeAny = compute as (scope: RenderContext<unknown>, key: Key) => Result;
-  return (scope, key) => (resultStores.get(scope) ?? createDefaultStore(scope))(computeAny, key);
+  return (scope: RenderContext<Spec> & { readonly [storeKey]?: ResultStore }, key) =>
+    (scope[storeKey] ?? createDefaultStore(scope))(computeAny, key);
 }
 
 /** Calls a function of a declaration, such as a workflow guard, as if it were declared with `cachedPerContext`. */
@@ -281,6 +284,7 @@ export function withOverrides<Spec>(
   overrides: Partial<RenderContext<Spec>>,
 ): RenderContext<Spec> {
   const fields = { ...Object.getOwnPropertyDescriptors(scope), ...Object.getOwnPropertyDescriptors(overrides) };
+  Reflect.deleteProperty(fields, storeKey);
   return Object.defineProperties({}, fields) as RenderContext<Spec>;
 }
 

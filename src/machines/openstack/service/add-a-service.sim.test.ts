@@ -21,11 +21,9 @@ let kinds: readonly KindDefinition[];
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'add-a-service-'));
-  // The kinds must share the engine with the operator that runs them, because its modules hold the observation cache.
-  const shared = ['src/machines/engine', 'src/kube', 'node_modules'];
-  for (const path of ['src/machines', 'package.json'])
-    cpSync(path, join(folder, path), { recursive: true, filter: (source) => !shared.includes(source) });
-  for (const path of shared) symlinkSync(resolve(path), join(folder, path));
+  for (const path of ['src/machines', 'src/kube', 'package.json'])
+    cpSync(path, join(folder, path), { recursive: true });
+  symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
   const tsconfig = { extends: resolve('tsconfig.json'), include: ['src/machines/index.ts'] };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(tsconfig));
 
