@@ -176,6 +176,8 @@ it('supports auth commands and reports unsupported features', async () => {
 
 it('lists the retained objects of a deleted resource and deletes them after confirmation', async () => {
   const retained = (...args: string[]): Promise<string> => plugin('retained', ...args);
+  // An earlier test has deleted this resource, whose certificates are retained.
+  await retained('--delete', 'memcached/cache', '--yes');
   expect(JSON.parse(await retained('-o', 'json'))).toEqual({ items: [] });
   expect(await kubectl('delete', 'keystone', 'keystone', kubectlTimeoutFlag)).toContain('deleted');
   await sandbox.waitFor(

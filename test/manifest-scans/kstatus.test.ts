@@ -64,6 +64,8 @@ describe('kstatus, which Flux and other tools use to wait for resources', () => 
       // Exclude the states that a client never sees. The last provisioning step leads directly to Ready. A new control
       // plane also passes straight through the two states below. It has no networks to restore and no public endpoints.
       const skippedStates = ['Neutron DBSynced', 'OpenStackControlPlane CoreServicesReady'];
+      // A service with an application credential registers in Keystone before its Pods can start.
+      if (kind !== 'Keystone' && stepNames.includes('DBSynced')) skippedStates.push(`${kind} Deployed`);
       const visibleStates = stepNames.slice(0, -1).filter((step) => !skippedStates.includes(`${kind} ${step}`));
       const isService = kind === 'Horizon' || stepNames.includes('DBSynced');
       expect(actual).toEqual(expectedResults(['Pending', ...visibleStates], isService));

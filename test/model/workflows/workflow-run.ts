@@ -26,6 +26,7 @@ import type { ScenarioAction, ScenarioCluster, ScenarioSetup, WorkflowScenario }
 import { createCephKeySecrets } from '../../support/ceph.ts';
 import { checkOutput, createBackupObjects } from '../../support/backup-cloud.ts';
 import { defaultOperatorConfig } from '../../../src/machines/openstack/operator.ts';
+import { compareWithUncached } from '../../support/cache-comparison.ts';
 
 /** The workflow that a run observes, and the cluster in which it runs. */
 export interface RunOptions
@@ -243,8 +244,7 @@ export class WorkflowRun implements ScenarioCluster {
     if (interruption !== 'operator restart')
       await this.admin.replace(this.#typeOf(kind), { ...this.cr(kind), status: {} }, { subresource: 'status' });
     if (interruption !== 'status deletion') this.#startOperator();
-    // A running operator can rebuild the status from its cached observations.
-    const hasResumed = await this.#waitFor(() => interruption === 'status deletion' ? this.cr(kind).status?.machine !== undefined : this.#evaluations > evaluations, minuteMs);
+    const hasResumed = await this.#waitFor(() => this.#evaluations > evaluations, minuteMs);
     await this.#clock.advance(100);
     this.#isInterrupted = false;
     const after = this.#storedStates();
@@ -294,7 +294,6 @@ export class WorkflowRun implements ScenarioCluster {
     if (state === undefined) return;
     if (state !== this.#state && this.#shouldStop(state)) this.#unfreeze ??= this.#world.pause();
     this.#state = state;
-    this.#evaluations++;
   }
 
   #startOperator(): void {
@@ -313,6 +312,7 @@ export class WorkflowRun implements ScenarioCluster {
       if (kind === observedKind && from.startsWith(`${workflow}.`) && !this.#isInterrupted)
         this.transitions.add(shortTransitionName({ from, to }));
     };
+    const observe = compareWithUncached();
     createOperator({
       client: this.#rejectWritesWhileFrozen(createFaultyClient(process, this.#network, this.#world.client())),
       clock: process.clock,
@@ -323,6 +323,10 @@ export class WorkflowRun implements ScenarioCluster {
       ownNamespace: 'operator',
       log: silentLogger,
       hooks: { onTransition },
+      observe: (kind, ...inputs) => {
+        if (kind.type.kind === observedKind && !process.isDead) this.#evaluations++;
+        return observe(kind, ...inputs);
+      },
     })
       .then((operator) => {
         process.onDeath = () => operator.kill();
