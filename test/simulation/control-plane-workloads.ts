@@ -121,8 +121,19 @@ function deletionWorkload(name: string, spec: object): SimulationWorkload {
 const findComponent = (ctx: ScenarioContext, kind: string, name: string): KubeObject | undefined =>
   ctx.find(ctx.typeOf(kind), `cloud-${name}`);
 
-const placementJobs = ['db-create', 'db-sync', 'endpoint-create', 'endpoint-remove', 'app-credential-grant', 'app-credential-revoke'];
-const placementSecrets = ['Secret/placement-db-password', 'Secret/placement-service-password', 'Secret/placement-app-credential'];
+const placementJobs = [
+  'db-create',
+  'db-sync',
+  'endpoint-create',
+  'endpoint-remove',
+  'app-credential-grant',
+  'app-credential-revoke',
+];
+const placementSecrets = [
+  'Secret/placement-db-password',
+  'Secret/placement-service-password',
+  'Secret/placement-app-credential',
+];
 
 const specialWorkloads: readonly SimulationWorkload[] = [
   controlPlaneWorkload('bring-up', { run: deployControlPlane }),

@@ -128,11 +128,7 @@ function checkService(ctx: ScenarioContext, row: Features, kind: string, release
 
   const isAdmittedBy = (server: string) => contains(ctx.find(Builtin.NetworkPolicy, `cloud-${server}`), `"${service}"`);
   check('MariaDB ingress rule', isAdmittedBy('mariadb'), kind !== 'Horizon');
-  check(
-    'RabbitMQ ingress rule',
-    isAdmittedBy('rabbitmq'),
-    /Cinder|Designate|Heat|Neutron|Nova/.test(kind),
-  );
+  check('RabbitMQ ingress rule', isAdmittedBy('rabbitmq'), /Cinder|Designate|Heat|Neutron|Nova/.test(kind));
   if (['Horizon', 'Keystone'].includes(kind)) return;
   const config = decodeSecretValue(
     ctx.find(Builtin.Secret, `${name}-config`),
@@ -164,8 +160,7 @@ function buildWorkload(row: Features): SimulationWorkload {
       for (const type of [HTTPRoute, BackendTLSPolicy]) await installStubCrd({ admin: ctx.userClient }, type);
       await createCephKeySecrets(ctx.userClient, 'cloud');
       await createIdentitySecret(ctx.userClient, 'cloud');
-      if (row.operation === 'enable')
-        await deploy(ctx, { ...buildBaseSpec(row), tls: { enabled: false } });
+      if (row.operation === 'enable') await deploy(ctx, { ...buildBaseSpec(row), tls: { enabled: false } });
       if (row.operation === 'upgrade') await deploy(ctx, buildSpec(row));
     },
     run: async (ctx) => {

@@ -29,12 +29,7 @@ import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 import { wrapWithInstances, resourcePerName } from '../../resources/for-each.ts';
 import { podMetadata, restrictedPodSpec } from '../../resources/pods/pod-spec.ts';
 import { hasPodFinished, isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
-import {
-  isWildcardToleration,
-  listCustomTaints,
-  withoutDrainOptOuts,
-  withoutDrainTolerations,
-} from './drain-tools.ts';
+import { isWildcardToleration, listCustomTaints, withoutDrainOptOuts, withoutDrainTolerations } from './drain-tools.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 import { MANAGED_BY } from '../../openstack/operator.ts';
 

@@ -110,7 +110,12 @@ it('allows every connection that a Pod is configured for, and no connection that
   // - The Memcached server of the other services, for which Keystone has no certificate.
   // - OVN's southbound port, for fake-driver compute hosts.
   const unreferenced = [...edges].filter((item) => !used.has(item)).toSorted();
-  expect(unreferenced).toEqual(['a node → nova:13775', 'a node → nova:8775', 'keystone → memcached:11212', 'nova → ovnnetwork:6642']);
+  expect(unreferenced).toEqual([
+    'a node → nova:13775',
+    'a node → nova:8775',
+    'keystone → memcached:11212',
+    'nova → ovnnetwork:6642',
+  ]);
   expect(edges.size).toBeGreaterThan(10);
 });
 

@@ -151,22 +151,21 @@ export const cloudWorkflows: readonly CloudChange[] = [
   upgrade,
   failedUpgrade,
   conversion,
-  fromWorkflow(tlsScenarios.find(({ workflow }) => workflow === 'TLSMigration')!, { tls: { enabled: false } }),
   fromWorkflow(
-    tlsScenarios.find(({ workflow }) => workflow === 'CARollover')!,
+    tlsScenarios.find(({ workflow }) => workflow === 'TLSMigration')!,
+    { tls: { enabled: false } },
   ),
+  fromWorkflow(tlsScenarios.find(({ workflow }) => workflow === 'CARollover')!),
   inCloud({
     kind: 'Keystone',
     workflow: 'PasswordRotation',
     title: 'password rotation',
     start: rotate('Keystone', 'db-password'),
   }),
-  inCloud(
-    {
-      kind: 'Glance',
-      workflow: 'CredentialRotation',
-      title: 'credential rotation',
-      start: rotate('Glance', 'app-credential'),
-    },
-  ),
+  inCloud({
+    kind: 'Glance',
+    workflow: 'CredentialRotation',
+    title: 'credential rotation',
+    start: rotate('Glance', 'app-credential'),
+  }),
 ];

@@ -64,7 +64,7 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
     kind,
     workflow: 'TLSMigration',
     title: 'enabling TLS while a service is not Ready',
-specs: withoutTls,
+    specs: withoutTls,
     start: (cluster) => {
       cluster.failPods(/-glance-api-/, { neverReady: true });
       cluster.later(enable, 60_000);
@@ -75,7 +75,7 @@ specs: withoutTls,
     kind,
     workflow: 'TLSMigration',
     title: 'enabling TLS with a CA that does not exist',
-specs: withoutTls,
+    specs: withoutTls,
     start: (cluster) => {
       cluster.later(disable);
       return setTls({ enabled: true, caSecretName: 'missing' })(cluster);
@@ -99,8 +99,7 @@ specs: withoutTls,
     RabbitMQ: { clusterEnabled: true, replicas: 3 },
   }),
   dedicatedCAScenario('Memcached', 'CARollover', 'tls-ca'),
-  dedicatedCAScenario('Memcached', 'IdentityCARollover', 'identity-tls-ca', {    Keystone: {},
-  }),
+  dedicatedCAScenario('Memcached', 'IdentityCARollover', 'identity-tls-ca', { Keystone: {} }),
   dedicatedCAScenario('OVNNetwork', 'CARollover', 'transport-ca'),
   dedicatedCAScenario('OVNNetwork', 'ChassisCARollover', 'chassis-ca'),
   dedicatedCAScenario('Nova', 'ConsoleCARollover', 'transport-ca', {
