@@ -83,6 +83,8 @@ interface RegionOverlay {
   readonly states: Record<string, StateAnnotation>;
   readonly edges: Record<string, EdgeAnnotation>;
   readonly focus?: string | undefined;
+  /** True if the next provisioning step has failed. An active workflow then usually waits for that step. */
+  readonly hasFailedStep?: boolean;
 }
 
 /**
@@ -92,7 +94,7 @@ interface RegionOverlay {
 export function buildResourceOverlay(graph: StateMachineGraph, moment: MachineMoment): DiagramOverlay {
   const provisioning = annotateProvisioning(graph, moment);
   const workflows = moment.workflowStates.map((state) => annotateWorkflow(graph, moment, state));
-  const byPriority = [...workflows, provisioning];
+  const byPriority = provisioning.hasFailedStep === true ? [provisioning, ...workflows] : [...workflows, provisioning];
   const { kind, metadata } = moment.cr;
   return {
     states: Object.fromEntries(byPriority.flatMap(({ states }) => Object.entries(states))),
@@ -132,7 +134,7 @@ function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): 
   states[next] = { health: work, note: healthLabels[work] };
   states[lane ?? liveFrameId] = { health: work, note: describeHealth(work, blocker) };
   edges[blocked] = { mark: 'blocked', health: work };
-  return { states, edges, focus: blocked };
+  return { states, edges, focus: blocked, hasFailedStep: isFailure(work) };
 }
 
 function describeHealth(health: ResourceHealth, blocker: string | undefined): string {
