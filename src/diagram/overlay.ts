@@ -91,14 +91,19 @@ interface RegionOverlay {
  * Builds the diagram overlay for one resource. In each region, it marks the completed states, the current state and the
  * transitions that the region waits for.
  */
-export function buildResourceOverlay(graph: StateMachineGraph, moment: MachineMoment): DiagramOverlay {
+export function buildResourceOverlay(
+  graph: StateMachineGraph,
+  moment: MachineMoment,
+): DiagramOverlay & { readonly hasFailedStep: boolean } {
   const provisioning = annotateProvisioning(graph, moment);
   const workflows = moment.workflowStates.map((state) => annotateWorkflow(graph, moment, state));
-  const byPriority = provisioning.hasFailedStep === true ? [provisioning, ...workflows] : [...workflows, provisioning];
+  const { hasFailedStep = false } = provisioning;
+  const byPriority = hasFailedStep ? [provisioning, ...workflows] : [...workflows, provisioning];
   const { kind, metadata } = moment.cr;
   return {
     states: Object.fromEntries(byPriority.flatMap(({ states }) => Object.entries(states))),
     edges: Object.fromEntries(byPriority.flatMap(({ edges }) => Object.entries(edges))),
+    hasFailedStep,
     focus: byPriority.find(({ focus }) => focus !== undefined)?.focus ?? moment.state,
     title: `${kind} ${metadata.namespace}/${metadata.name} is in state ${moment.state}`,
   };

@@ -70,9 +70,7 @@ describe('the statechart of a service', () => {
     const page = await openPage('/resources/Placement/openstack/placement');
     await page.locator('.state.failed[data-state="DBSynced"]').waitFor();
     expect(await page.locator('.here[data-state="DBCreated"]').getAttribute('class')).toBe('state done here');
-    expect(await page.locator('.label.blocked.failed').getAttribute('aria-label')).toMatch(
-      /^until db-sync Job succeeded/,
-    );
+    expect(await page.locator('.label.blocked').getAttribute('aria-label')).toMatch(/^until db-sync Job succeeded/);
     expect(await page.locator('#details').innerText()).toContain('Goal: The database schema');
     expect(await page.locator('#blocker').innerText()).toMatch(/\/placement-db-sync/);
     expect(await page.locator('#details .unsatisfied code').first().innerText()).toBe('DBSynced.progress');

@@ -53,7 +53,8 @@ export function renderMachineTab(tab: ResourceTabContext): Html {
     [...geometry.nodes, ...geometry.edges].find(({ id }) => id === select)?.id ?? findTaken(geometry, frame);
   const subject = selected ?? overlay.focus ?? moment.state;
   const expanded = show?.split(',') ?? [];
-  const visible = selectVisibleNodes(geometry, [moment.state, ...moment.workflowStates], subject, expanded);
+  const current = [moment.state, ...(overlay.hasFailedStep ? [] : moment.workflowStates)];
+  const visible = selectVisibleNodes(geometry, current, subject, expanded);
   // Prefix the label of a blocked edge with `until`. Otherwise, a label such as `all healthy` would suggest that the
   // guard is already true.
   const edges = visible.edges.map((edge) =>
