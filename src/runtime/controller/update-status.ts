@@ -45,15 +45,12 @@ export async function updateStatus(
   const status = recordHistory({ kind, cr, status: current, transitions, observed, childRun, now });
   const hasChanged = !isDeepStrictEqual(status, cr['status']);
   const outageRecordTime = nextOutageCheckTime(cr, observed, decision, status, clock.now(), failure);
-  const isMessageOnly =
-    hasChanged && isMessageOnlyChange(cr['status'], status, kind.declaration.aggregatedStatusFields);
   // Delay a status write that changes only messages. At the start of an outage, messages change rapidly. The write then
   // waits until the status must record the outage.
-  const delayMs = !isMessageOnly
-    ? 0
-    : outageRecordTime === undefined
-      ? statusRateLimiter.waitMs(key)
-      : Math.max(0, outageRecordTime - clock.now());
+  const waitMs = outageRecordTime === undefined ? statusRateLimiter.waitMs(key) : outageRecordTime - clock.now();
+  const isDelayed =
+    hasChanged && waitMs > 0 && isMessageOnlyChange(cr['status'], status, kind.declaration.aggregatedStatusFields);
+  const delayMs = isDelayed ? waitMs : 0;
   try {
     if (hasChanged && delayMs === 0) {
       const written = await effectContext.client.replace(
