@@ -74,10 +74,10 @@ it('upgrades the control plane', async () => {
   expect(await post('changes/upgrade')).toBe(409);
 });
 
-it('enables TLS, and only then rotates the CA', async () => {
-  expect(await post('changes/rotate-ca')).toBe(409);
-  await runChange('enable-tls', 'TLSMigration');
+it('rotates the CA only while TLS is enabled', async () => {
   await runChange('rotate-ca', 'CARollover');
+  await runChange('disable-tls', 'TLSMigration');
+  expect(await post('changes/rotate-ca')).toBe(409);
 });
 
 it('rotates a password', () =>
