@@ -81,14 +81,19 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
     }
   }
   let text = JSON.stringify(copy, sortKeys);
-  for (const [value, name] of secrets) text = text.replaceAll(value, `<${name}>`);
+  // A certificate contains line breaks, which JSON escapes.
+  for (const [value, name] of secrets) text = text.replaceAll(JSON.stringify(value).slice(1, -1), `<${name}>`);
   return (
     text
       .replaceAll(/[0-9a-f]{8}:[0-9a-f]{32}/g, '<digest>')
       .replaceAll(/\b(ca|leaf):[0-9a-f]{12}(:[0-9a-f]{12}:\d+)?/g, '<$1 ID>')
       .replaceAll(/\d{4}-\d\d-\d\dT[0-9:.]+Z/g, '<time>')
+      // The name of a credential contains its creation time.
+      .replaceAll(/\d{8}T\d{6}Z/g, '<time>')
       .replaceAll(/pvc-[0-9a-f-]{36}/g, '<volume>')
       .replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, (uid) => nameOfUid(api, uid))
+      // The data ID of RabbitMQ consists of the last digits of its PVCs' UIDs.
+      .replaceAll(/("data(?:ID)?\W+)([0-9a-f]{8}(?:-[0-9a-f]{8})*)\b/g, (_, key: string, id: string) => key + nameOfVolumes(api, id))
       // Replaces the UID of the db-create Job with a fixed placeholder. The result is the same whether the Job exists
       // or was replaced.
       .replaceAll(/(db-create|dataID)(\W+)<uid of (Job\/[^>]*-db-create|a deleted object)>/g, '$1$2<uid of its Job>')
@@ -121,6 +126,12 @@ function nameOfUid(api: SandboxApi, uid: string): string {
   // Pod names are random, so a Pod is identified by its owner.
   const { kind, name } = found.metadata.ownerReferences?.[0] ?? {};
   return found.kind === 'Pod' ? `<uid of a Pod of ${kind}/${name}>` : `<uid of ${found.kind}/${found.metadata.name}>`;
+}
+
+function nameOfVolumes(api: SandboxApi, dataID: string): string {
+  const claims = api.list(Builtin.PersistentVolumeClaim).items;
+  const nameOf = (suffix: string) => claims.find(({ metadata }) => metadata.uid?.endsWith(suffix))?.metadata.name ?? 'a deleted object';
+  return `<data of ${dataID.split('-').map(nameOf).toSorted().join(', ')}>`;
 }
 
 /** Returns a placeholder with the name of the Service, because cluster IPs depend on the allocation order. */
