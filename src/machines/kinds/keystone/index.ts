@@ -244,7 +244,8 @@ export const keystone = defineOpenStackService({
     Bootstrapped: {
       description: 'The admin user, the service project and the catalog endpoints of Keystone exist.',
       completeWhen: 'bootstrap Job succeeded',
-      dependsOn: ['database'],
+      // The Job uses the cache, and would start without a client certificate if Memcached had not issued one yet.
+      dependsOn: ['database', 'cache'],
       // Start the bootstrap Job as soon as the database schema exists, in parallel with the API Pods. Both take about
       // as long to load, and the Job calls the API only at the end of its run.
       order: { after: 'DBSynced' },

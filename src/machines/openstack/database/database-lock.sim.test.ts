@@ -41,7 +41,9 @@ describe('The database lock', () => {
       ),
     );
     await cloud.until(() => cloud.job('a-import') !== undefined);
-    expect(cloud.cr('OpenStackRestore', 'r')?.status?.state).toBe('Audited');
+    // A restore holds the lock until the services are resumed. Its audit can finish after the next restore.
+    expect(['ServicesResumed', 'Audited']).toContain(cloud.cr('OpenStackRestore', 'r')?.status?.state);
+    await cloud.until(() => ['r', 'a'].every((name) => isReady(cloud.cr('OpenStackRestore', name))));
     expect(cloud.cr('Glance', 'c-glance')?.status?.machine?.checkpoint?.jobs).toHaveProperty('audit');
   });
 
