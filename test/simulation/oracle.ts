@@ -93,7 +93,10 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
       .replaceAll(/pvc-[0-9a-f-]{36}/g, '<volume>')
       .replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, (uid) => nameOfUid(api, uid))
       // The data ID of RabbitMQ consists of the last digits of its PVCs' UIDs.
-      .replaceAll(/("data(?:ID)?\W+)([0-9a-f]{8}(?:-[0-9a-f]{8})*)\b/g, (_, key: string, id: string) => key + nameOfVolumes(api, id))
+      .replaceAll(
+        /("data(?:ID)?\W+)([0-9a-f]{8}(?:-[0-9a-f]{8})*)\b/g,
+        (_, key: string, id: string) => key + nameOfVolumes(api, id),
+      )
       // Replaces the UID of the db-create Job with a fixed placeholder. The result is the same whether the Job exists
       // or was replaced.
       .replaceAll(/(db-create|dataID)(\W+)<uid of (Job\/[^>]*-db-create|a deleted object)>/g, '$1$2<uid of its Job>')
@@ -130,7 +133,8 @@ function nameOfUid(api: SandboxApi, uid: string): string {
 
 function nameOfVolumes(api: SandboxApi, dataID: string): string {
   const claims = api.list(Builtin.PersistentVolumeClaim).items;
-  const nameOf = (suffix: string) => claims.find(({ metadata }) => metadata.uid?.endsWith(suffix))?.metadata.name ?? 'a deleted object';
+  const nameOf = (suffix: string) =>
+    claims.find(({ metadata }) => metadata.uid?.endsWith(suffix))?.metadata.name ?? 'a deleted object';
   return `<data of ${dataID.split('-').map(nameOf).toSorted().join(', ')}>`;
 }
 
