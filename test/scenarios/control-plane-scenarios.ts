@@ -428,7 +428,7 @@ export function registerControlPlaneScenarios(
       const owners = (await listManagedObjects(ctx)).map(
         ({ metadata }) => metadata.labels?.['app.kubernetes.io/instance'] ?? '',
       );
-      const countFor = (name: string): number => owners.filter((owner) => owner.startsWith(`${name}-`)).length;
+      const countFor = (name: string): number => owners.filter((owner) => owner.split('-')[0] === name).length;
       expect(countFor('cloud')).toBe(countFor('other'));
       expect(countFor('cloud') + countFor('other')).toBe(owners.length);
       // Waits for the Job statuses, which can lag behind Ready. The operator detects success from a Job's Pod, about a

@@ -1,6 +1,6 @@
 import { Builtin, type ResourceType } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
-import { existenceDiffIds, fieldDiffIds, revertCounterDiffIds } from './may-differ.ts';
+import { existenceDiffIds, revertCounterDiffIds } from './may-differ.ts';
 import { getPath, isConditionTrue } from './invariant-context.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 import { Annotation } from '../../src/machines/openstack/operator.ts';
@@ -69,7 +69,6 @@ const userActions: readonly UserAction[] = [
 ];
 
 function bringUpInOrder(order: readonly string[]): SimulationWorkload {
-  const container = 'spec.template.spec.containers.0';
   return {
     name: `bring-up with drift, in the order ${order.join(', ')}`,
     kinds,
@@ -77,11 +76,6 @@ function bringUpInOrder(order: readonly string[]): SimulationWorkload {
     hasDrift: true,
     ignoreGenerations: true,
     mayDiffer: {
-      // The database Jobs do not wait for Memcached, so they get its client certificate only if it already exists.
-      always: [
-        ...fieldDiffIds('Job/keystone-db-create', `${container}.env`),
-        ...fieldDiffIds('Job/keystone-db-sync', `${container}.env`, `${container}.volumeMounts`),
-      ],
       inRandomRuns: [
         // Allows extra creations of the objects that the user deleted, because the operator recreates them.
         ...deletedObjects.map(([type, name]) => `created ${type.kind}/${namespace}/${name}`),

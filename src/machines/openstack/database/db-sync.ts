@@ -37,6 +37,7 @@ import {
   type RollbackSupport,
 } from '../upgrade/releases.ts';
 import { Annotation } from '../operator.ts';
+import { omitCacheClientMounts } from '../service/cache.ts';
 
 const id = 'db-sync';
 export const dbSyncJobId = id;
@@ -107,9 +108,11 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
       const container = { name: id, image: options.image(scope), ...options.container(scope, phase) };
       const env = isRestored(scope) ? { env: { ...container.env, IS_RESTORED: 'true' } } : {};
       const mayUpgrade = !isSameRelease || releaseBeforeRestore(scope.checkpoint) !== undefined;
+      // The first migration does not wait for Memcached, and an empty database has no cache entries to invalidate.
+      const isFirst = schemaRelease(scope.checkpoint) === undefined;
       return withInitialSyncRecovery(
         getServiceDatabase(scope, options.baseNames),
-        { ...container, ...env },
+        { ...container, ...env, ...(isFirst && { mounts: omitCacheClientMounts(container.mounts) }) },
         mayUpgrade ? options.statusCommand(scope) : [],
       );
     },

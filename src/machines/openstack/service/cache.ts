@@ -85,7 +85,10 @@ export function cacheClientMounts(scope: Scope): ContainerMount[] {
   return Object.keys(cacheClientFiles(scope)).map((file) => ({ path: pathOf(file), secret, file }));
 }
 
-/** Returns the environment variables with which Python finds the module in `cacheClientMounts`. */
-export function cacheClientEnv(scope: Scope): Readonly<Record<string, string>> | undefined {
-  return hasCacheCertificate(scope) ? { PYTHONPATH: moduleDirectory } : undefined;
+/** Returns the mounts without those of `cacheClientMounts`. */
+export function omitCacheClientMounts(mounts: readonly ContainerMount[]): ContainerMount[] {
+  return mounts.filter(({ path }) => !path.startsWith(`${moduleDirectory}/`));
 }
+
+/** The environment with which Python finds the module in `cacheClientMounts`. It has no effect without the mounts. */
+export const cacheClientEnv = { PYTHONPATH: moduleDirectory };

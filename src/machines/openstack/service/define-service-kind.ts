@@ -304,7 +304,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
       version: 1,
       podDefaults: (scope) => ({
         ...servicePodDefaults(scope, options.database?.section),
-        env: withHttpProxy(scope, withDisabledPatches(scope, cacheClientEnv(scope))),
+        env: withHttpProxy(scope, withDisabledPatches(scope, cacheClientEnv)),
         // A service starts without the broker for its notifications.
         servers: dependencyServers(scope, ...Object.keys(dependencies).filter((id) => id !== 'notifications')),
         externalPorts: [getExternalServerPort(scope) ?? []].flat(),
