@@ -138,6 +138,9 @@ it.each(['OpenStackControlPlane', 'MariaDB'])('a recreated %s does not use a par
   } else {
     await admin.delete(typeOf(recreated), { namespace, name: 'c' });
     await until(() => controlPlane() === undefined);
+    // A copy of the Secret from before the restore lacks the mark.
+    const metadata = { annotations: { [Annotation.restore]: null } };
+    await admin.mergePatch(Builtin.Secret, { namespace, name: 'c-mariadb-root-password' }, { metadata });
     await cloud.restartOperator(() => apply(recreated, 'c', spec));
   }
   await apply('OpenStackBackup', 'partial', backupSpec);

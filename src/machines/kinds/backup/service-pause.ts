@@ -1,7 +1,7 @@
 /**
  * Stops the services of a control plane for a restore, and resumes them afterwards.
  *
- * The `restore` annotation holds the name of an OpenStackRestore. On the MariaDB resource and its retained Secret, it
+ * The `restore` annotation holds the name of an OpenStackRestore. On the MariaDB resource and its retained objects, it
  * marks the data as incomplete, and keeps the database lock even if the restore or the control plane is deleted.
  * On a service's resource, it records that a restore, and not a user, paused it.
  */
@@ -26,7 +26,7 @@ import {
 } from './cloud.ts';
 import type { CommonSpec } from '../../openstack/backup/spec.ts';
 import { annotate, type TaskProgress } from '../../resources/operation.ts';
-import { findRestoreOfData, getRetainedSecret } from '../../openstack/database/restore-state.ts';
+import { findRestoreOfData, getRetainedObjects } from '../../openstack/database/restore-state.ts';
 import { Annotation } from '../../openstack/operator.ts';
 
 type Scope = RenderContext<CommonSpec>;
@@ -38,7 +38,7 @@ type Scope = RenderContext<CommonSpec>;
 export function stopServices(scope: Scope, kinds: DataKinds, mariadb: StoredResource): TaskProgress {
   const steps = listServices(scope, kinds).flatMap((service) => stopService(scope, service) ?? []);
   if (steps.length > 0) return steps.find((step) => 'verb' in step) ?? steps[0];
-  if (getRetainedSecret(scope, mariadb.metadata.name) === undefined)
+  if (getRetainedObjects(scope, mariadb.metadata.name).secret === undefined)
     return waitFor(
       scope,
       mariadb,
@@ -48,15 +48,18 @@ export function stopServices(scope: Scope, kinds: DataKinds, mariadb: StoredReso
   return markData(scope, kinds, mariadb, scope.name);
 }
 
-/** Returns the next request that sets the annotation on the MariaDB and on its retained Secret. Null removes it. */
+/** Returns the next request that sets the annotation on the MariaDB and on its retained objects. Null removes it. */
 function markData(scope: Scope, kinds: DataKinds, mariadb: StoredResource, name: string | null): TaskProgress {
   const why = `${name === null ? 'unlocking' : 'locking'} the databases`;
   const mark = (type: ResourceType, object: KubeObject | undefined) =>
     object && (restoreOf(object) ?? null) !== name
       ? annotate(type, object, { [Annotation.restore]: name }, why)
       : undefined;
+  const { secret, claim } = getRetainedObjects(scope, mariadb.metadata.name);
   // The MariaDB is last, because its change triggers a reconcile of the services.
-  return mark(Builtin.Secret, getRetainedSecret(scope, mariadb.metadata.name)) ?? mark(kinds.mariadb.type, mariadb);
+  return (
+    mark(Builtin.PersistentVolumeClaim, claim) ?? mark(Builtin.Secret, secret) ?? mark(kinds.mariadb.type, mariadb)
+  );
 }
 
 function stopService(scope: Scope, { kind, live }: CloudService): TaskProgress {

@@ -7,16 +7,23 @@ const kind = 'OpenStackRestore';
 /** The ID of the Secret that stores the checkpoint of a MariaDB. It is retained together with the data volumes. */
 export const mariadbCheckpointSecretId = 'root-password';
 
-/** Returns the Secret that keeps the `restore` annotation if the MariaDB resource `mariadb` is deleted. */
-export function getRetainedSecret({ lookup, cr }: PauseContext, mariadb: string): KubeObject | undefined {
+/**
+ * Returns the objects that keep the `restore` annotation if the MariaDB resource `mariadb` is deleted. There are two,
+ * because a user may replace the Secret with an older copy, and a Galera member may get a new volume.
+ */
+export function getRetainedObjects({ lookup, cr }: PauseContext, mariadb: string) {
   const { namespace = '' } = cr.metadata;
-  return lookup.get(Builtin.Secret, { namespace, name: `${mariadb}-${mariadbCheckpointSecretId}` });
+  return {
+    secret: lookup.get(Builtin.Secret, { namespace, name: `${mariadb}-${mariadbCheckpointSecretId}` }),
+    claim: lookup.get(Builtin.PersistentVolumeClaim, { namespace, name: `data-${mariadb}-0` }),
+  };
 }
 
 /** Returns the name of the restore that has started, but not finished, to replace the data of the MariaDB `mariadb`. */
 export function findRestoreOfData(scope: PauseContext, mariadb: string): string | undefined {
   const read = (object: KubeObject | undefined) => object?.metadata.annotations?.[`${scope.operator.group}/restore`];
-  return read(getRetainedSecret(scope, mariadb)) ?? read(scope.getCustomResource('MariaDB', mariadb));
+  const { secret, claim } = getRetainedObjects(scope, mariadb);
+  return read(secret) ?? read(claim) ?? read(scope.getCustomResource('MariaDB', mariadb));
 }
 
 /**
