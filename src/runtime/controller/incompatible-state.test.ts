@@ -1,9 +1,11 @@
 import { expect, it, onTestFinished } from 'vitest';
+import { backupSpec } from '../../../test/support/backup-cloud.ts';
 import { createTestCli } from '../../../test/support/cli.ts';
 import { conditionOf, createReadyCluster, isReady, namespace } from '../../../test/support/test-cluster.ts';
 import { runCli } from '../../cli/run.ts';
 import { Builtin, type ResourceType } from '../../kube/object.ts';
-import { Annotation } from '../../machines/openstack/operator.ts';
+import { Label } from '../../machines/engine/annotations.ts';
+import { Annotation, MANAGED_BY } from '../../machines/openstack/operator.ts';
 
 const [reason, minute] = ['IncompatibleState', 60_000];
 const ref = { namespace, name: 'mariadb' };
@@ -49,6 +51,8 @@ it.each([null, 2])(
       'why',
       'pause mariadb',
       'teardown --yes',
+      'backup',
+      'restore b --private-key-secret keys',
       'plan -f samples/memcached.yaml',
     ]) {
       let output = '';
@@ -98,6 +102,20 @@ it.each<{ type: ResourceType; name: string; version: string | null }>([
     expect(await clock.advanceUntil(() => isReady(cr('MariaDB', 'mariadb')), 5 * minute)).toBe(true);
   },
 );
+
+it.each([
+  ['Keystone/old', 'SecretNotFound'],
+  ['OpenStackBackup/b', reason],
+])('a retained Secret of %s gives a new backup the cause %s', async (owner, cause) => {
+  const { admin, apply, clock, cr, start } = await createCluster();
+  const annotations = { [Annotation.owner]: owner, [Annotation.signature]: 'old' };
+  const metadata = { namespace, name: 'retained', annotations, labels: { [Label.managedBy]: MANAGED_BY } };
+  await admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata });
+  await start();
+  await apply('OpenStackBackup', 'b', backupSpec);
+  await clock.advance(minute);
+  expect(cr('OpenStackBackup', 'b')?.status?.cause?.reason).toBe(cause);
+});
 
 it('a current resource does not stay Ready while another version blocks its namespace', async () => {
   const { admin, apply, clock, cr, setVersion, start } = await createCluster();

@@ -1,4 +1,4 @@
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import {
   describeIncompatibleState,
@@ -17,6 +17,7 @@ const pollIntervalMs = 15_000;
  * Returns the object of an incompatible operator version that prevents the reconcile of `cr`, if there is one. Custom
  * resources refer only to objects in their namespace, so this covers parents, children, dependencies and operations.
  * Retained data blocks only a resource without stored state. An edited annotation thus cannot stop a running resource.
+ * An operation is always new, so only its own record blocks it. A stray Secret would otherwise stop all backups.
  */
 export function findIncompatibleObject(
   { caches, kinds, effectContext: { operator } }: ReconcileContext,
@@ -24,8 +25,11 @@ export function findIncompatibleObject(
 ): KubeObject | undefined {
   if (hasIncompatibleState(operator, cr)) return cr;
   const dataTypes = readStateVersion(operator, cr) === undefined ? [Builtin.Secret, Builtin.PersistentVolumeClaim] : [];
-  const types = [...kinds.map(({ type }) => type), ...dataTypes];
-  return types.flatMap((type) => caches.listIncompatible(type, cr.metadata.namespace ?? ''))[0];
+  const list = (type: ResourceType) => caches.listIncompatible(type, cr.metadata.namespace ?? '');
+  const isOperation = kinds.some(({ type, plan }) => type.kind === cr.kind && plan.operation !== undefined);
+  const isBlocking = ({ metadata }: KubeObject) =>
+    !isOperation || metadata.annotations?.[operator.annotations.owner] === `${cr.kind}/${cr.metadata.name}`;
+  return kinds.flatMap(({ type }) => list(type))[0] ?? dataTypes.flatMap(list).find(isBlocking);
 }
 
 /**

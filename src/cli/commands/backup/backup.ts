@@ -20,7 +20,7 @@ import {
 } from '../../command.ts';
 import { formatTable } from '../../format.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
-import { loadResources } from '../../resources.ts';
+import { loadResources, requireCompatibleState } from '../../resources.ts';
 import {
   createOperation,
   followOperation,
@@ -61,6 +61,7 @@ export const backupCommand: CommandDefinition<Flags> = {
   },
   async run(context, flags) {
     const { all } = await loadResources(context, flags.output);
+    if (context.args[0] !== 'list') all.forEach(requireCompatibleState);
     await (context.args[0] === 'list' ? listBackups : createBackup)(context, all, flags);
     return ExitCode.success;
   },

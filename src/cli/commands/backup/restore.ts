@@ -16,7 +16,7 @@ import {
 } from '../../command.ts';
 import { formatDuration } from '../../format.ts';
 import { listCustomResources, resolveKindName, type ResourceEntry } from '../../resource-entries.ts';
-import { loadResources } from '../../resources.ts';
+import { loadResources, requireCompatibleState } from '../../resources.ts';
 import { createOperation, followOperation, fromOption, operationError, selectSettings } from './operations.ts';
 
 interface Flags {
@@ -61,6 +61,7 @@ export const restoreCommand: CommandDefinition<Flags> = {
   async run(context, flags) {
     const { cli, client, namespace } = context;
     const { all } = await loadResources(context, 'text');
+    all.forEach(requireCompatibleState);
     const spec = {
       ...selectBackup(context, all, flags.from),
       privateKeySecretName: flags.privateKeySecret,
