@@ -4,6 +4,7 @@ import { requireConfirmation } from '../../src/cli/command.ts';
 import { readManifests } from '../../src/cli/commands/plan/input.ts';
 import { prompt } from '../../src/cli/desktop.ts';
 import { checkOperatorHealth, defaultOperatorNamespace } from '../../src/cli/operator-health.ts';
+import { requireCompatibleState } from '../../src/cli/resources.ts';
 import { parseOperatorFlags, reportFatalError } from '../../src/flags.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { sleep } from '../../src/kube/clock.ts';
@@ -104,7 +105,16 @@ async function checkInstallation(client: KubeClient, flags: DeployFlags) {
     throw new Error(
       `The quickstart already uses the namespace ${namespace}. Omit --namespace, or run 'npm run quickstart:remove' first.`,
     );
+  await requireCompatibleResources(client);
   return { namespace, objects };
+}
+
+/** Throws if a custom resource belongs to another operator version, because the new CRDs would hide its fields. */
+async function requireCompatibleResources(client: KubeClient): Promise<void> {
+  for (const kind of kinds) {
+    const list = await ignoreApiError(client.list(kind.type, {}), 'NotFound');
+    for (const cr of list?.items ?? []) requireCompatibleState({ kind, cr });
+  }
 }
 
 /** Throws if `--operator-flags` is invalid, or contains a flag that the quickstart controls. */

@@ -106,6 +106,16 @@ it('fails if the verification fails, because simulated nodes run no OpenStack', 
   expect(await start('kubectl openstack status -n trial').result).toEqual(failure('npm run quickstart'));
 });
 
+it('keeps the CRDs while a custom resource of an older version exists', async () => {
+  const setVersion = (version: string) =>
+    kubectl(
+      `patch oscp/cloud -n trial --subresource=status --type=merge -p {"status":{"machine":{"stateVersion":${version}}}}`,
+    );
+  setVersion('null');
+  await expectRefusal(deploy, 'older operator version');
+  setVersion('1');
+});
+
 it('refuses both commands if the operator is installed, even without replicas', async () => {
   kubectl('create deployment operator -n openstack --image=operator --replicas=0');
   kubectl('label deployment operator -n openstack app.kubernetes.io/name=openstack-operator');
