@@ -94,11 +94,12 @@ describe('a highly available cloud with all services', () => {
     expect([...new Set(images)]).toEqual([expect.stringContaining(expectedImage)]);
   });
 
-  it("gives the key of Keystone's cache only to Memcached and to each container with keystone.conf", () => {
+  it("gives the key of Keystone's cache only to Memcached and to each container that can use it", () => {
     const key = cloud.secrets.get('cloud-memcached-identity-tls')!['tls.key']!;
     const select = (part: string) =>
       listContainers().flatMap(({ workload, name, text }) => (text.includes(part) ? `${workload}/${name}` : []));
-    const clients = select('[fernet_tokens]');
+    // The first migration runs on an empty database, possibly before Memcached exists.
+    const clients = select('[fernet_tokens]').filter((client) => client !== 'Job/cloud-keystone-db-sync/db-sync');
     expect(clients).toContain('Deployment/cloud-keystone-api/login-check');
     expect(select(key).toSorted()).toEqual([...clients, 'Deployment/cloud-memcached/memcached-keystone'].toSorted());
   });
