@@ -84,7 +84,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description: 'Runs the [audit](../operate/after-restore.md) of the service. `kubectl openstack audit` sets it.',
   },
   restore: {
-    on: 'MariaDB, its root password Secret, and services',
+    on: 'MariaDB, its root password Secret, its first PVC, and services',
     description: 'Name of the OpenStackRestore that has locked the MariaDB or paused the service.',
   },
   stateVersion: {
