@@ -245,13 +245,13 @@ describe('the certificates of a control plane', () => {
     const days = ({ validFromDate, validToDate }: X509Certificate) =>
       Math.round((+validToDate - +validFromDate) / dayMs);
     const leaves = secretsByRole(false).map(certificateIn);
-    expect(leaves.map(days)).toEqual(Array(11).fill(90));
-    expect(secretsByRole(true).map(certificateIn).map(days)).toEqual(Array(7).fill(3650));
+    expect(leaves.map(days)).toEqual(Array(13).fill(90));
+    expect(secretsByRole(true).map(certificateIn).map(days)).toEqual(Array(9).fill(3650));
     expect(new Set(leaves.map(({ subject }) => subject)).size).toBe(leaves.length);
     const [serverAuth, clientAuth] = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
     for (const name of secretsByRole(false))
       expect(certificateIn(name).keyUsage).toEqual(
-        /-(transport|chassis)$/.test(name) ? [serverAuth, clientAuth] : [serverAuth],
+        /-(transport|chassis)$|-memcached-/.test(name) ? [serverAuth, clientAuth] : [serverAuth],
       );
   });
 

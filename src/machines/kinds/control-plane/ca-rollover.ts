@@ -1,7 +1,9 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { KubernetesLabel, Label } from '../../engine/annotations.ts';
+import { cachedPerContext, hasPassed, type RenderContext } from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { mergePemBundles, subtractPemBundle } from '../../tls/ca-bundle.ts';
+import type { ComponentHold } from './component-resource.ts';
 import {
   getCertificateStatus,
   getTlsSpec,
@@ -26,6 +28,8 @@ export interface ApiCARollover {
    * rollover is still running.
    */
   readonly change: (scope: Scope) => TlsChange | undefined;
+  /** Returns why the rollover waits for the service `id` although it is Ready, or undefined if it does not. */
+  readonly findHold: (scope: Scope, id: string) => ComponentHold | undefined;
 }
 
 /**
@@ -34,7 +38,10 @@ export interface ApiCARollover {
  * `nextCABundle`, but serves a new certificate only if its CA is in `caBundle`.
  */
 export function defineApiCARollover(serviceIds: readonly string[], getApis: (scope: Scope) => LiveApis): ApiCARollover {
-  const observe = cachedPerContext((scope: Scope) => observeCAs(Object.values(getApis(scope))));
+  const observe = cachedPerContext((scope: Scope) => {
+    const apis = Object.values(getApis(scope));
+    return observeCAs(apis, () => apis.some((api) => findDrainingPod(scope, api) !== undefined));
+  });
   const workflow = defineWorkflow({
     name: 'CARollover',
     description: 'Replaces the CA of the API certificates without interrupting requests.',
@@ -66,6 +73,13 @@ export function defineApiCARollover(serviceIds: readonly string[], getApis: (sco
   return {
     workflow,
     change: (scope) => (scope.workflowState(workflow) === 'RemovingOldCA' ? 'remove-ca' : undefined),
+    findHold: (scope, id) => {
+      const api = scope.workflowState(workflow) === 'DistributingCA' ? getApis(scope)[id] : undefined;
+      const pod = api && findDrainingPod(scope, api);
+      const message = `Pod/${pod?.metadata.name} does not trust the new CA, and is finishing its requests`;
+      // The deletion of a service's Pod triggers no reconcile of the control plane.
+      return pod && { message, requeueAt: scope.now + 2000 };
+    },
     trustOf: (scope, id) => {
       const state = scope.workflowState(workflow);
       const { activeCAs, newCAs } = observe(scope);
@@ -82,8 +96,21 @@ export function defineApiCARollover(serviceIds: readonly string[], getApis: (sco
   };
 }
 
+/** Returns a replaced Pod of a service that is within its grace period. It can still call other APIs. */
+function findDrainingPod(scope: Scope, { metadata: { name } }: KubeObject): KubeObject | undefined {
+  return scope.lookup
+    .namespacePods()
+    .find(
+      ({ metadata: { labels, deletionTimestamp } }) =>
+        deletionTimestamp !== undefined &&
+        labels?.[Label.instance] === name &&
+        !(KubernetesLabel.job in labels) &&
+        !hasPassed(scope, Date.parse(deletionTimestamp)),
+    );
+}
+
 /** Compares the CAs that the APIs use, or are about to use, with the CAs that the services trust. */
-function observeCAs(apis: readonly KubeObject[]) {
+function observeCAs(apis: readonly KubeObject[], hasDrainingPods: () => boolean) {
   const certificates = apis.map(getCertificateStatus);
   const activeCAs = mergePemBundles(...new Set(certificates.map((certificate) => certificate?.caBundle)));
   const newCAs = mergePemBundles(...certificates.map((certificate) => certificate?.nextCABundle));
@@ -100,7 +127,8 @@ function observeCAs(apis: readonly KubeObject[]) {
     // also counts, because the workflow moves it there only after that rollout.
     isNewCATrusted: bundles.every(
       ({ caBundle, nextCABundle }) =>
-        contains(caBundle, newCAs) || (areReady && contains(mergePemBundles(caBundle, nextCABundle), newCAs)),
+        contains(caBundle, newCAs) ||
+        (areReady && contains(mergePemBundles(caBundle, nextCABundle), newCAs) && !hasDrainingPods()),
     ),
     isOldCAUnused: newCAs === '' && (areReady || !isOldCAListed),
   };
