@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { blockerCategories } from '../machines/engine/status/blocker-category.ts';
+import { AcceptedRevision } from '../machines/engine/status/accepted-revision.ts';
 import { RecorderState, Run } from '../machines/engine/status/run.ts';
 
 type Schema = Record<string, unknown>;
@@ -197,6 +198,10 @@ const machine = (application: string) =>
     signature: internal(
       string(MAX_NAME_LENGTH),
       'Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.',
+    ),
+    revision: internal(
+      fromZod(AcceptedRevision),
+      'Last spec that has passed all checks. The operator keeps reconciling it while a newer spec is held.',
     ),
     recorder: internal(fromZod(RecorderState), 'State from which the operator continues the history.'),
   });

@@ -63,6 +63,9 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
   // Omits the history and the outages from the comparison. Injected faults and recoveries add entries to them.
   const machine = getPath(copy, 'status', 'machine') as Record<string, unknown> | undefined;
   if (machine !== undefined) delete machine['recorder'];
+  // The certificates in a spec are replaced below, which needs their unescaped text.
+  const revision = machine?.['revision'] as { spec: unknown } | undefined;
+  if (revision !== undefined) revision.spec = JSON.parse(String(revision.spec));
   delete copy.status?.['outages'];
   delete copy.status?.['run'];
   if (object.kind === 'Secret') decodeSecretData(copy, secrets);

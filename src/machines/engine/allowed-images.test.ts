@@ -118,6 +118,16 @@ describe('an image that is not allowed', () => {
       Keystone: { deletionPolicy: 'Delete' },
     });
     await cluster.apply('MariaDB', 'mariadb', { image: unlistedImage });
+    await cluster.clock.advance(1000);
+    // With an accepted revision, the Job would use the previous image.
+    const status = { machine: { revision: null } };
+    await cluster.admin.mergePatch(
+      cluster.typeOf('MariaDB'),
+      { namespace, name: 'mariadb' },
+      { status },
+      { subresource: 'status' },
+    );
+    await cluster.clock.advance(1000);
     await remove('Keystone');
     const keystone = () => cluster.cr('Keystone', 'keystone');
     expect(await cluster.clock.advanceUntil(() => stalledCause(keystone())?.reason === 'ImageNotAllowed')).toBe(true);

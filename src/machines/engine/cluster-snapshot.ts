@@ -2,6 +2,7 @@ import type { FailedJobAttempts } from './status/stored-status.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { EventSpec } from './managed-resource.ts';
 import type { KeyedDigestFn } from './digest.ts';
+import type { ObservedResource } from './holds.ts';
 import type { KindDefinition } from './kind.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import type { CacheReader } from './render-context.ts';
@@ -39,6 +40,8 @@ export interface ClusterSnapshot {
   readonly getCustomResource: (kind: string, name: string) => KubeObject | undefined;
   /** Events that report an invalid signature on the Secret's checkpoint (the record of completed work). */
   readonly unsignedCheckpointEvents?: readonly EventSpec[];
+  /** Set while the accepted revision is observed: the `checksSpec` resources, as observed with the newest spec. */
+  readonly newestChecks?: readonly ObservedResource[];
 }
 
 /** The part of a snapshot from which a `RenderContext` is created. */

@@ -7,7 +7,7 @@ import { isFault } from './status/faults.ts';
 import type { Workflow, WorkflowState } from './workflow.ts';
 
 /** Returns the observation without its action, and with the fields of `report`. */
-export function withhold({ action: _, ...observation }: Observation, report?: HoldReport): Observation {
+export function withoutAction({ action: _, ...observation }: Observation, report?: HoldReport): Observation {
   return { ...observation, ...report };
 }
 
@@ -15,7 +15,7 @@ export function withhold({ action: _, ...observation }: Observation, report?: Ho
 export function applyChangeHold(observation: Observation): Observation {
   const { changeHold, action, health } = observation;
   if (changeHold === undefined || (health === 'blocked' && action === undefined)) return observation;
-  return action?.type.kind === 'Pod' ? { ...observation, ...changeHold } : withhold(observation, changeHold);
+  return action?.type.kind === 'Pod' ? { ...observation, ...changeHold } : withoutAction(observation, changeHold);
 }
 
 /** The managed resource that a hold examines. */
@@ -25,7 +25,7 @@ type HoldTarget<Spec> = Omit<PendingAction<Spec>, 'observation' | 'action'>;
 export function applyHold<Spec>(hold: Hold<Spec>, target: HoldTarget<Spec>, observation: Observation): Observation {
   const { action } = observation;
   const report = action && hold({ ...target, observation, action });
-  return report === undefined ? observation : withhold(observation, report);
+  return report === undefined ? observation : withoutAction(observation, report);
 }
 
 /** Makes the actions of a resource subject to a precondition. A workflow declares its holds on its states instead. */

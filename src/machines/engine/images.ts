@@ -5,7 +5,7 @@ import { expandInstances, type ManagedResource, type Observation } from './manag
 import type { KindDefinition } from './kind.ts';
 import type { RenderContext } from './render-context.ts';
 import type { OperatorConfig } from './operator-definition.ts';
-import { withhold } from './holds.ts';
+import { withoutAction } from './holds.ts';
 
 /**
  * Observes a managed object, and blocks its creation or update if it uses an image outside the allow list.
@@ -38,7 +38,7 @@ export function observeWithImagePolicy(
     `its image ${image} is not in the operator's list of allowed images (--allowed-images: ${listAllowedImages(scope.settings)}). ` +
       `Set ${imageField} to an allowed image, or add the image to the operator's --allowed-images flag`;
   const involvedObject = { kind: managed.type.kind, name };
-  return withhold(observation, {
+  return withoutAction(observation, {
     health: 'blocked',
     reason: 'ImageNotAllowed',
     message: `${objectName} cannot be ${createdOrUpdated}: ${cause}`,

@@ -1,4 +1,4 @@
-import { withhold } from './holds.ts';
+import { withoutAction } from './holds.ts';
 import type { ManagedResource, Observation } from './managed-resource.ts';
 import type { RenderContext } from './render-context.ts';
 
@@ -33,7 +33,7 @@ export class JobLocks {
     const waitFor = (other: ManagedResource<unknown>): Observation => {
       const [waitingJob, otherJob] = [managed, other].map((job) => `${job.type.kind}/${job.name(this.#scope)}`);
       const sharedTarget = lock.name;
-      return withhold(observation, {
+      return withoutAction(observation, {
         reason: 'Waiting',
         message: `${waitingJob} is waiting for ${otherJob} to finish, because only one Job at a time may modify the ${sharedTarget}`,
       });

@@ -286,6 +286,7 @@ export function defineKind<
  * An entry stores the schema instead of the kind, so that the cache does not keep the whole kind definition in memory.
  */
 const parsedSpecs = new WeakMap<object, { readonly schema: object; readonly spec: object | string }>();
+const rawSpecs = new WeakMap<object, object>();
 
 /**
  * Validates a stored spec and applies its defaults. Returns the parsed spec, or an error message if the spec is
@@ -300,5 +301,9 @@ export function parseSpec(kind: KindDefinition, rawSpec: object): object | strin
     error?.issues.map(({ path, message }) => `${['spec', ...path].join('.')}: ${message}`).join('; ') ??
     (data as object);
   if (typeof rawSpec === 'object') parsedSpecs.set(rawSpec, { schema, spec });
+  if (typeof spec === 'object') rawSpecs.set(spec, rawSpec);
   return spec;
 }
+
+/** Returns the stored spec from which `parseSpec` has created `spec`. */
+export const getRawSpec = (spec: object): object => rawSpecs.get(spec) ?? spec;

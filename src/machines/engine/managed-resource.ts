@@ -57,6 +57,8 @@ export interface ManagedResource<Spec> {
   readonly podImages?: (scope: RenderContext<Spec>) => readonly string[] | undefined;
   /** For a generated Secret: true if its keys encrypt data in a database, so that a backup must contain them. */
   readonly encryptsData?: true | undefined;
+  /** True if the resource checks a changed spec. The operator accepts that spec only after the resource has completed. */
+  readonly checksSpec?: true;
   /** True if the custom resource only reads and patches the object, and never creates or owns it. */
   readonly isForeign?: true;
   /** True if the workload runs privileged containers. */
@@ -209,8 +211,8 @@ export interface Observation {
   readonly isUnneeded?: boolean;
   readonly action?: Action;
   /**
-   * Set if the requested change of this workload must not start. The engine reports this status, and also withholds the
-   * related changes of the custom resource, such as its new configuration.
+   * Set if the requested change of this workload must not start. The engine reports this status, and does not accept
+   * the spec. If the spec is not the cause, it withholds the related changes, such as a renewed certificate.
    */
   readonly changeHold?: HoldReport | undefined;
   /** Objects to watch for this observation, in addition to `ManagedResource.watches`. */

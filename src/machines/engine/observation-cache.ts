@@ -89,6 +89,9 @@ export class ObservationCache {
       get namespaceTerminating() {
         return field('namespaceTerminating');
       },
+      get isSpecChecked() {
+        return field('isSpecChecked') === true;
+      },
       lookup: this.#trackLookup(),
       getCustomResource,
       dependency: (key) =>

@@ -1,4 +1,4 @@
-import type { FailedJobAttempts, LockClaim } from './status/stored-status.ts';
+import type { FailedJobAttempts, LockClaim, StoredResource } from './status/stored-status.ts';
 import { type KubeObject, asWorkload, Builtin } from '../../kube/object.ts';
 import { memoizeByIdentity } from '../../kube/memoize.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
@@ -14,7 +14,7 @@ import {
 import { planDeletion, type DeletionPlan } from './deletion.ts';
 import { namespacedDigest } from './digest.ts';
 import { observeWithImagePolicy, describeToleratedImage } from './images.ts';
-import { resolveIngressRules, type KindDefinition, type ConditionInput } from './kind.ts';
+import { parseSpec, resolveIngressRules, type KindDefinition, type ConditionInput } from './kind.ts';
 import {
   serializeJobInputs,
   applyCheckpointPatches,
@@ -51,11 +51,13 @@ import {
   applyWorkflows,
   collectActions,
   holdUntilClaimed,
-  withhold,
+  withoutAction,
   type ObservedResource,
 } from './holds.ts';
 import { advanceOperation, getOutcome, getStartDeadline, openRecord, selectStepResources } from './operation.ts';
 import type { PauseCause } from './operator-definition.ts';
+import { createRevision, getStoredRevision, readAcceptedSpec } from './revision.ts';
+import type { AcceptedRevision } from './status/accepted-revision.ts';
 import type { ObservationCache } from './observation-cache.ts';
 
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
@@ -97,11 +99,15 @@ export interface ObservedState {
   /** The results of the workflow hooks with the same names. */
   readonly targetVersion?: string | undefined;
   readonly isRefused?: boolean;
+  /** The revision to store. If its spec is new, the status must be written before any action runs. */
+  readonly revision?: AcceptedRevision | undefined;
 }
 
 /**
  * Observes every managed resource of a custom resource and aggregates the results by step. It is pure and reads only
  * the snapshot. `cache` saves work, and does not change the result.
+ *
+ * The desired state follows the accepted revision until the newest spec has passed its checks (ADR 94).
  */
 export function observeCustomResource(
   kind: KindDefinition,
@@ -109,6 +115,101 @@ export function observeCustomResource(
   cluster: ClusterSnapshot,
   cache?: ObservationCache,
 ): ObservedState {
+  const { resources, ...newest } = observeSpec(kind, cr, cluster, cache);
+  if (!kind.managedResources.some(({ desiredImage }) => desiredImage !== undefined)) return newest;
+  const [stored, revision] = [getStoredRevision(cr), createRevision(cluster.digest, cr)];
+  if (newest.machineInput.lifecycle === 'deleting') return { ...newest, revision: stored };
+  if (revision !== undefined && revision.spec === stored?.spec) return { ...newest, revision };
+  const blocker = findUnpassedCheck(cr, resources);
+  if (blocker === undefined) return isProvisioned(newest.checkpoint, cr) ? { ...newest, revision } : newest;
+  const acceptedSpec = readAcceptedSpec(cluster.digest, cr);
+  const spec = acceptedSpec && parseSpec(kind, acceptedSpec);
+  // Without a revision, the holds of the single resources still keep the running Pods.
+  if (stored === undefined || typeof spec !== 'object') return newest;
+  const outdated = { spec: stored.spec, signature: stored.signature, isOutdated: true } as const;
+  // The Nodes are listed within this reconcile, so rendering the accepted revision would be wasted.
+  if (blocker.observation.changeHold?.health === 'progressing')
+    return { ...newest, actions: new Map(), checkpoint: cluster.checkpoint, revision: outdated };
+  const newestChecks = resources.filter(({ managed }) => managed.checksSpec === true);
+  const { resources: kept, ...accepted } = observeSpec(
+    kind,
+    { ...cr, spec },
+    { ...cluster, newestChecks },
+    cache?.nested,
+  );
+  if (isUnsafeToKeep(kind, accepted.machineInput, kept, blocker)) return newest;
+  return reportUnpassedCheck(kind, { ...accepted, revision: outdated }, blocker);
+}
+
+/**
+ * Returns true if the accepted revision must be discarded. Its upgrade could pass the point of no return while a rollback
+ * is being checked. Its fault could keep the check of the repair from starting.
+ */
+function isUnsafeToKeep(
+  { plan }: KindDefinition,
+  { steps, activeWorkflows = [] }: MachineInput,
+  resources: readonly ObservedResource[],
+  { declarationId, managed, observation }: ObservedResource,
+): boolean {
+  const upgrades = plan.workflows?.filter(({ activity }) => activity === 'Upgrading') ?? [];
+  if (activeWorkflows.some(({ name }) => upgrades.some((upgrade) => upgrade.name === name))) return true;
+  if (observation.stalled === true || managed.checksSpec !== true) return false;
+  const index = Object.values(plan.steps).findIndex((step) => step.resources.some(({ id }) => id === declarationId));
+  const earlierSteps = Object.values(steps).slice(0, index);
+  return (
+    resources.some((each) => each.observation.dataRisk !== undefined) ||
+    earlierSteps.some(({ progress }) => progress === 'blocked' || progress === 'failed')
+  );
+}
+
+/** Returns the resource that keeps the newest spec from being accepted. A failed check precedes a running one. */
+function findUnpassedCheck(cr: StoredResource, resources: readonly ObservedResource[]): ObservedResource | undefined {
+  // A deleted workload cannot fail a check, so the held spec waits until the workload is recreated.
+  const wasHeld =
+    getStoredRevision(cr)?.isOutdated === true && cr.status?.observedGeneration === cr.metadata.generation;
+  const unpassed = resources.filter(({ managed, observation: { changeHold, completed, action } }) => {
+    if (managed.checksSpec === true) return !completed;
+    const isRecreated = managed.desiredImage !== undefined && action?.verb === 'create' && action.isRecreation === true;
+    return changeHold !== undefined || (wasHeld && isRecreated);
+  });
+  return unpassed.find(({ observation }) => observation.stalled === true) ?? unpassed[0];
+}
+
+/** Adds the check of the newest spec to the state of the accepted revision. The progress of the steps is unchanged. */
+function reportUnpassedCheck(
+  { plan, operator }: KindDefinition,
+  accepted: ObservedState & { readonly revision: AcceptedRevision },
+  { declarationId, observation }: ObservedResource,
+): ObservedState {
+  const { steps, activeWorkflows = [] } = accepted.machineInput;
+  const check = aggregateStep(
+    [{ ...observation, ...observation.changeHold, nonBlocking: false }],
+    undefined,
+    operator.runbook,
+  );
+  const withCheck = Object.entries(steps).map(([name, step]) => {
+    const hasCheck = plan.steps[name]?.resources.some(({ id }) => id === declarationId) === true;
+    const isReported = hasCheck && (step.healthy || check.stalled === true);
+    return [name, isReported ? { ...check, progress: step.progress } : step] as const;
+  });
+  const isHealthy = activeWorkflows.length === 0 && Object.values(steps).every(({ healthy }) => healthy);
+  const requeueTimes = [accepted, observation].flatMap(({ requeueAt }) => requeueAt ?? []);
+  return {
+    ...accepted,
+    machineInput: { ...accepted.machineInput, steps: Object.fromEntries(withCheck) },
+    watches: [...accepted.watches, ...(observation.watches ?? [])],
+    requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
+    revision: { ...accepted.revision, ...(isHealthy && check.stalled === true && { isReady: true }) },
+  };
+}
+
+/** Observes the custom resource with the spec that `cr` has. */
+function observeSpec(
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  cluster: ClusterSnapshot,
+  cache: ObservationCache | undefined,
+): ObservedState & { readonly resources: readonly ObservedResource[] } {
   const { snapshot, hasMissingDependency } = trackMissingDependencies(cr, cluster);
   const contextFor = memoizeByIdentity((checkpoint: Checkpoint) =>
     createRenderContext(kind, cr, snapshot, checkpoint, cache),
@@ -120,7 +221,7 @@ export function observeCustomResource(
   // A terminating namespace rejects new objects and deletes the existing ones, so there is nothing to reconcile.
   const terminationStatus =
     snapshot.namespaceTerminating && lifecycle !== 'deleting' ? namespaceTerminatingStatus(scope) : undefined;
-  const { observedResources, steps, stepLock } = observeSteps(kind, scope, terminationStatus);
+  const { observedResources, steps, stepLock } = observeSteps(kind, scope, snapshot, terminationStatus);
   const observations = observedResources.map(({ observation }) => observation);
   const actions =
     terminationStatus === undefined
@@ -139,12 +240,7 @@ export function observeCustomResource(
   );
   const advance = advanceOperation(kind, scope, { lifecycle, steps }, observations, nextCheckpoint);
   if (advance !== undefined)
-    return observeCustomResource(
-      kind,
-      cr,
-      { ...cluster, checkpoint: applyCheckpointPatches(nextCheckpoint, advance) },
-      cache,
-    );
+    return observeSpec(kind, cr, { ...cluster, checkpoint: applyCheckpointPatches(nextCheckpoint, advance) }, cache);
   const statusScope = nextCheckpoint === checkpoint ? scope : { ...scope, checkpoint: nextCheckpoint };
   const conditions: readonly ConditionInput[] = [
     ...getKindConditions(statusScope, kind),
@@ -157,6 +253,7 @@ export function observeCustomResource(
   const waits = [deadline, pauseCause, ...lockAttempts.map(({ wait }) => wait)];
   const requeueTimes = [...all, ...conditions, ...waits].flatMap((each) => each?.requeueAt ?? []);
   return {
+    resources: observedResources,
     machineInput: {
       lifecycle,
       steps,
@@ -283,7 +380,12 @@ function createPatchedRenderContext(
 }
 
 /** Observes the resources of each step in order, and aggregates them into the status of that step. */
-function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, terminationStatus: StepStatus | undefined) {
+function observeSteps(
+  kind: KindDefinition,
+  scope: RenderContext<unknown>,
+  { newestChecks }: RenderInputs,
+  terminationStatus?: StepStatus,
+) {
   const observedResources: ObservedResource[] = [];
   const steps: Record<string, StepStatus> = {};
   const locks = new JobLocks(expandInstances(kind.managedResources, scope), scope);
@@ -299,6 +401,8 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
     const lock = hasIncompleteStep ? undefined : step.lock;
     const stepResources = selectStepResources(kind, scope, name, !hasIncompleteStep).flatMap((declared) =>
       expandInstances([declared], scope).map((managed) => {
+        const check = newestChecks?.find((each) => each.managed === managed);
+        if (check !== undefined) return { ...check, observation: { ...check.observation, nonBlocking: true } };
         const target = { scope, declarationId: declared.id, managed };
         let observation = applyWorkflows(kind.plan.workflows ?? [], target, observeResource(scope, managed));
         if (lock !== undefined) observation = applyHold(holdUntilClaimed(lock), target, observation);
@@ -371,6 +475,7 @@ export function createRenderContext(
     digest: namespacedDigest(snapshot.digest, cr.metadata.namespace ?? ''),
     sign: snapshot.digest,
     namespaceTerminating: snapshot.namespaceTerminating,
+    isSpecChecked: snapshot.newestChecks !== undefined,
     pendingRequest: (name) => {
       const value = cr.metadata.annotations?.[kind.operator.annotations[name]];
       return value === undefined || checkpoint.handledRequests[name] === value ? undefined : value;
@@ -383,7 +488,7 @@ export function createRenderContext(
       const { [kind.operator.annotations.rotate]: _, ...annotations } = cr.metadata.annotations ?? {};
       const withoutRequest = { ...cr, metadata: { ...cr.metadata, annotations } };
       const nested = createRenderContext(kind, withoutRequest, snapshot, checkpoint, cache?.nested);
-      const { steps } = observeSteps(kind, nested, undefined);
+      const { steps } = observeSteps(kind, nested, snapshot);
       return Object.values(steps).find((step) => step.progress !== 'done' || !step.healthy);
     },
     workflowState: <State extends string>({ name }: { name: string; states: Record<State, unknown> }): State => {
@@ -421,7 +526,7 @@ export function createRenderContext(
  */
 function suppressCreation(observation: Observation, isCreationBlocked: boolean): Observation {
   const isCreation = ['create', 'generate'].includes(observation.action?.verb ?? '');
-  return isCreationBlocked && isCreation ? withhold(observation) : observation;
+  return isCreationBlocked && isCreation ? withoutAction(observation) : observation;
 }
 
 function namespaceTerminatingStatus({ namespace }: RenderContext<unknown>): StepStatus {

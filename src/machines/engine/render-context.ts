@@ -214,6 +214,8 @@ export interface RenderContext<Spec> {
     readonly states: Readonly<Record<State, unknown>>;
   }) => State;
   readonly namespaceTerminating: boolean;
+  /** True if `cr.spec` is the accepted revision. The check Jobs then belong to a newer spec, so do not wait for them. */
+  readonly isSpecChecked?: boolean;
   /** Computes a keyed digest of content. The same content has a different digest in each namespace. */
   readonly digest: KeyedDigestFn;
   /**

@@ -151,6 +151,8 @@ function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string
     labels,
     ownerReferences,
     isObserved,
+    status.machine?.revision?.isOutdated,
+    status.machine?.revision?.isReady,
     health,
     status.workflows?.map(({ name, state }) => [name, state]),
     specific.map(({ type, status: value, message }) => [type, value, message]),

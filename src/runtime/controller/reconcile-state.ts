@@ -35,7 +35,8 @@ export class ReconcileState {
   readonly trigger: ReconcileTrigger;
   /** The custom resource at the start of the reconcile. */
   readonly initialResource: KubeObject;
-  readonly initialMachineState: PersistedState | undefined;
+  /** The value of `status.machine` at the start of the reconcile, including a revision that it has saved since. */
+  initialMachineState: PersistedState | undefined;
 
   /** The state transitions taken so far. */
   readonly transitions: TransitionRecord[] = [];

@@ -2,7 +2,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { ReconcileTrigger } from '../../machines/engine/status/stored-status.ts';
 import { executeActions } from './execute.ts';
-import { updateStatus } from './update-status.ts';
+import { isRevisionUnsaved, saveRevision, updateStatus } from './update-status.ts';
 import type { ReconcileContext } from './context.ts';
 import { findIncompatibleObject, reportIncompatibleState } from './incompatible-state.ts';
 import { parseReconcileKey } from './keys.ts';
@@ -55,6 +55,10 @@ export async function reconcile(
     const actions = planActions(context, kind, evaluation).filter(
       ({ dedupeKey }) => dedupeKey === undefined || !state.executedKeys.has(dedupeKey),
     );
+    if (actions.length > 0 && isRevisionUnsaved(evaluation)) {
+      if (await saveRevision(state, evaluation)) continue;
+      return { result: 'requeue' };
+    }
     // Some actions may run only after the operator has saved a value, such as the new size of a cluster. A resource
     // without a checkpoint Secret saves these values in its status, and runs the actions in the next reconcile.
     // A missing finalizer postpones all other actions, including the save to the Secret.

@@ -11,6 +11,7 @@ import {
   emptyCheckpoint,
 } from '../../machines/engine/checkpoint.ts';
 import { getControllerRef, isAdoptionAuthorized } from '../../machines/engine/ownership.ts';
+import { withAcceptedSpec } from '../../machines/engine/revision.ts';
 import { isRecordedInStatus, ownershipSignature, checkpointSignature } from '../../machines/engine/signature.ts';
 import type { CustomResource } from '../../machines/engine/custom-resource.ts';
 import {
@@ -195,7 +196,8 @@ export async function buildClusterSnapshot(
     dependents: () => dependentsOf(caches, kinds, cr),
     getCustomResource: (kindName, name) => {
       const type = kinds.find((candidate) => candidate.declaration.kind === kindName)?.type;
-      return type === undefined ? undefined : caches.get(type, { namespace, name });
+      const found = type && caches.get(type, { namespace, name });
+      return found && withAcceptedSpec(effectContext.digest, found);
     },
   };
   const readStoredCheckpoint = (): Checkpoint =>

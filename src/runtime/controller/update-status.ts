@@ -1,9 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
-import { classifyError, isApiError } from '../../kube/errors.ts';
+import { classifyError, ignoreApiError, isApiError } from '../../kube/errors.ts';
 import type { Checkpoint } from '../../machines/engine/checkpoint.ts';
 import { signCompletedImages } from '../../machines/engine/completed-images.ts';
 import { nextOutageCheckTime, buildStatus } from '../../machines/engine/status/status.ts';
-import { readStoredStatus, type CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
+import {
+  readStoredStatus,
+  type CustomResourceStatus,
+  type StoredResource,
+} from '../../machines/engine/status/stored-status.ts';
 import { installCrdsCommand } from '../crd-check.ts';
 import { withoutFieldWriters } from '../history/changes.ts';
 import { recordHistory } from '../history/runs.ts';
@@ -13,7 +17,8 @@ import type { ReconcileEvaluation } from './evaluate.ts';
 import { eventsForStatusChange } from './status-events.ts';
 import { isMessageOnlyChange } from './status-rate-limiter.ts';
 import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
-import { qualifiedResourceName, type KubeObject } from '../../kube/object.ts';
+import { getStoredRevision } from '../../machines/engine/revision.ts';
+import { omitUndefined, qualifiedResourceName, type KubeObject } from '../../kube/object.ts';
 import { hasIncompatibleState } from '../../machines/engine/state-version.ts';
 
 /**
@@ -93,6 +98,33 @@ export async function updateStatus(
   return requeueDelaysMs.length === 0
     ? { result: 'done' }
     : { result: 'done', requeueAfterMs: Math.min(...requeueDelaysMs) };
+}
+
+/** The operator must not act on a spec while the status has an older revision. A later hold would revert to it. */
+export function isRevisionUnsaved({ cr, observed }: ReconcileEvaluation): boolean {
+  const stored = getStoredRevision(cr);
+  return stored !== undefined && stored.spec !== observed.revision?.spec;
+}
+
+/**
+ * Writes only `status.machine.revision`. Resolves to false if the custom resource has changed or was deleted.
+ *
+ * @throws ApiError if the request fails for another reason.
+ */
+export async function saveRevision(state: ReconcileState, { cr, observed }: ReconcileEvaluation): Promise<boolean> {
+  const { context, kind, signal } = state;
+  const { status: stored }: StoredResource = cr;
+  const status = { ...stored, machine: omitUndefined({ ...stored?.machine, revision: observed.revision }) };
+  const { client, updateCache } = context.effectContext;
+  const request = client.replace(kind.type, { ...withoutFieldWriters(cr), status }, { subresource: 'status', signal });
+  const written = await ignoreApiError(request, 'Conflict', 'NotFound');
+  if (written === undefined) {
+    await isCachedResourceCurrent(context, kind, cr, signal);
+    return false;
+  }
+  updateCache(kind.type, written);
+  state.initialMachineState = readStoredStatus(written)?.machine;
+  return getStoredRevision(written)?.spec === observed.revision?.spec;
 }
 
 /** Returns the unfinished run of the child custom resource that keeps `cr` from being Ready. */

@@ -35,6 +35,7 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
   const factsByUid = new Map<string, Facts>();
   /** The images of all workloads, and the UIDs of all Jobs that did not succeed, by the name of their custom resource. */
   const [images, unsuccessfulJobs] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
+  const migrationImages = new Map<string, Set<string>>();
   const setOf = (sets: typeof images, key: string) => sets.get(key) ?? sets.set(key, new Set()).get(key)!;
   const report = (cr: KubeObject, message: string) =>
     ctx.reportViolation('I21', `The history of ${formatKindAndName(cr)} ${message}`);
@@ -43,6 +44,8 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
     const owner = object.metadata.labels?.[Label.instance] ?? '';
     if (object.kind === 'Deployment' || object.kind === 'StatefulSet')
       setOf(images, owner).add(firstContainerImage(object) ?? '');
+    if (object.kind === 'Job' && object.metadata.name.endsWith('-db-sync'))
+      setOf(migrationImages, owner).add(firstContainerImage(object) ?? '');
     if (object.kind !== 'Job') return;
     setOf(unsuccessfulJobs, owner)[getPath(object, 'status', 'succeeded') === 1 ? 'delete' : 'add'](
       object.metadata.uid ?? '',
@@ -100,7 +103,10 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
         report(latest, `claims '${message}', but no workload had ${version}`);
     for (const { reason } of latest.kind === 'OpenStackControlPlane' ? transitions : []) {
       const [, service] = /^(\w+) (?:upgraded|rolled back) and Ready$/.exec(reason) ?? [];
-      if (service !== undefined && setOf(images, `${name}-${service.toLowerCase()}`).size < 2)
+      const owner = `${name}-${service?.toLowerCase()}`;
+      // An upgrade whose migration has failed is rolled back before any workload has changed.
+      const attempted = reason.includes('rolled back') ? setOf(migrationImages, owner) : [];
+      if (service !== undefined && new Set([...setOf(images, owner), ...attempted]).size < 2)
         report(latest, `claims '${reason}', but the service never changed its image`);
     }
     if (failedAttempts > setOf(unsuccessfulJobs, name).size)
@@ -126,7 +132,8 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
       // A user or an etcd restore has replaced the status, and with it the history.
       if (!isDeepStrictEqual(facts.latest['status'], expected))
         Object.assign(facts, { since: ctx.clock.now(), wasReady: false, downtime: [], reconciledSpec: undefined });
-      if (isStatusWrite) {
+      // The operator saves a revision before it reconciles that generation.
+      if (isStatusWrite && getPath(object, 'status', 'observedGeneration') === object.metadata.generation) {
         checkSpecChange(facts, object);
         facts.reconciledSpec = object['spec'];
       }

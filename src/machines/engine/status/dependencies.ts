@@ -87,8 +87,10 @@ function describeProblem(runbook: Runbook, { state, cause }: DependencyStatus, m
 }
 
 /** A held change leaves a dependency as it was, so it must not block the repairs of the resources that use it. */
-function isServingWithHeldChange(dependency: ResolvedDependency): boolean {
-  return dependency.object?.status?.cause?.reason === 'ChangeHeld' && dependencyUnavailable(dependency) === undefined;
+export function isServingWithHeldChange(dependency: ResolvedDependency): boolean {
+  const { cause, machine } = dependency.object?.status ?? {};
+  const isHeld = machine?.revision?.isOutdated ? machine.revision.isReady === true : cause?.reason === 'ChangeHeld';
+  return isHeld && dependencyUnavailable(dependency) === undefined;
 }
 
 /**

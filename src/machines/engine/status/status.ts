@@ -58,7 +58,7 @@ export function buildStatus(
   const cause = blocker === undefined ? undefined : buildCause(kind, cr, blocker, previous?.cause, now);
   const outageInput = buildOutageInput(cr, observed, decision, now, since, blocker);
   const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
-  const stalled = stalledCondition(observed, failure);
+  const stalled = stalledCondition(observed, failure, isOverdue(kind, blocker, cause, now) ? blocker : undefined);
   const health = assessHealth(kind, {
     state: decision.state,
     workflows,
@@ -108,6 +108,7 @@ export function buildStatus(
       ...servingAndRetryFields(observed),
       checkpoint: observed.checkpoint,
       ...signatureField(observed.checkpoint, sign),
+      ...omitUndefined({ revision: observed.revision }),
     },
   };
 }
@@ -247,6 +248,20 @@ function buildCause(
 /** The step status or action failure that prevents a resource from being Ready. */
 type Blocker = Pick<StepStatus, 'reason' | 'message'> & Partial<StepStatus>;
 
+/** How long an operation may wait for one object before it is Stalled. It keeps waiting afterwards. */
+const operationWaitDeadlineMs = 30 * 60_000;
+
+/** Returns true if the wait of an operation has passed its deadline. A waiting operation polls, so this needs no timer. */
+function isOverdue(
+  { plan }: KindDefinition,
+  blocker: Blocker | undefined,
+  cause: NotReadyCause | undefined,
+  now: number,
+) {
+  const isWaiting = plan.operation !== undefined && blocker?.progress === 'blocked';
+  return isWaiting && now - Date.parse(cause?.since ?? '') >= operationWaitDeadlineMs;
+}
+
 /**
  * Returns the first problem that prevents the resource from being Ready, or from being deleted. After the first
  * deployment, a fault is reported in preference to an intended change, such as a rollout.
@@ -268,10 +283,11 @@ export function findReadinessBlocker(observed: ObservedState, failure?: ActionFa
 function stalledCondition(
   { machineInput: { lifecycle, steps, deletion }, pauseCause }: ObservedState,
   failure: ActionFailure | undefined,
+  overdue: Blocker | undefined,
 ): ConditionInput {
   const candidates = Object.values(lifecycle === 'deleting' ? deletion : steps);
   const stalledStep = [lifecycle === 'paused' ? pauseCause : undefined, ...candidates].find((each) => each?.stalled);
-  const stalledBy = stalledStep ?? (failure?.terminal === true ? failure : undefined);
+  const stalledBy = stalledStep ?? (failure?.terminal === true ? failure : overdue);
   return stalledBy === undefined
     ? { type: 'Stalled', status: 'False', reason: 'NotStalled', message: 'No user action is required' }
     : { type: 'Stalled', status: 'True', reason: stalledBy.reason, message: stalledBy.message };

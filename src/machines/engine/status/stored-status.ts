@@ -3,6 +3,7 @@ import type { CommonSpec } from '../custom-resource.ts';
 import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { readCheckpoint, type Checkpoint } from '../checkpoint.ts';
 import { provisioningState, type PersistedState } from '../machine/state-value.ts';
+import type { AcceptedRevision } from './accepted-revision.ts';
 import type { RecorderState, Run } from './run.ts';
 import type { WorkflowStatus } from './workflow-status.ts';
 import type { BlockerCategory } from './blocker-category.ts';
@@ -23,6 +24,7 @@ export interface MachineStatus extends PersistedState {
    */
   readonly signature?: string;
   readonly recorder?: RecorderState;
+  readonly revision?: AcceptedRevision;
 }
 
 /** Maps a resource ID to its Job's serialized inputs and failure count. Only runs with those inputs count. */

@@ -1,6 +1,6 @@
 /** Lets a Job that uses the database, but is not part of the deployment, give way to the migrations. */
 
-import { withhold } from '../../engine/holds.ts';
+import { withoutAction } from '../../engine/holds.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { buildManagedObject, isOwned } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
@@ -29,7 +29,7 @@ export function holdUntilSafe<Spec>(
   if (awaited === undefined) return observation;
   const live = getLiveJob(scope, job.id);
   const holder = job.lock?.holderState(scope);
-  const { requeueAt: _, ...rest } = withhold(observation);
+  const { requeueAt: _, ...rest } = withoutAction(observation);
   const message = `Job/${job.name(scope)} is postponed until ${awaited}`;
   const postponed = { ...rest, reason: 'Waiting', message };
   if (holder === undefined) return observation.health === 'failed' ? rest : postponed;

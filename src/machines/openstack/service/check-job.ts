@@ -1,4 +1,4 @@
-import { withhold } from '../../engine/holds.ts';
+import { withoutAction } from '../../engine/holds.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { listComponentPods } from '../../resources/pods/pods.ts';
@@ -24,7 +24,7 @@ export function withRejection<Spec>(
     // that started before a Secret changed (ADR 33), and a retry produces a message that it can show.
     if (exit?.exitCode !== rejectionExitCode || exit.message?.startsWith(prefix) !== true) return observation;
     const { requeueAt: _, ...rejected } =
-      scope.pendingRequest('retry') === undefined ? withhold(observation) : observation;
+      scope.pendingRequest('retry') === undefined ? withoutAction(observation) : observation;
     const message = `${field} is invalid, so the operator does not update the Pods: ${exit.message.trim()}`;
     return { ...rejected, reason, message, stalled: true };
   };

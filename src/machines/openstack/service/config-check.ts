@@ -84,11 +84,12 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
   const check = whileConfigured({ ...job, observe: (scope) => warnAboutUnknownOptions(scope, job.observe(scope)) });
   // A missing Secret has no previous configuration to protect.
   const untilChecked = waitingFor<Spec>(({ scope, action }) =>
-    action.verb === 'create' || check.observe(scope).completed
+    action.verb === 'create' || scope.isSpecChecked === true || check.observe(scope).completed
       ? undefined
       : `Job/${job.name(scope)} to check extraConfig`,
   );
-  return [whileConfigured(input), check, ...configs.map((config) => withHold(config, untilChecked))];
+  const checks = [whileConfigured(input), check].map((resource) => ({ ...resource, checksSpec: true as const }));
+  return [...checks, ...configs.map((config) => withHold(config, untilChecked))];
 }
 
 /** Adds a condition if the check has found unknown options, and an Event when that result is new. */

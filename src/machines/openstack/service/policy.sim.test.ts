@@ -115,8 +115,10 @@ describe('policy overrides', () => {
     const failedJob = job()?.metadata.uid;
     const keys = () => cluster.get(Builtin.Secret, 'keystone-fernet-keys')?.metadata.resourceVersion;
     const oldKeys = keys();
-    await cluster.apply('Keystone', 'keystone', { ...override('role:a or'), fernetKeyRotationInterval: 1 });
     await cluster.clock.advance(3_600_000);
+    await cluster.apply('Keystone', 'keystone', override('role:a or'), {
+      annotations: { 'openstack.k8s.io/rotate': 'fernet-keys=1' },
+    });
     await waitFor(() => keys() !== oldKeys);
     await restartOperator();
     await waitFor(() => ![undefined, failedJob].includes(job()?.metadata.uid));

@@ -117,14 +117,19 @@ export function policyResources<Spec extends PolicySpec>(options: {
   const secret = withHold(
     configSecret<Spec>({ id: secretId, files: policyFiles }),
     waitingFor(({ scope }) =>
-      job.observe(scope).completed ? undefined : `Job/${job.name(scope)} to check spec.policyOverrides`,
+      scope.isSpecChecked === true || job.observe(scope).completed
+        ? undefined
+        : `Job/${job.name(scope)} to check spec.policyOverrides`,
     ),
   );
   const whileOverridden = (resource: ManagedResource<Spec>) =>
     optionalResource(resource, (scope) =>
       hasOverrides(scope) ? undefined : { ...unneeded, message: 'spec.policyOverrides has no rules' },
     );
-  return [whileOverridden(check), keepWhileMounted(whileOverridden(secret), options.workloads)];
+  return [
+    { ...whileOverridden(check), checksSpec: true },
+    keepWhileMounted(whileOverridden(secret), options.workloads),
+  ];
 }
 
 /** Postpones the deletion of an unneeded Secret until the workloads have rolled out. Old Pods need it to restart. */

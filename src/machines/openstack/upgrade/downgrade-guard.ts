@@ -1,6 +1,6 @@
 import { type StatefulSet, Builtin } from '../../../kube/object.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
-import { withhold } from '../../engine/holds.ts';
+import { withoutAction } from '../../engine/holds.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
 import { addJobOutputsToObservation, withWriteAheadOutputs } from '../../resources/jobs/checkpoint-outputs.ts';
@@ -78,7 +78,7 @@ function observeWithDowngradeGuard<Spec>(
   if (claims.length === 0) return observation;
   const withVersions = addJobOutputsToObservation(observation, outputs);
   const reject = (message: string): Observation =>
-    withhold(withVersions, {
+    withoutAction(withVersions, {
       health: 'blocked',
       completed: live !== undefined,
       stalled: true,

@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
+import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
 import { computeNodeNames, startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import {
   conditionOf,
@@ -27,7 +28,8 @@ async function startCloud(getNodeError?: () => ApiError | undefined) {
     const error = type.kind === 'Node' ? getNodeError?.() : undefined;
     return error ? Promise.reject(error) : client.list(type, options);
   };
-  await cluster.start({ client: withClientOverrides(client, { list }) });
+  const start = () => cluster.start({ client: withClientOverrides(client, { list }) });
+  let operator = await start();
   const stopped: string[] = [];
   world.api.store.subscribe(Builtin.Pod, ({ type, object: { metadata } }) => {
     if (type === 'DELETED' && metadata.ownerReferences?.[0]?.kind !== 'Job') stopped.push(metadata.name);
@@ -53,6 +55,11 @@ async function startCloud(getNodeError?: () => ApiError | undefined) {
     },
     untilReady: () =>
       until(() => isReady(cloud()) && cloud()?.status?.observedGeneration === cloud()?.metadata.generation),
+    restartOperator: async (whileStopped: () => Promise<unknown>) => {
+      operator.kill();
+      await whileStopped();
+      operator = await start();
+    },
     untilDatabaseStops: () => until(() => stopped.includes('cloud-mariadb-0')),
     deleteDatabasePod: () => admin.delete(Builtin.Pod, { namespace, name: 'cloud-mariadb-0' }),
   };
@@ -130,6 +137,106 @@ it.each([hugeDatabase, missingImage])('recovers from deletions while %j is held'
   await until(() => conditionOf(cloud(), 'Available')?.status === 'True');
   expect(get(Builtin.Service, 'cloud-mariadb')).toBeDefined();
   expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
+});
+
+it.each([hugeDatabase, missingImage])('renews the certificate of the database while %j is held', async (change) => {
+  const { hold, get, clock, until, cloud, message, restartOperator } = await startCloud();
+  const read = () => get(Builtin.Secret, 'cloud-mariadb-config')?.data?.['tls.crt'];
+  const before = read();
+  await hold(change);
+  await restartOperator(() => clock.advance(70 * 24 * 3_600_000));
+  await until(() => read() !== before && get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation === 2);
+  await clock.advance(600_000);
+  expect(conditionOf(cloud(), 'Available')?.status, message()).toBe('True');
+  expect(conditionOf(cloud(), 'Stalled')?.message).toContain(Annotation.skipChecks);
+});
+
+it('recreates a deleted workload from the accepted revision', async () => {
+  const { hold, admin, get, clock, cloud, message } = await startCloud();
+  await hold({ keystone: { nodeSelector: { role: 'contrl' } } });
+  await admin.delete(Builtin.Deployment, { namespace, name: 'cloud-keystone-api' });
+  await clock.advance(120_000);
+  expect(get(Builtin.Deployment, 'cloud-keystone-api')?.spec?.template.spec?.nodeSelector?.['role']).toBeUndefined();
+  expect([conditionOf(cloud(), 'Available')?.status, message()]).toEqual(['True', expect.stringContaining('contrl')]);
+});
+
+it('does not continue an upgrade while its rollback is being checked', async () => {
+  const { world, patch, until, untilReady, clock, cr, get } = await startCloud();
+  const slowDown = (job: string, runMs: number) =>
+    world.overridePodBehavior(({ metadata }) => metadata.name.startsWith(`cloud-keystone-${job}`), { runMs });
+  const generation = () => get(Builtin.Deployment, 'cloud-keystone-api')?.metadata.generation;
+  await patch({
+    keystone: { extraConfig: [{ file: 'keystone.conf', section: 'DEFAULT', key: 'debug', value: 'true' }] },
+  });
+  await untilReady();
+  const [before, migration] = [generation(), get(Builtin.Job, 'cloud-keystone-db-sync')?.metadata.uid];
+  const { release } = cr('Keystone', 'cloud-keystone')?.spec ?? {};
+  slowDown('db-sync', 60_000);
+  await patch({ release: '2026.2' });
+  await until(() => ![undefined, migration].includes(get(Builtin.Job, 'cloud-keystone-db-sync')?.metadata.uid));
+  await clock.advance(20_000);
+  slowDown('config-check', 180_000);
+  await patch({ release });
+  await clock.advance(150_000);
+  expect(generation()).toBe(before);
+  await untilReady();
+});
+
+it('ignores a revision that the operator has not signed', async () => {
+  const { hold, admin, get, clock, cr, typeOf } = await startCloud();
+  await hold(hugeDatabase);
+  const stored = cr('MariaDB', 'cloud-mariadb')?.status?.machine?.revision?.spec ?? '';
+  const spec = JSON.stringify({ ...JSON.parse(stored), podLabels: { forged: 'true' } });
+  const status = { machine: { revision: { spec } } };
+  await admin.mergePatch(
+    typeOf('MariaDB'),
+    { namespace, name: 'cloud-mariadb' },
+    { status },
+    { subresource: 'status' },
+  );
+  await clock.advance(120_000);
+  expect(cr('MariaDB', 'cloud-mariadb')?.status?.machine?.revision).toBeUndefined();
+  expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
+});
+
+it('stores a revision before it acts on it', async () => {
+  const { world, cr, patch, untilDatabaseStops } = await startCloud();
+  const stored: unknown[] = [];
+  world.api.store.subscribe(Builtin.StatefulSet, ({ object }) => {
+    if (JSON.stringify(object['spec']).includes('"team"'))
+      stored.push(cr('MariaDB', 'cloud-mariadb')?.status?.machine?.revision?.spec);
+  });
+  await patch({ mariadb: { podLabels: { team: 'a' } } });
+  await untilDatabaseStops();
+  expect(stored[0]).toContain('"team"');
+});
+
+it('keeps the replacement of a lost cinder-volume Pod until the lost node returns', async () => {
+  const cluster = await createReadyCluster([minimalControlPlane], { nodes: [{ name: 'a' }] });
+  const { admin, clock, cr, typeOf, world } = cluster;
+  await cluster.start();
+  const patch = (spec: object) => admin.mergePatch(typeOf(kind), { namespace, name }, { spec });
+  const listPods = () =>
+    world.api.store.list(Builtin.Pod).filter(({ metadata }) => metadata.name.startsWith('cloud-cinder-volume-'));
+  const setLabel = (node: string, role: string) =>
+    admin.mergePatch(Builtin.Node, { name: node }, { metadata: { labels: { role } } });
+  await createCephKeySecrets(admin, namespace);
+  await admin.create(Builtin.Node, { apiVersion: 'v1', kind: 'Node', metadata: { name: 'b' } });
+  await setLabel('b', 'storage');
+  await patch({ ceph: testCeph, cinder: { nodeSelector: { role: 'storage' } } });
+  expect(await clock.advanceUntil(() => isReady(cr('Cinder', 'cloud-cinder')))).toBe(true);
+  await setLabel('a', 'storage');
+  world.faults.inject('node-lost:b');
+  await clock.advance(600_000);
+  const working = listPods().filter(isReady);
+
+  await patch({ cinder: { podLabels: { team: 'a' } } });
+  await clock.advance(300_000);
+  expect([working.length, listPods().filter(isReady)]).toEqual([1, working]);
+  expect(conditionOf(cr(kind, name), 'Stalled')?.message).toContain('Node/b');
+  world.faults.clear('node-lost:b');
+  const isUpdated = () => listPods().some((pod) => isReady(pod) && pod.metadata.labels?.['team'] === 'a');
+  expect(await clock.advanceUntil(isUpdated)).toBe(true);
 });
 
 it('keeps holding an image if the database restarts while the Job of the check is replaced', async () => {

@@ -2,11 +2,12 @@
 
 import { findFirstDifference } from '../../../kube/difference.ts';
 import { findMisfit, type Misfit, type PodPlacement } from '../../../kube/node-fit.ts';
-import { Builtin, ofType, type WithPodTemplate, type Workload } from '../../../kube/object.ts';
+import { Builtin, ofType, type KubeObject, type WithPodTemplate, type Workload } from '../../../kube/object.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
 import type { HoldReport, ObjectQuery, Observation } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
+import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
+import { isNodeUnreachable } from '../pods/pods.ts';
 import { specReplicas } from './rollout.ts';
 
 type Scope = RenderContext<unknown>;
@@ -59,26 +60,48 @@ export function checkScheduling(
   return { watches, changeHold: problem && reportHeldChange(scope, 'scheduling', problem.field, problem.message) };
 }
 
-/** Checks that the Pods of a changed workload can be scheduled. `replicas` is the number of Pods after the change. */
-export function checkWorkloadChange(scope: Scope, live: Workload, desired: WithPodTemplate, replicas = 1) {
+/** Checks that the Pods of a changed workload can start. `replicas` is the number of Pods after the change. */
+export function checkWorkloadChange(
+  scope: Scope,
+  { live, pods }: { readonly live: Workload; readonly pods: readonly CachedPod[] },
+  desired: WithPodTemplate,
+  replicas = 1,
+): Pick<Observation, 'changeHold' | 'watches'> {
   const [current, ready] =
     live.kind === 'DaemonSet'
       ? [Math.min(1, live.status?.numberReady ?? 0), 1]
       : [specReplicas(live), live.status?.readyReplicas ?? 0];
-  if (current === 0 || replicas === 0 || !isProvisioned(scope.checkpoint, scope.cr)) return {};
+  if (replicas === 0 || !isProvisioned(scope.checkpoint, scope.cr)) return {};
+  // A stopped Deployment is still checked, because a restore scales the Deployments to zero.
+  if (current === 0 && live.kind !== 'Deployment') return {};
   const [before, after] = [live.spec?.template, desired.spec?.template];
-  const isHealthy = ready >= current;
+  const isHealthy = current > 0 && ready >= current;
+  const isRestarted = findFirstDifference(after, before) !== undefined;
+  const changeHold = isRestarted && ready > 0 ? holdForLostPod(scope, desired, pods) : undefined;
+  if (changeHold !== undefined) return { changeHold };
   return checkScheduling(scope, (misfitOf) => {
     // A change that lets some Pods run may repair an unhealthy workload. One that fits no node repairs nothing.
     const misfit = misfitOf(after?.spec ?? {}, isHealthy ? replicas : 1);
     // Labels and taints are how users remove a DaemonSet from nodes.
     if (misfit === undefined || (live.kind === 'DaemonSet' && misfit.field !== 'resources')) return undefined;
     const isCausedByChange = misfitOf(before?.spec ?? {}, isHealthy ? current : 1) === undefined;
-    const stopsReadyPods = isHealthy && findFirstDifference(after, before) !== undefined;
-    if (!isCausedByChange && !stopsReadyPods) return undefined;
+    if (!isCausedByChange && !(isHealthy && isRestarted)) return undefined;
     return {
       field: live.kind === 'DaemonSet' ? 'resources or spec.nodeGroups' : misfit.field,
       message: `${misfit.message}, so ${live.kind}/${live.metadata.name} could not run`,
     };
   });
+}
+
+/** The strategy `Recreate` stops the working Pod, and starts no new one until a Pod on a lost node has terminated. */
+function holdForLostPod(scope: Scope, desired: WithPodTemplate, pods: readonly CachedPod[]): HoldReport | undefined {
+  const isRecreated = ofType(Builtin.Deployment, desired as KubeObject)?.spec?.strategy?.type === 'Recreate';
+  const lost = isRecreated ? pods.find(isNodeUnreachable) : undefined;
+  if (lost === undefined || isCheckSkipped(scope, 'scheduling')) return undefined;
+  return {
+    ...reportHeldChange(scope, 'scheduling', '', ''),
+    message:
+      `A restart is held, because no new Pod could start while Pod/${lost.metadata.name} exists on the unreachable Node/${lost.nodeName}. ` +
+      `Bring the node back online. If it is permanently lost, run 'kubectl delete node ${lost.nodeName}'`,
+  };
 }

@@ -9,12 +9,19 @@ import { unkeyedHash } from '../../engine/digest.ts';
 import { withHold } from '../../engine/holds.ts';
 import { podTemplateImages } from '../../engine/images.ts';
 import type { ReconcilePlan } from '../../engine/kind.ts';
-import { expandInstances, unneeded, type Hold, type ManagedResource } from '../../engine/managed-resource.ts';
+import {
+  expandInstances,
+  unneeded,
+  type Hold,
+  type ManagedResource,
+  type Observation,
+} from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { wrapWithInstances } from '../for-each.ts';
 import { jobResource } from '../jobs/job.ts';
 import { optionalResource } from '../optional-resource.ts';
 import { minimalResourceRequests, type PodScheduling } from '../pods/pod-spec.ts';
+import { findStuckTerminatingPod, hasPodFinished, listComponentPods } from '../pods/pods.ts';
 import { isCheckSkipped, reportHeldChange } from './change-checks.ts';
 import { hasImage, specReplicas, workloadImage } from './rollout.ts';
 
@@ -45,7 +52,11 @@ export function withImageCheck<Spec extends CheckedSpec>(
     action.verb === 'apply' && action.cause === 'desiredState' && !job.observe(scope).completed
       ? { health: 'ready', completed: true }
       : undefined;
-  return { job, workload: withHold(workload, hold), config: withHold(config, holdConfig) };
+  return {
+    job: { ...job, checksSpec: true as const },
+    workload: withHold(workload, hold),
+    config: withHold(config, holdConfig),
+  };
 }
 
 /** Adds one Job that checks the images of the given workloads, in the first step that has to wait for it. */
@@ -111,7 +122,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
   const noChange = { ...unneeded, message: 'No new image needs to be checked' };
   const optional = optionalResource(job, (scope) => (listWaiting(scope).length > 0 ? undefined : noChange));
   const observe = (scope: RenderContext<Spec>) => {
-    const observation = optional.observe(scope);
+    const observation = waitForCanceledPod(scope, optional.observe(scope));
     const failure = !observation.completed && hasFailed(scope) ? unkeyedHash(observation.jobInputs ?? '') : undefined;
     // The Job also reports the hold, because the waiting workload can be in a later step.
     const held = pullFailures.has(observation.reason) && reportFailedPull(scope, observation.message);
@@ -122,6 +133,17 @@ function defineImageCheck<Spec extends CheckedSpec>(
     };
   };
   return { hold, job: { ...optional, observe } };
+}
+
+/** Keeps the resource from being Ready while the Pod of a canceled check is terminating, unless that Pod is stuck. */
+function waitForCanceledPod(scope: RenderContext<unknown>, observation: Observation): Observation {
+  const pods =
+    observation.isUnneeded === true ? listComponentPods(scope, id).filter((pod) => !hasPodFinished(pod)) : [];
+  if (pods.length === 0) return observation;
+  const stuckAt = findStuckTerminatingPod(pods, scope.now);
+  if (typeof stuckAt === 'object') return observation;
+  const message = `Job/${observation.involvedObject.name} is canceled, and its Pod is terminating`;
+  return { ...observation, health: 'progressing', reason: 'Waiting', message, requeueAt: stuckAt ?? scope.now + 1000 };
 }
 
 function reportFailedPull(scope: RenderContext<CheckedSpec>, cause: string) {

@@ -1,7 +1,7 @@
 import { Builtin, type StatefulSet } from '../../../kube/object.ts';
 import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
 import { Label } from '../../engine/annotations.ts';
-import { withhold } from '../../engine/holds.ts';
+import { withoutAction } from '../../engine/holds.ts';
 import type { ManagedResource, Action, Observation } from '../../engine/managed-resource.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
 import { type RenderContext, type CachedPod } from '../../engine/render-context.ts';
@@ -172,7 +172,7 @@ function waitForClaims<Spec>(
   const claim = findMissingClaim(scope, statefulSetName, id, ordinals);
   if (claim === undefined) return observation;
   const message = `StatefulSet/${statefulSetName} is waiting for PersistentVolumeClaim/${claim}`;
-  return withhold(observation, action.verb === 'create' ? { reason: 'Waiting', message } : {});
+  return withoutAction(observation, action.verb === 'create' ? { reason: 'Waiting', message } : {});
 }
 
 function claimTemplate<Spec>(scope: RenderContext<Spec>, component: string, storage: StorageSpec) {

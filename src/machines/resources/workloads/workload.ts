@@ -141,7 +141,12 @@ export function workloadResource<Spec, T extends Workload>(
       return {
         ...assessWorkloadHealth(scope, options, type, live, getRolloutStatus, isUnchanged),
         ...(!isUnchanged &&
-          checkWorkloadChange(scope, live as Workload, desired.object, options.replicas?.(scope.cr.spec))),
+          checkWorkloadChange(
+            scope,
+            { live: live as Workload, pods: listWorkloadPods(scope, options.id) },
+            desired.object,
+            options.replicas?.(scope.cr.spec),
+          )),
       };
     },
   });

@@ -1,0 +1,16 @@
+import * as z from 'zod';
+
+/** A larger spec is not stored, because the status must also have room for the history and the checkpoint. */
+export const maxRevisionLength = 8192;
+
+/** The field `status.machine.revision`. */
+export const AcceptedRevision = z.object({
+  spec: z.string().max(maxRevisionLength).describe('Internal. Accepted spec, as JSON.'),
+  signature: z.string().max(64).describe('Internal. Signature that proves that the operator has accepted the spec.'),
+  isOutdated: z.boolean().optional().describe('Internal. Set while the newest spec has not passed its checks.'),
+  isReady: z
+    .boolean()
+    .optional()
+    .describe('Internal. Set while a held spec is the only reason why the resource is not Ready.'),
+});
+export type AcceptedRevision = z.output<typeof AcceptedRevision>;
