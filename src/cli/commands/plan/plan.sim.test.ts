@@ -177,7 +177,8 @@ describe('kubectl openstack plan', () => {
     );
     cloud.override('check', checkOutput());
     await cloud.restore('r', {});
-    await cloud.until(() => cloud.job('r-import') !== undefined);
+    // The reconcile that creates the Job also writes the status, which must not count as a write of the plan.
+    await cloud.until(() => cloud.cr('OpenStackRestore', 'r')?.status?.cause?.name.startsWith('r-import') === true);
     expect(await plan(cloud, [cloud.controlPlane()!])).toMatchObject({
       code: 2,
       deletedData: [{ object: 'Job/r-import' }],

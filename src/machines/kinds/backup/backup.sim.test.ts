@@ -95,6 +95,38 @@ describe('OpenStackBackup', () => {
     await apply('OpenStackBackup', 'b', backupSpec);
     await until(() => cr('Keystone', 'c-keystone')?.spec?.release === '2026.1');
   });
+
+  it('precedes the irreversible upgrades of the servers', async () => {
+    const { apply, clock, controlPlane, cr, patch, until } = await startCloud({ release: '2025.1' });
+    const releases = () =>
+      [cr('MariaDB', 'c-mariadb'), cr('RabbitMQ', 'c-rabbitmq')].map((each) => each?.spec?.release);
+    const upgrade = { release: '2026.1' };
+    await patch('OpenStackControlPlane', 'c', {
+      spec: { mariadb: upgrade, rabbitmq: upgrade, backupBeforeUpgrade: {} },
+    });
+    await clock.advance(5 * minute);
+    expect([reasonOf(controlPlane()), ...releases()]).toEqual(['BackupRequired', '2025.1', '2025.1']);
+    await apply('OpenStackBackup', 'b', backupSpec);
+    await until(() => releases().every((release) => release === '2026.1') && isReady(controlPlane()));
+  });
+
+  it('records a partly migrated schema after the manifest of a failed upgrade is reverted', async () => {
+    const { apply, controlPlane, cr, job, patch, until, world } = await startCloud();
+    const repair = world.overridePodBehavior(({ metadata }) => metadata.name.includes('glance-db-sync'), {
+      exitCode: 1,
+    });
+    await patch('OpenStackControlPlane', 'c', { spec: { release: '2026.1' } });
+    await until(() => cr('Glance', 'c-glance')?.status?.machine?.attempts !== undefined);
+    await patch('OpenStackControlPlane', 'c', { spec: { release: null } });
+    repair();
+    await until(() => isReady(controlPlane()));
+    expect(controlPlane()?.status?.['release']).toBe('2025.2');
+
+    await apply('OpenStackBackup', 'b', backupSpec);
+    await until(() => isReady(cr('OpenStackBackup', 'b')));
+    expect(cr('OpenStackBackup', 'b')?.status).toMatchObject({ release: '2025.2, 2026.1', partlyMigrated: ['glance'] });
+    expect(JSON.stringify(job('b-upload')?.spec).replaceAll('\\', '')).toContain('"partlyMigrated":["glance"]');
+  });
 });
 
 describe('OpenStackBackupSchedule', () => {

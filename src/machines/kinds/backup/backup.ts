@@ -8,13 +8,14 @@ import type { KindDefinition } from '../../engine/kind.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { listReleases, parseReleases } from '../../openstack/backup/archive.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { lastBackupTime } from '../../openstack/database/backup-time.ts';
 import { qualifiedDatabaseName } from '../../openstack/database/database.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
 import { schemaRelease } from '../../openstack/upgrade/releases.ts';
-import { upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts';
+import { upgradeWorkflowName, waitingForBackupState } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import { backupJob, useDatabaseLock } from '../../openstack/database/database-lock.ts';
 import { optionalResource, type DisabledReason } from '../../resources/optional-resource.ts';
@@ -56,6 +57,8 @@ type Scope = RenderContext<Spec>;
 const keysDirectory = '/etc/keys';
 /** The key in `checkpoint.jobOutputs` that stores the creation time of the Job that dumped the databases. */
 const startTimeKey = 'start-time';
+/** The key in `checkpoint.jobOutputs` for the IDs of the services whose dump may have a partly migrated schema. */
+const partlyMigratedKey = 'partly-migrated';
 
 function backupID(scope: Scope): string {
   return `${scope.name}-${scope.cr.metadata.uid?.slice(-8)}`;
@@ -68,9 +71,15 @@ function listMigratedServices(scope: Scope, kinds: DataKinds) {
   );
 }
 
+/** Returns true if the service was rolled back after a failed migration. Its schema stays as it is until an upgrade. */
+function isPartlyMigrated({ metadata, status }: StoredResource): boolean {
+  const condition = status?.conditions?.find(({ type }) => type === 'SchemaConsistent');
+  return condition?.status === 'False' && condition.observedGeneration === metadata.generation;
+}
+
 /**
  * Returns the reason why the databases cannot be dumped, or undefined if they can. A dump could be empty or
- * inconsistent after a failed migration or upgrade, or during the first deployment.
+ * inconsistent during a migration, an upgrade or the first deployment.
  */
 function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
   const mariadb = requireAvailableMariaDB(scope);
@@ -80,10 +89,10 @@ function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefi
     return waitFor(scope, withoutStatus.live, `Waiting for the status of ${describeObject(withoutStatus.live)}`);
   const services = listMigratedServices(scope, kinds);
   const unsettled = services.find(
-    ({ checkpoint: { jobs, jobOutputs, dataID } }) =>
-      isJobRunInvalidated(jobs[dbSyncJobId] ?? {}) ||
-      jobOutputs[dbSyncJobId] !== undefined ||
-      dataID !== mariadb.status?.dataID,
+    ({ live, checkpoint: { jobs, jobOutputs, dataID } }) =>
+      dataID !== mariadb.status?.dataID ||
+      ((isJobRunInvalidated(jobs[dbSyncJobId] ?? {}) || jobOutputs[dbSyncJobId] !== undefined) &&
+        !isPartlyMigrated(live)),
   );
   if (unsettled !== undefined) {
     const message = `Waiting for ${describeObject(unsettled.live)}, whose database was replaced or is not completely migrated`;
@@ -91,11 +100,16 @@ function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefi
   }
   const controlPlane = getControlPlane(scope) ?? mariadb;
   const isUpgrading =
-    controlPlane.status?.workflows?.some(({ name }) => name === upgradeWorkflowName) === true &&
-    new Set(services.map(({ release }) => release)).size > 1;
+    controlPlane.status?.workflows?.some(
+      ({ name, state }) => name === upgradeWorkflowName && state !== waitingForBackupState,
+    ) === true && new Set(services.map(({ release }) => release)).size > 1;
   if (!isUpgrading && services.some(({ kind }) => kind.type.kind === 'Keystone')) return undefined;
   const change = isUpgrading ? 'upgrade' : 'first deployment';
   return waitFor(scope, controlPlane, `Waiting for the ${change} of ${describeObject(controlPlane)} to finish`);
+}
+
+function listPartlyMigrated(scope: Scope, kinds: DataKinds): string[] {
+  return listServices(scope, kinds).flatMap(({ id, live }) => (isPartlyMigrated(live) ? id : []));
 }
 
 function mainDatabaseName({ kind: { service }, live: { metadata } }: CloudService): string {
@@ -117,7 +131,8 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
       const writer = getControlPlane(scope)?.metadata.uid;
       const { kind, name } = getControllerRef(cr) ?? { kind: cr.kind, name: scope.name };
       const createdAt = new Date(scope.now).toISOString();
-      const backup = { id: backupID(scope), writer, series: `${kind}/${name}`, releases, createdAt };
+      const partlyMigrated = listPartlyMigrated(scope, kinds);
+      const backup = { id: backupID(scope), writer, series: `${kind}/${name}`, releases, createdAt, partlyMigrated };
       const encrypting = kinds.services.filter((each) => listKeySecretIds(each).length > 0);
       const dump = databaseContainer(scope, 'dump', dumpScript, {
         env: {
@@ -134,7 +149,10 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
       return { ...archiveContainer(scope, 'upload', backup, cr.spec.publicKeySecretName), initContainers: [dump] };
     },
     checkpointOnSuccess: (scope) => ({
-      jobOutputs: { [startTimeKey]: getLiveJob(scope, backupJob.id)?.metadata.creationTimestamp },
+      jobOutputs: {
+        [startTimeKey]: getLiveJob(scope, backupJob.id)?.metadata.creationTimestamp,
+        [partlyMigratedKey]: listPartlyMigrated(scope, kinds).join() || undefined,
+      },
     }),
   });
   const lock = useDatabaseLock<Spec>('dump', mariadbName, ({ action }) => action.verb === 'create');
@@ -170,7 +188,12 @@ function buildStatus(scope: Scope) {
   if (scope.checkpoint.jobs['verify'] === undefined) return {};
   const [, size, releases = ''] = scope.checkpoint.jobOutputs['verify']?.split(' ') ?? [];
   const release = listReleases(parseReleases(releases)).join(', ');
-  return { backupID: backupID(scope), ...(size && { release, sizeBytes: Number(size) }) };
+  const partlyMigrated = scope.checkpoint.jobOutputs[partlyMigratedKey]?.split(',');
+  return {
+    backupID: backupID(scope),
+    ...(size && { release, sizeBytes: Number(size) }),
+    ...(partlyMigrated && { partlyMigrated }),
+  };
 }
 
 /**
@@ -215,6 +238,13 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
           .optional()
           .describe('ID of the backup, for spec.backupID of an OpenStackRestore. Set when the backup is verified.'),
         release: releaseStatusField,
+        partlyMigrated: z
+          .array(z.string().max(64))
+          .max(64)
+          .optional()
+          .describe(
+            'Services whose schema may be partly migrated in this backup, because a failed upgrade was rolled back.',
+          ),
         sizeBytes: z.int().optional().describe('Size of the stored files, in bytes. Set when the backup is verified.'),
       }),
       columns: [

@@ -59,7 +59,9 @@ export function listServices(scope: Scope, { services }: DataKinds): CloudServic
   return services.flatMap((kind) =>
     resources
       .filter((live) => live.kind === kind.type.kind && live.spec?.mariadbRef === mariadbName(scope))
-      .map((live) => {
+      .map((stored) => {
+        // A held spec does not describe what the service runs.
+        const live = { ...stored, spec: scope.getCustomResource(stored.kind, stored.metadata.name)?.spec ?? {} };
         const [{ name }, service] = [live.metadata, kind.service.name];
         const id = name === componentName(scope, service) ? service : `${service}.${name}`;
         return { id, kind, live, checkpoint: readStatusCheckpoint(live) };

@@ -8,10 +8,12 @@ import { type ManagedResource, type Observation, unneeded } from '../../engine/m
 import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts';
 import { managedResourceName } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
+import { listReleases } from '../../openstack/backup/archive.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
 import { describeRestore, findRestoreOfData } from '../../openstack/database/restore-state.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { Annotation } from '../../openstack/operator.ts';
+import type { PatchName } from '../../openstack/patches/registry.ts';
 import { specRelease } from '../../openstack/upgrade/releases.ts';
 import { generatedSecret, secretDigest, userSecret } from '../../resources/data/secret.ts';
 import { addJobOutputsToObservation } from '../../resources/jobs/checkpoint-outputs.ts';
@@ -34,6 +36,7 @@ import {
   type DataKinds,
 } from './cloud.ts';
 import { archiveContainer, jobWithTimeout, s3Credentials } from './containers.ts';
+import { checkServicesCanStop } from './service-pause.ts';
 import { getCheckedBackup, type RestoreScope as Scope, type RestoreSpec as Spec } from './restore-spec.ts';
 import { confirmationReason, undoUnavailableReason, type CommonSpec } from '../../openstack/backup/spec.ts';
 
@@ -112,6 +115,8 @@ function checkCompatibility(scope: Scope, kinds: DataKinds): TaskProgress {
     const { blocked } = waitFor(scope, controlPlane, `Backup ${id} ${problem}`, 'BackupIncompatible');
     return { blocked: { ...blocked, isFinal: true } };
   };
+  // After a rollback, some databases keep the schema of the newer release.
+  const releaseField = (name: string) => (listReleases(releases).length > 1 ? `spec.${name}.release` : 'spec.release');
   const services = listServices(scope, kinds);
   const results = Object.entries(releases).flatMap(([serviceID, release]) => {
     const [, name = '', standalone] = /^([a-z]*)(?:\.(.*))?/.exec(serviceID) ?? [];
@@ -128,13 +133,26 @@ function checkCompatibility(scope: Scope, kinds: DataKinds): TaskProgress {
     const actual = specRelease(live) ?? release;
     if (actual !== release)
       return incompatible(
-        `contains ${kind.type.kind} ${release}, but ${describeObject(controlPlane)} is set to ${actual}. Restore the backup into a control plane with spec.release "${release}"`,
+        `contains ${kind.type.kind} ${release}, but ${describeObject(controlPlane)} is set to ${actual}. Restore the backup into a control plane with ${releaseField(name)} "${release}"`,
       );
     if (checkpoint?.jobs[dbSyncJobId] !== undefined) return [];
     const message = `Waiting for ${describeObject(controlPlane)} to create the database of ${kind.type.kind}`;
     return waitFor(scope, controlPlane, message, 'DependencyNotReady');
   });
   return results.find(({ blocked }) => blocked.isFinal) ?? results[0];
+}
+
+const protectionPatch: PatchName = 'nova-restored-instances';
+
+/** Without the patch, nova-compute can delete or stop an instance that has changed since the backup. */
+function checkInstanceProtection(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
+  const services: readonly StoredResource<{ disabledPatches: readonly string[] }>[] = listServices(scope, kinds).map(
+    ({ live }) => live,
+  );
+  const nova = services.find(({ spec }) => spec?.disabledPatches?.includes(protectionPatch));
+  if (nova === undefined) return undefined;
+  const message = `${describeObject(nova)} disables the patch ${protectionPatch}, which protects the instances after a restore. Remove it from disabledPatches`;
+  return { blocked: { ...waitFor(scope, nova, message, 'RestoreUnsafe').blocked, stalled: true } };
 }
 
 /** Returns true if the backup names another control plane as its writer. */
@@ -222,6 +240,11 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
   const compatibility = controlPlaneTask('compatibility', 'The control plane matches the backup', (scope) =>
     checkCompatibility(scope, kinds),
   );
+  const preconditions = controlPlaneTask(
+    'preconditions',
+    'The services can be stopped and restored safely',
+    (scope) => checkInstanceProtection(scope, kinds) ?? checkServicesCanStop(scope, kinds),
+  );
   return {
     SecretsReady: {
       description: 'The backup is selected, and the Secrets with the private key and the storage credentials exist.',
@@ -243,10 +266,12 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
       resources: [checkJob],
     },
     Compatible: {
-      description: 'The control plane has the services and releases of the backup. Nothing has been changed.',
+      description:
+        'The control plane has the services and releases of the backup, and its Pods can be stopped. Nothing has been changed.',
       completeWhen: 'services and releases match',
       resources: [
         withOutputs(compatibility, (scope) => ({ [RestoreOutput.controlPlane]: getControlPlane(scope)?.metadata.uid })),
+        preconditions,
       ],
     },
     Confirmed: {

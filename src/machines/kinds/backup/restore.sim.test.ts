@@ -162,6 +162,21 @@ it.each(['OpenStackControlPlane', 'MariaDB'])('a recreated %s does not use a par
   await until(() => isReady(controlPlane()) && isReady(cr('OpenStackBackup', 'partial')));
 });
 
+it('a restore stops no service while the patch that protects the instances is disabled', async () => {
+  const cloud = await startCloud();
+  const { clock, controlPlane, cr, job, patch, until } = cloud;
+  const disable = (disabledPatches: string[]) =>
+    patch('OpenStackControlPlane', 'c', { spec: { nova: { disabledPatches } } });
+  await disable(['nova-restored-instances']);
+  cloud.override('check', checkOutput());
+  await cloud.restore('r', { backupCurrentState: false });
+  await clock.advance(5 * minute);
+  expect(conditionOf(cr(kind, 'r'), 'Stalled')).toMatchObject({ status: 'True', reason: 'RestoreUnsafe' });
+  expect(isReady(controlPlane())).toBe(true);
+  await disable([]);
+  await until(() => job('r-import') !== undefined);
+});
+
 it('an interrupted restore that a GitOps tool recreates does not block the next restore', async () => {
   const cloud = await startCloud();
   const { admin, apply, cr, job, typeOf, until } = cloud;

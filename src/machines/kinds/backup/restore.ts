@@ -4,7 +4,8 @@ import * as z from 'zod';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { asset } from '../../engine/asset.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
-import { isResourceNotReady } from '../../engine/status/dependencies.ts';
+import { getControllerRef } from '../../engine/ownership.ts';
+import { isResourceNotReady, isServingWithHeldChange } from '../../engine/status/dependencies.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { listReleases } from '../../openstack/backup/archive.ts';
 import { useDatabaseLock } from '../../openstack/database/database-lock.ts';
@@ -126,8 +127,20 @@ function waitForAudits(scope: Scope, kinds: DataKinds): TaskProgress {
 function waitForControlPlane(scope: Scope): TaskProgress {
   const controlPlane = getControlPlane(scope);
   if (controlPlane === undefined) return requireMariaDB(scope) as BlockedResult;
-  const message = `Waiting for ${describeObject(controlPlane)} to become Ready`;
-  return isResourceNotReady(controlPlane) ? waitFor(scope, controlPlane, message, 'DependencyNotReady') : undefined;
+  if (!isResourceNotReady(controlPlane)) return undefined;
+  const unready = scope.lookup
+    .namespaceResources()
+    .filter((each) => getControllerRef(each)?.uid === controlPlane.metadata.uid && isResourceNotReady(each));
+  // A held change keeps the control plane from being Ready, but has no effect on the restored cloud.
+  const isHeld = (object: StoredResource) =>
+    object.status?.observedGeneration === object.metadata.generation &&
+    isServingWithHeldChange({ kind: object.kind, name: object.metadata.name, object });
+  const awaited = unready.find((object) => !isHeld(object));
+  const { cause, observedGeneration } = controlPlane.status ?? {};
+  const isExplained = cause?.reason === 'ChangeHeld' || unready.some(({ metadata }) => metadata.name === cause?.name);
+  if (awaited === undefined && isExplained && observedGeneration === controlPlane.metadata.generation) return undefined;
+  const object = awaited ?? controlPlane;
+  return waitFor(scope, object, `Waiting for ${describeObject(object)} to become Ready`, 'DependencyNotReady');
 }
 
 const getImportTime = ({ checkpoint }: Scope): string => checkpoint.jobOutputs[importTimeKey] ?? '';
@@ -200,7 +213,7 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       ],
     },
     Completed: {
-      description: 'The control plane has become Ready with the restored data.',
+      description: 'The control plane has become Ready with the restored data, except for changes that are held.',
       completeWhen: 'control plane Ready',
       resources: [startedTask('ready', 'The control plane is Ready', waitForControlPlane)],
     },

@@ -12,7 +12,8 @@ import { getControllerRef } from '../../engine/ownership.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
-import { hasPodFinished, isPodTerminating } from '../../resources/pods/pods.ts';
+import type { BlockedResult } from '../../resources/jobs/job.ts';
+import { hasPodFinished, isNodeUnreachable, isPodTerminating } from '../../resources/pods/pods.ts';
 import {
   componentName,
   describeObject,
@@ -63,31 +64,61 @@ function markData(scope: Scope, kinds: DataKinds, mariadb: StoredResource, name:
 }
 
 function stopService(scope: Scope, { kind, live }: CloudService): TaskProgress {
-  const { name, uid, annotations } = live.metadata;
+  const { annotations } = live.metadata;
   if (annotations?.[Annotation.paused] !== 'true' || (restoreOf(live) ?? scope.name) !== scope.name) {
     const pause = { [Annotation.paused]: 'true', [Annotation.restore]: scope.name };
     return annotate(kind.type, live, pause, `pausing ${describeObject(live)}`);
   }
   if (readStoredStatus(live)?.state !== 'Paused')
     return waitFor(scope, live, `Waiting for ${describeObject(live)} to pause`);
-  const deployments = scope.lookup
-    .listLabeled(Builtin.Deployment, { kind: live.kind, name })
-    .filter((deployment) => getControllerRef(deployment)?.uid === uid)
-    // Instances keep running during a restore, so drains must still wait for them.
-    .filter(({ metadata }) => metadata.labels?.[Label.component]?.startsWith('drain-guard-') !== true);
-  const running = deployments.find(({ spec }) => spec?.replicas !== 0);
+  const running = listDeploymentsToStop(scope, live).find(({ spec }) => spec?.replicas !== 0);
   if (running !== undefined) {
     const patch = { metadata: { uid: running.metadata.uid }, spec: { replicas: 0 } };
     const why = `scaling ${describeObject(running)} to zero replicas`;
     return { verb: 'patch', type: Builtin.Deployment, ref: refOf(running), patch, why };
   }
+  const pods = listPodsToStop(scope, live);
+  const [pod] = pods;
+  return waitForLostPod(scope, pods) ?? (pod && waitFor(scope, pod, `Waiting for ${describeObject(pod)} to terminate`));
+}
+
+function listDeploymentsToStop(scope: Scope, { kind, metadata: { name, uid } }: KubeObject) {
+  return (
+    scope.lookup
+      .listLabeled(Builtin.Deployment, { kind, name })
+      .filter((deployment) => getControllerRef(deployment)?.uid === uid)
+      // Instances keep running during a restore, so drains must still wait for them.
+      .filter(({ metadata }) => metadata.labels?.[Label.component]?.startsWith('drain-guard-') !== true)
+  );
+}
+
+/** Returns the Pods of a service that must have terminated before the import starts. */
+function listPodsToStop(scope: Scope, live: KubeObject): CachedPod[] {
+  const deployments = listDeploymentsToStop(scope, live);
   const components = new Set(deployments.map(({ spec }) => spec?.selector.matchLabels?.[Label.component]));
-  const pod = listPodsOf(scope, live.kind, name).find(
+  return listPodsOf(scope, live.kind, live.metadata.name).filter(
     (each) =>
       !hasPodFinished(each) &&
       (KubernetesLabel.job in (each.metadata.labels ?? {}) || components.has(each.metadata.labels?.[Label.component])),
   );
-  return pod && waitFor(scope, pod, `Waiting for ${describeObject(pod)} to terminate`);
+}
+
+/** A Pod on an unreachable node does not terminate, and may still write to the database. */
+function waitForLostPod(scope: Scope, pods: readonly CachedPod[]): BlockedResult | undefined {
+  const pod = pods.find(isNodeUnreachable);
+  if (pod === undefined) return undefined;
+  const message =
+    `The restore cannot stop ${describeObject(pod)}, because Node/${pod.nodeName} is unreachable. Bring the node back online. ` +
+    `If it is permanently lost, run 'kubectl delete node ${pod.nodeName}'`;
+  return { blocked: { ...waitFor(scope, pod, message, 'PodStuckTerminating').blocked, stalled: true } };
+}
+
+/** Returns why `stopServices` could not finish, or undefined if it can. */
+export function checkServicesCanStop(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
+  return waitForLostPod(
+    scope,
+    listServices(scope, kinds).flatMap(({ live }) => listPodsToStop(scope, live)),
+  );
 }
 
 /** Returns the request that deletes one of these Pods that is older than `importedAt`, if there is one. */

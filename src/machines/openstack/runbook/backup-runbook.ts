@@ -88,6 +88,13 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: ['kubectl openstack audit -n $NS'],
     docsPage: 'operate/after-restore.md',
   },
+  RestoreUnsafe: {
+    requiresUserAction: true,
+    description:
+      'The control plane disables a runtime patch that protects the instances after a restore. Nothing has been changed. Remove the patch from `spec.nova.disabledPatches`. The restore then continues.',
+    commands: [describeResourceCommand],
+    docsPage: 'operate/restore.md',
+  },
   BackupIncompatible: {
     requiresUserAction: true,
     description:

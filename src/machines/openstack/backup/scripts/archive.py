@@ -265,6 +265,7 @@ def upload() -> None:
         "cloudID": (work / "cloud-id").read_text().strip(),
         "dumpBytes": dump_size,
         "schemaRevisions": revisions,
+        **({"partlyMigrated": backup["partlyMigrated"]} if backup.get("partlyMigrated") else {}),
         "publicKeySHA256": fingerprint(public_key),
     }
     # The key file authenticates the other files. The digest of the plain dump cannot be computed from the stored files,
