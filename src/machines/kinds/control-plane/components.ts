@@ -20,7 +20,7 @@ import { sortCallersFirst } from './service-order.ts';
 import { buildServiceTlsSpec } from './service-tls.ts';
 import { sectionOf, type ComponentSection, type ControlPlaneSpec } from './spec.ts';
 import { defineTlsMigration, type TlsMigration } from './tls-migration.ts';
-import { defineControlPlaneUpgrade, type ControlPlaneUpgrade } from './upgrade.ts';
+import { defineControlPlaneUpgrade, listServersWaitingForBackup, type ControlPlaneUpgrade } from './upgrade.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { brokerNotifications, serviceNotifications, usesOwnBroker } from './notifications.ts';
 
@@ -51,11 +51,16 @@ export function getComponent<T extends KubeObject>(
   return scope.lookup.get(type, { namespace: scope.namespace, name: managedResourceName(scope, id) });
 }
 
-/** Returns the OpenStack release that all services must eventually run. */
+/**
+ * Returns the OpenStack release that all services must eventually run. Without `spec.release`, it is the release of the
+ * last finished upgrade, so that a revert of the manifest rolls an unfinished upgrade back.
+ */
 function targetRelease(scope: Scope): string {
+  const { release, image } = sectionOf(scope.cr.spec, 'keystone') ?? {};
   return (
     scope.cr.spec.release ??
-    sectionOf(scope.cr.spec, 'keystone')?.release ??
+    release ??
+    (image === undefined ? scope.checkpoint.release : undefined) ??
     currentComponentRelease(scope, { kind: keystone, id: 'keystone' }) ??
     currentComponentRelease(scope, { kind: mariadb, id: 'mariadb' }) ??
     releaseForNewResources(scope)
@@ -146,7 +151,8 @@ export function defineComponents(
       kind,
       isOptionalService,
       ...(isOpenStackService(kind) && { annotations: serviceAnnotations }),
-      findHold: (scope) => upgrade.findHold(scope, kind.type.kind) ?? migration.findHold(scope, id),
+      findHold: (scope) =>
+        upgrade.findHold(scope, kind.type.kind) ?? migration.findHold(scope, id) ?? caRollover.findHold(scope, id),
       deletionPolicy: (spec) => getSection(spec) && (getSection(spec)?.deletionPolicy ?? spec.deletionPolicy),
       isEnabled: (spec) => getSection(spec) !== undefined,
       spec: (scope) => {
@@ -166,6 +172,7 @@ export function defineComponents(
           ...referenceFields(scope, referenced),
           ...releaseFields(scope, services, upgrade, component),
           ...configured,
+          ...(!isOpenStackService(kind) && heldVersionFields(scope, component)),
           ...(housekeeping &&
             'housekeeping' in shape && { housekeeping: { ...housekeeping, ...configured.housekeeping } }),
           ...nodeGroupSpecFields(scope.cr.spec.nodeGroups, section, configured),
@@ -248,4 +255,10 @@ function releaseFields(
     return { release: upgrade.findHold(scope, kind.type.kind)?.currentRelease ?? targetRelease(scope) };
   // The section's own `release` overrides this value. Removing it must withdraw an upgrade that could resume later.
   return release === undefined ? {} : { release: findReleaseBeforeStuckUpgrade(live) ?? release };
+}
+
+/** Returns the fields that keep a server at its current version while its upgrade waits for a backup. */
+function heldVersionFields(scope: Scope, { kind }: ComponentSection): ImageSpec {
+  const server = listServersWaitingForBackup(scope).find((each) => each.kind === kind.type.kind);
+  return server === undefined ? {} : { release: server.spec?.release, image: server.spec?.image };
 }

@@ -181,7 +181,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           'infrastructure deployed',
           'MariaDB, RabbitMQ, Memcached and OVN have each become Ready at least once.',
           inPhase('Infrastructure'),
-          haRollout.withStartCheck<Spec>(controlPlaneCASecret),
+          upgrade.recordSettledRelease(haRollout.withStartCheck<Spec>(controlPlaneCASecret)),
         ),
         IdentityReady: phaseStep('Keystone deployed', 'Keystone has become Ready at least once.', inPhase('Identity')),
         CoreServicesReady: {

@@ -4,9 +4,10 @@ import { Label } from '../../engine/annotations.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
+import { externalServerOf } from '../../openstack/database/external-server.ts';
 import { isOlderVersion, versionHistoryKeys } from '../../openstack/upgrade/downgrade-guard.ts';
-import { releaseInImageTag, versionInImageTag } from '../../openstack/upgrade/releases.ts';
-import { toServerVersion } from '../../openstack/upgrade/server-versions.ts';
+import { releaseInImageTag, versionInImageTag, type ImageSpec } from '../../openstack/upgrade/releases.ts';
+import { serverVersionOfImage, toServerVersion } from '../../openstack/upgrade/server-versions.ts';
 import { upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { joinWithAnd, sectionOf, type ControlPlaneSpec } from './spec.ts';
 
@@ -78,7 +79,20 @@ export function findReleaseBeforeStuckUpgrade(live: StoredResource): string | un
   return others.length === 0 && isOlderVersion(release, spec?.release) ? release : undefined;
 }
 
-/** Returns a server whose `Upgrade` workflow is active, or that has not observed its requested release or image yet. */
+/** Returns the servers for which the control plane requests a newer version than their own specs have. */
+export function listRequestedServerUpgrades(scope: Scope): StoredResource[] {
+  return servers.flatMap(({ server, kind, id, section }) => {
+    const live = scope.lookup
+      .namespaceResources()
+      .find((each) => each.kind === kind && each.metadata.name === managedResourceName(scope, id));
+    const versionOf = ({ image, release = live?.spec?.release }: Partial<ImageSpec> = {}) =>
+      image === undefined ? toServerVersion(server, release) : serverVersionOfImage(server, image);
+    if (live === undefined || externalServerOf(live) !== undefined) return [];
+    return isOlderVersion(versionOf(live.spec), versionOf(sectionOf(scope.cr.spec, section))) ? live : [];
+  });
+}
+
+/** Returns a server whose `Upgrade` workflow is active, or that has not accepted its requested spec yet. */
 export function findUpgradingServer(scope: Scope): StoredResource | undefined {
   return listServers(scope).find(({ section, live: { metadata, spec, status } }) => {
     const requested = sectionOf(scope.cr.spec, section);
@@ -86,6 +100,7 @@ export function findUpgradingServer(scope: Scope): StoredResource | undefined {
       requested?.[field] !== undefined &&
       (requested[field] !== spec?.[field] || status?.observedGeneration !== metadata.generation);
     const isActive = status?.workflows?.some(({ name }) => name === upgradeWorkflowName) === true;
-    return isActive || isPending('release') || isPending('image');
+    const isHeld = status?.machine?.revision?.isOutdated === true;
+    return isActive || isHeld || isPending('release') || isPending('image');
   })?.live;
 }

@@ -156,3 +156,15 @@ it.each([{ release: '2026.2' }, { availability: 'HA' }, { tls: { enabled: false 
     expect(labeled('a')).toEqual(order);
   },
 );
+
+it('passes only the deletion policy to the later components while the rollout is stopped', async () => {
+  const { change, get, labeled, breakPods, settle, waitForReady } = await startCloud();
+  breakPods('MariaDB', 'a');
+  await change({ ...label('a'), deletionPolicy: 'Delete' });
+  await settle();
+  expect(labeled('a')).toEqual(['MariaDB']);
+  expect(order.filter((kind) => get(kind).spec?.deletionPolicy === 'Delete')).toEqual(order);
+  await change({ ...label(null), deletionPolicy: 'Retain' });
+  await waitForReady();
+  expect(order.filter((kind) => get(kind).spec?.deletionPolicy === 'Retain')).toEqual(order);
+});

@@ -1,19 +1,19 @@
 /** Passes a change of the control plane to one component at a time, and stops at the first failure (ADR 62). */
 
-import { isSemanticallyEqual } from '../../../kube/difference.ts';
-import type { KubeObject } from '../../../kube/object.ts';
+import { createMergePatch } from '../../../kube/foreign-fields.ts';
+import { refOf, type KubeObject } from '../../../kube/object.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import { withhold } from '../../engine/holds.ts';
+import { withoutAction } from '../../engine/holds.ts';
 import { lifecycleOf } from '../../engine/machine/machine-input.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { Action, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { componentResource, hasBeenDeployed, type ControlPlaneComponent } from './component-resource.ts';
 
 /**
- * An update of one of these fields never waits. The upgrade, HA, TLS and CA workflows and the public endpoints have
+ * A change of one of these fields never waits, even if other fields do. The upgrade, HA, TLS and CA workflows and the public endpoints have
  * their own order. An outdated `deletionPolicy` could delete data that the user wants to retain.
  */
 const unorderedFields = /^(release|availability|tls|\w+Endpoint|deletionPolicy)$/;
@@ -38,6 +38,8 @@ interface ComponentProgress {
   readonly change?: UnfinishedChange | undefined;
   /** True if the component has a pending update that must wait for its turn. */
   readonly isQueued?: boolean;
+  /** The update of only the `unorderedFields`, if the queued update also changes one of them. */
+  readonly unorderedUpdate?: Action | undefined;
   /** True if later components do not wait for this one. */
   readonly isSkipped?: boolean;
 }
@@ -73,7 +75,7 @@ export function orderedComponentResources<Spec>(
   return members.map(({ resource, observe }, index) => ({
     ...resource,
     observe: (scope) => {
-      const { observation, target, readyDigest, change, isQueued } = observe(scope);
+      const { observation, target, readyDigest, change, isQueued, unorderedUpdate } = observe(scope);
       // A component that fails after it was Ready still stops the rollout, so keep its record while others wait.
       const isKept = change?.firstGeneration !== 0 || members.some((each) => each.observe(scope).isQueued);
       const patch = observation.checkpointPatch;
@@ -95,9 +97,10 @@ export function orderedComponentResources<Spec>(
             each.isSkipped !== true && (each.change?.lastGeneration ?? 0) >= Math.max(change.firstGeneration, 1),
         )?.target;
       if (awaited === undefined) return recorded;
-      if (observation.health !== 'ready') return withhold(recorded);
+      if (unorderedUpdate !== undefined) return { ...recorded, action: unorderedUpdate };
+      if (observation.health !== 'ready') return withoutAction(recorded);
       const message = `${target.kind}/${target.name} keeps its previous spec until ${awaited.kind}/${awaited.name} has applied the change and is Ready`;
-      return withhold(recorded, { health: 'progressing', reason: 'Waiting', message, involvedObject: awaited });
+      return withoutAction(recorded, { health: 'progressing', reason: 'Waiting', message, involvedObject: awaited });
     },
   }));
 }
@@ -127,8 +130,8 @@ function observeProgress<Spec>(
     isFailing: isComponentFailing(live, observation),
     isUpdating: !wasReady && (readyDigest !== undefined || !isPending),
   });
-  const isQueued = isPending && !change.mayRepair && isOrdered(component, live['spec'], desired);
-  return { readyDigest, change, isQueued, isSkipped };
+  if (!isPending || change.mayRepair) return { readyDigest, change, isSkipped };
+  return { readyDigest, change, isSkipped, ...splitUpdate(component, live, desired) };
 }
 
 /**
@@ -155,10 +158,31 @@ function isComponentFailing(live: KubeObject, { isFault, available }: Observatio
   return isFault === true && (available === false || readStoredStatus(live)?.cause?.needs !== 'Dependency');
 }
 
-/** Returns true if an update changes none of the `unorderedFields`. */
-function isOrdered<Spec>({ kind }: ControlPlaneComponent<Spec>, live: unknown, desired: unknown): boolean {
-  const [before, after] = [live, desired].map((spec) => kind.declaration.spec.safeParse(spec).data);
-  if (before === undefined || after === undefined) return true;
-  const changed = Object.keys({ ...before, ...after }).filter((key) => !isSemanticallyEqual(before[key], after[key]));
-  return !changed.some((field) => unorderedFields.test(field));
+/** Queues an update, unless it changes only `unorderedFields`. Those fields of a queued update become a patch. */
+function splitUpdate<Spec>(
+  { kind }: ControlPlaneComponent<Spec>,
+  live: KubeObject,
+  desired: object | undefined,
+): Pick<ComponentProgress, 'isQueued' | 'unorderedUpdate'> {
+  const [before, after] = [live['spec'], desired].map((spec) => kind.declaration.spec.safeParse(spec).data);
+  if (before === undefined || after === undefined) return { isQueued: true };
+  const isScaledExternally = kind.plan.scaleTarget !== undefined && !('replicas' in (desired ?? {}));
+  const changes = Object.entries(createMergePatch(before, after) as object).filter(
+    ([field]) => !(field === 'replicas' && isScaledExternally),
+  );
+  // A release must not run with the images of another one.
+  const imageFields = changes.some(([field]) => field === 'release') ? ['image', 'imagePins'] : [];
+  const unordered = changes.filter(([field]) => unorderedFields.test(field) || imageFields.includes(field));
+  if (unordered.length === 0) return { isQueued: true };
+  if (unordered.length === changes.length) return { isQueued: false };
+  const { uid, resourceVersion } = live.metadata;
+  const unorderedUpdate: Action = {
+    verb: 'patch',
+    type: kind.type,
+    ref: refOf(live),
+    patch: { metadata: { uid, resourceVersion }, spec: Object.fromEntries(unordered) },
+    cause: 'desiredState',
+    why: `updating ${unordered.map(([field]) => `spec.${field}`).join(', ')} ahead of the other changes`,
+  };
+  return { isQueued: true, unorderedUpdate };
 }

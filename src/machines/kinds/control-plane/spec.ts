@@ -67,7 +67,7 @@ export function controlPlaneSpecSchema(components: readonly ComponentSection[]) 
 const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
   region: keystone.declaration.spec.shape['region'] as z.ZodDefault<z.ZodString>,
   release: releaseField.describe(
-    `OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (${defaultRelease} unless the operator runs with the --release flag).`,
+    `OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps the release of its last finished upgrade and rolls back an unfinished one, and a new one uses the operator's default release (${defaultRelease} unless the operator runs with the --release flag).`,
   ),
   imagePins: imagePinsField,
   backupBeforeUpgrade: z

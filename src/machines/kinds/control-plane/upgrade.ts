@@ -1,6 +1,7 @@
 /** The `Upgrade` workflow of a control plane, which changes the release of one service at a time (ADR 21, ADR 39). */
 
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { claimLock } from '../../engine/lock.ts';
 import { dependencyNotReady } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
@@ -23,7 +24,7 @@ import {
   waitingForBackupState,
 } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { mariadb } from '../mariadb/index.ts';
-import { findUpgradingServer } from './infrastructure-versions.ts';
+import { findUpgradingServer, listRequestedServerUpgrades } from './infrastructure-versions.ts';
 import type { ControlPlaneSpec } from './spec.ts';
 import { durationToSeconds } from '../../../kube/time.ts';
 
@@ -41,8 +42,10 @@ interface UpgradeHold {
 /** The upgrade of a control plane. */
 export interface ControlPlaneUpgrade {
   readonly workflow: Workflow<ControlPlaneSpec>;
-  /** Returns why a service must wait before it moves to the target release, or undefined if it can move now. */
+  /** Returns why a component must wait before it moves to its requested release, or undefined if it can move now. */
   readonly findHold: (scope: Scope, kind: string) => UpgradeHold | undefined;
+  /** Makes a resource record the release of the last finished upgrade in `checkpoint.release`. */
+  readonly recordSettledRelease: (resource: ManagedResource<ControlPlaneSpec>) => ManagedResource<ControlPlaneSpec>;
   /** Returns the status fields `release` and `rollback`. */
   readonly status: (scope: Scope) => { readonly release?: string; readonly rollback?: string };
 }
@@ -112,7 +115,18 @@ export function defineControlPlaneUpgrade(
 
   return {
     workflow,
+    recordSettledRelease: (resource) => ({
+      ...resource,
+      observe: (scope) => {
+        const observation = resource.observe(scope);
+        const release = scope.workflowState(workflow) === 'Idle' ? inputs.targetRelease(scope) : undefined;
+        return { ...observation, checkpointPatch: { ...observation.checkpointPatch, release } };
+      },
+    }),
     findHold: (scope, kind) => {
+      const server = listServersWaitingForBackup(scope).find((each) => each.kind === kind);
+      if (server !== undefined)
+        return { currentRelease: specRelease(server) ?? '', ...describeBackupWait(scope, `of ${kind}`) };
       const progress = listProgress(scope);
       const service = progress.find((each) => each.kind === kind);
       if (service?.pending === undefined || service.isAtTarget) return undefined;
@@ -122,7 +136,7 @@ export function defineControlPlaneUpgrade(
       const skipsWait =
         isRollback && state !== rollbackRejectedState && (service.isFailing || isChangingRelease(service));
       if (state === waitingForBackupState)
-        return { currentRelease: service.release, ...describeBackupWait(scope, target) };
+        return { currentRelease: service.release, ...describeBackupWait(scope, `to release ${target}`) };
       const lockWait = workflow.states[state]?.lock && claimLock(scope, lock).wait;
       if (lockWait !== undefined)
         return {
@@ -187,14 +201,14 @@ function findInfrastructureHold(
   if (server === undefined) return undefined;
   return {
     currentRelease: release,
-    message: `${kind}/${name} stays at release ${release} until ${server.kind}/${server.metadata.name} has finished its upgrade`,
+    message: `${kind}/${name} stays at release ${release} until ${server.kind}/${server.metadata.name} has finished its change`,
     involvedObject: { kind: server.kind, name: server.metadata.name },
   };
 }
 
-function describeBackupWait(scope: Scope, target: string): Omit<UpgradeHold, 'currentRelease'> {
+function describeBackupWait(scope: Scope, subject: string): Omit<UpgradeHold, 'currentRelease'> {
   const { maxAge, scheduleRef: name } = scope.cr.spec.backupBeforeUpgrade ?? {};
-  const wait = `The upgrade to release ${target} is waiting for a backup that is at most ${maxAge} old (spec.backupBeforeUpgrade)`;
+  const wait = `The upgrade ${subject} is waiting for a backup that is at most ${maxAge} old (spec.backupBeforeUpgrade)`;
   const required = { reason: 'BackupRequired', involvedObject: { kind: scope.kind, name: scope.name } };
   const advice = describeExternalBackup(scope.getCustomResource('MariaDB', managedResourceName(scope, 'mariadb')));
   if (name === undefined) return { ...required, message: `${wait}. ${advice ?? 'Create an OpenStackBackup'}` };
@@ -222,6 +236,12 @@ function isBackupMissing(scope: Scope): boolean {
   const { type } = mariadb;
   const live = scope.lookup.get(type, { namespace: scope.namespace, name: managedResourceName(scope, 'mariadb') });
   return !(live !== undefined && scope.now - lastBackupTime(live, scope.now) <= durationToSeconds(maxAge) * 1000);
+}
+
+/** Returns the servers that keep their version until a backup exists. Their upgrades cannot be rolled back. */
+export function listServersWaitingForBackup(scope: Scope): readonly StoredResource[] {
+  const requested = scope.cr.spec.backupBeforeUpgrade === undefined ? [] : listRequestedServerUpgrades(scope);
+  return requested.length > 0 && isBackupMissing(scope) ? requested : [];
 }
 
 function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: UpgradeInputs): ServiceProgress | undefined {
@@ -313,7 +333,8 @@ function buildWorkflow(
     'newer release requested': isPending('upgrade'),
     'upgrade needs a backup': (scope) => {
       const [first] = listProgress(scope);
-      return first?.pending !== undefined && !first.isAtTarget && isBackupMissing(scope);
+      const isRequested = first?.pending !== undefined && !first.isAtTarget;
+      return (isRequested && isBackupMissing(scope)) || listServersWaitingForBackup(scope).length > 0;
     },
     'older release requested': isPending('rollback'),
     'a service rejects the rollback': (scope) => listProgress(scope).some(({ rejectsRollback }) => rejectsRollback),
@@ -376,7 +397,7 @@ function buildWorkflow(
         ],
       },
       [waitingForBackupState]: {
-        description: 'No service has changed yet. The upgrade starts as soon as a recent backup exists.',
+        description: 'The next step of the upgrade starts as soon as a recent backup exists.',
         waitsUntil: 'backup exists',
       },
       ...states,
