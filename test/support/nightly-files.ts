@@ -26,6 +26,7 @@ const dataSafetyFiles = [
   'test/helm-chart/release',
   'test/helm-chart/upgrade',
   'test/kubectl/drain',
+  'test/model/workflows/conditions.sim',
   'test/model/workflows/overlaps.sim',
   'test/operator-upgrade/upgrade',
   'test/simulation/cloud-data.sim',

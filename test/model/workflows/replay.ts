@@ -110,7 +110,7 @@ export async function startReplay(scenario: WorkflowScenario, allKinds: readonly
     if (run.problems.length > 0) throw new Error(`cannot deploy the scenario '${title}': ${run.problems.join('\n')}`);
     return run.snapshot();
   };
-  const key = JSON.stringify([resources, nodes, settings, hasBackups]);
+  const key = JSON.stringify([resources, nodes, settings, hasBackups, scenario.namespaceLabels]);
   if (!readyClusters.has(key)) readyClusters.set(key, deploy());
   const ready = await readyClusters.get(key)!;
   const cr = ready.world.api.store.objects.find(({ object }) => object.kind === kind);

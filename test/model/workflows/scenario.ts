@@ -36,6 +36,7 @@ export interface ScenarioSetup {
   /** Defaults to three nodes without labels. */
   readonly nodes?: readonly SimulatedNode[];
   readonly settings?: Partial<OperatorConfig>;
+  readonly namespaceLabels?: Readonly<Record<string, string>>;
   /** If set, the cluster starts with only a control plane named `c`, and has everything that backups and restores need. */
   readonly hasBackups?: true;
 }

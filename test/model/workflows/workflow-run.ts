@@ -92,6 +92,8 @@ const backupPods: readonly (readonly [RegExp, PodBehavior])[] = [
  */
 export class WorkflowRun implements ScenarioCluster {
   readonly admin: KubeClient;
+  /** The simulated cluster. A fault that is injected through it is not part of a snapshot. */
+  readonly world: SimulatedCluster;
   /** The transitions that the operator has reported for the workflow, such as `Idle → Stopping`. */
   readonly transitions = new Set<string>();
   /** The states that the operator has evaluated, for all workflows, such as `Keystone Upgrade.Stopping`. */
@@ -100,7 +102,6 @@ export class WorkflowRun implements ScenarioCluster {
   readonly effects: string[] = [];
   readonly #options: RunOptions;
   readonly #clock: VirtualClock;
-  readonly #world: SimulatedCluster;
   readonly #network: SimulatedNetwork;
   readonly #monitor: InvariantMonitor;
   readonly #podFaults = new Map<PodFault, () => void>();
@@ -122,7 +123,7 @@ export class WorkflowRun implements ScenarioCluster {
     const monitor = new InvariantMonitor({ api: world.api, clock, kinds }, snapshot ?? { changes: [], jobRuns: [] });
     this.#options = options;
     this.#clock = clock;
-    this.#world = world;
+    this.world = world;
     this.#monitor = monitor;
     this.#state = snapshot?.state;
     this.#scheduled = [...(snapshot?.scheduled ?? [])];
@@ -148,6 +149,8 @@ export class WorkflowRun implements ScenarioCluster {
       await this.admin.create(Builtin.CustomResourceDefinition, cachedCrdFor(kind));
     if (resources.some(({ spec }) => 'ceph' in (spec as object))) await createCephKeySecrets(this.admin, namespace);
     if (this.#options.hasBackups) await createBackupObjects(this.admin);
+    const labels = this.#options.namespaceLabels;
+    if (labels) await this.admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels } });
     this.#startOperator();
     for (const resource of resources) await this.admin.create(this.#typeOf(resource.kind), resource);
   }
@@ -168,7 +171,7 @@ export class WorkflowRun implements ScenarioCluster {
   }
 
   list(type: ResourceType): readonly KubeObject[] {
-    return this.#world.api.store.list(type, type.namespaced ? namespace : undefined);
+    return this.world.api.store.list(type, type.namespaced ? namespace : undefined);
   }
 
   /** Counts the objects that were ever created and whose `Kind/name` matches. */
@@ -218,15 +221,15 @@ export class WorkflowRun implements ScenarioCluster {
       const [next] = this.#scheduled;
       if (this.#unfreeze !== undefined) await this.#handleStop(handler);
       else if (next !== undefined) {
-        if (await this.#waitFor(isInterrupted, next.at - this.now())) continue;
+        if (await this.waitFor(isInterrupted, next.at - this.now())) continue;
         this.#scheduled.shift();
         await this.act(next.action);
       } else if (this.#listUnfinished().length > 0) {
-        await this.#waitFor(() => isInterrupted() || this.#listUnfinished().length === 0, deadline - this.now());
+        await this.waitFor(() => isInterrupted() || this.#listUnfinished().length === 0, deadline - this.now());
       } else {
         const effectCount = this.effects.length;
         const isActive = () => isInterrupted() || this.effects.length > effectCount;
-        if ((await this.#waitFor(isActive, 2 * minuteMs)) || this.#listUnfinished().length > 0) continue;
+        if ((await this.waitFor(isActive, 2 * minuteMs)) || this.#listUnfinished().length > 0) continue;
         for (const checker of this.#monitor.checkers) checker.onRunEnd?.();
         return;
       }
@@ -244,7 +247,7 @@ export class WorkflowRun implements ScenarioCluster {
     if (interruption !== 'operator restart')
       await this.admin.replace(this.#typeOf(kind), { ...this.cr(kind), status: {} }, { subresource: 'status' });
     if (interruption !== 'status deletion') this.#startOperator();
-    const hasResumed = await this.#waitFor(() => this.#evaluations > evaluations, minuteMs);
+    const hasResumed = await this.waitFor(() => this.#evaluations > evaluations, minuteMs);
     await this.#clock.advance(100);
     this.#isInterrupted = false;
     const after = this.#storedStates();
@@ -256,7 +259,7 @@ export class WorkflowRun implements ScenarioCluster {
 
   snapshot(): RunSnapshot {
     return {
-      world: this.#world.snapshot(),
+      world: this.world.snapshot(),
       now: this.now(),
       state: this.#state,
       changes: [...this.#monitor.changes],
@@ -268,7 +271,7 @@ export class WorkflowRun implements ScenarioCluster {
 
   close(): void {
     this.#process?.kill();
-    this.#world.stop();
+    this.world.stop();
   }
 
   async #handleStop(handler: StopHandler | undefined): Promise<void> {
@@ -278,7 +281,7 @@ export class WorkflowRun implements ScenarioCluster {
     const isReported = () =>
       (stateOf !== undefined && workflow !== 'Provisioning') ||
       this.#storedStates()[workflow] === this.#state?.split(' ')[0];
-    const hasStopped = await this.#waitFor(isReported, minuteMs);
+    const hasStopped = await this.waitFor(isReported, minuteMs);
     const state = this.#state ?? '';
     if (!hasStopped) this.#monitor.violations.add(`the status does not report the state ${state}`);
     else if (handler?.shouldStop(state) === true) await handler.onStop(state);
@@ -292,7 +295,7 @@ export class WorkflowRun implements ScenarioCluster {
     for (const [name, state] of states) this.states.add(`${type.kind} ${name}.${state}`);
     const state = type.kind === kind ? (stateOf?.(scope) ?? states.get(workflow)) : undefined;
     if (state === undefined) return;
-    if (state !== this.#state && this.#shouldStop(state)) this.#unfreeze ??= this.#world.pause();
+    if (state !== this.#state && this.#shouldStop(state)) this.#unfreeze ??= this.world.pause();
     this.#state = state;
   }
 
@@ -314,7 +317,7 @@ export class WorkflowRun implements ScenarioCluster {
     };
     const observe = compareWithUncached();
     createOperator({
-      client: this.#rejectWritesWhileFrozen(createFaultyClient(process, this.#network, this.#world.client())),
+      client: this.#rejectWritesWhileFrozen(createFaultyClient(process, this.#network, this.world.client())),
       clock: process.clock,
       random: seededRandom((this.now() % 2 ** 31) + 1),
       kinds,
@@ -346,7 +349,7 @@ export class WorkflowRun implements ScenarioCluster {
   }
 
   #createAdminClient(): KubeClient {
-    return wrapWrites(this.#world.client({ manager: 'kubectl' }), (_type, _subresource, write) => {
+    return wrapWrites(this.world.client({ manager: 'kubectl' }), (_type, _subresource, write) => {
       // The simulated API server applies the write before it returns the promise.
       this.#isUserWriting = true;
       const response = write();
@@ -358,7 +361,7 @@ export class WorkflowRun implements ScenarioCluster {
   #createNetwork(): SimulatedNetwork {
     const { checkers } = this.#monitor;
     let latencyMs = 0;
-    const network = new SimulatedNetwork(this.#clock, this.#world.api.store, {
+    const network = new SimulatedNetwork(this.#clock, this.world.api.store, {
       onRequestSent: (request) => {
         latencyMs = isEffect(request) ? (this.#options.effectLatencyMs ?? 0) : 0;
         checkers.forEach((checker) => checker.onRequestSent?.(request));
@@ -379,13 +382,13 @@ export class WorkflowRun implements ScenarioCluster {
   }
 
   #recordEffect({ verb, type, namespace, name }: SimulatedRequest): void {
-    const generation = this.#world.api.find(type, { namespace, name })?.metadata.generation ?? 0;
+    const generation = this.world.api.find(type, { namespace, name })?.metadata.generation ?? 0;
     this.effects.push(`${this.now()} ${verb} ${type.kind}/${name} (generation ${generation})`);
   }
 
   #injectPodFault(fault: PodFault): void {
     const matches = ({ metadata }: KubeObject) => fault.names.test(metadata.name);
-    this.#podFaults.set(fault, this.#world.overridePodBehavior(matches, fault.behavior));
+    this.#podFaults.set(fault, this.world.overridePodBehavior(matches, fault.behavior));
   }
 
   #schedule(ms: number, action: ScheduledAction['action']): void {
@@ -393,7 +396,7 @@ export class WorkflowRun implements ScenarioCluster {
   }
 
   /** Advances the clock until `condition` is true. Returns false after advancing it by `limitMs`. */
-  async #waitFor(condition: () => boolean, limitMs: number): Promise<boolean> {
+  async waitFor(condition: () => boolean, limitMs: number): Promise<boolean> {
     const endsAt = this.now() + limitMs;
     if (await this.#clock.advanceUntil(condition, Math.max(0, limitMs))) return true;
     await this.#clock.advance(Math.max(0, endsAt - this.now()));

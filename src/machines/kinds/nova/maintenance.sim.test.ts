@@ -161,6 +161,10 @@ describe('node maintenance', () => {
 
   it('does not reuse the result of an earlier drain', async () => {
     await cloud.waitFor(cloud.drain('n1'));
+    // A Pod of the deleted guard Deployment would start after the uncordon, and then be garbage collected.
+    await cloud.waitFor(() =>
+      cloud.world.api.store.list(Builtin.Pod).every(({ metadata }) => !metadata.name.includes('drain-guard-n1')),
+    );
     cloud.world.overridePodBehavior(isMaintenancePod, { hang: true });
     await setCordon('n1', false);
     await cloud.waitFor(() => guardPods('n1').filter(isReady).length === 2);
