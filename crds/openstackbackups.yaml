@@ -664,6 +664,13 @@ spec:
                   description: OpenStack release of the data in the backup. Lists several releases if the services differ.
                   type: string
                   maxLength: 64
+                partlyMigrated:
+                  description: Services whose schema may be partly migrated in this backup, because a failed upgrade was rolled back.
+                  maxItems: 64
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
                 sizeBytes:
                   description: Size of the stored files, in bytes. Set when the backup is verified.
                   type: integer
@@ -796,6 +803,27 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Internal. Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.
+                    revision:
+                      type: object
+                      properties:
+                        spec:
+                          type: string
+                          maxLength: 8192
+                          description: Internal. Accepted spec, as JSON.
+                        signature:
+                          type: string
+                          maxLength: 64
+                          description: Internal. Signature that proves that the operator has accepted the spec.
+                        isOutdated:
+                          description: Internal. Set while the newest spec has not passed its checks.
+                          type: boolean
+                        isReady:
+                          description: Internal. Set while a held spec is the only reason why the resource is not Ready.
+                          type: boolean
+                      required:
+                        - spec
+                        - signature
+                      description: Internal. Last spec that has passed all checks. The operator keeps reconciling it while a newer spec is held.
                     recorder:
                       type: object
                       properties:

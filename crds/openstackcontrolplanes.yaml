@@ -92,7 +92,7 @@ spec:
                     - rule: self.matches(r'^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$')
                       message: region must contain only letters, digits, underscores, dots and hyphens, and must start and end with a letter or digit, such as RegionOne
                 release:
-                  description: OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (2026.1 unless the operator runs with the --release flag).
+                  description: OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps the release of its last finished upgrade and rolls back an unfinished one, and a new one uses the operator's default release (2026.1 unless the operator runs with the --release flag).
                   type: string
                   enum:
                     - "2025.1"
@@ -7798,6 +7798,27 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Internal. Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.
+                    revision:
+                      type: object
+                      properties:
+                        spec:
+                          type: string
+                          maxLength: 8192
+                          description: Internal. Accepted spec, as JSON.
+                        signature:
+                          type: string
+                          maxLength: 64
+                          description: Internal. Signature that proves that the operator has accepted the spec.
+                        isOutdated:
+                          description: Internal. Set while the newest spec has not passed its checks.
+                          type: boolean
+                        isReady:
+                          description: Internal. Set while a held spec is the only reason why the resource is not Ready.
+                          type: boolean
+                      required:
+                        - spec
+                        - signature
+                      description: Internal. Last spec that has passed all checks. The operator keeps reconciling it while a newer spec is held.
                     recorder:
                       type: object
                       properties:
