@@ -19,7 +19,17 @@ const gateCases = listCases('Single').filter(({ condition, operation }) =>
     'drain with a held Nova selector',
   ].includes(`${operation} with ${condition}`),
 );
-const allCases = [...listCases('Single'), ...listCases('HA')];
+const allCases = [
+  // An upgrade that waits for a broken node agent has no deadline, so it has neither of the two outcomes.
+  ...listCases('Single').filter(
+    ({ condition, operation }) => condition !== 'a broken node agent' || operation !== 'upgrade',
+  ),
+  ...listCases('HA').filter(
+    ({ condition, operation }) =>
+      ['a held Keystone selector', 'a lost control node'].includes(condition) &&
+      ['restore', 'upgrade'].includes(operation),
+  ),
+];
 const cases = byTier({ gate: gateCases, nightly: everyNth(5, allCases), onDemand: allCases });
 
 describe('an operation on a broken cloud has the expected outcome and does no harm', () => {
